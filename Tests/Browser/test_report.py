@@ -129,7 +129,7 @@ def window(page, of):
 
 def test_a_run_opens_with_its_verdict_lanes_and_messages(browser, crash):
     with Page(browser, crash) as page:
-        assert "leader-crash held all 6 expectations" in page.text("#verdict")
+        assert "leader-crash passed (6 checks)" in page.text("#verdict")
         assert {"availability", "operations", "latency"} <= set(page.tab.locator("#timeline text.label").all_text_contents())
         assert "4 clients, up all the time, have no lane" in page.text("#timeline-window")
         for node in ("n1", "n5"):
@@ -205,7 +205,7 @@ def test_a_message_lights_all_that_led_to_it_and_came_of_it(browser, crash):
             page.tab.keyboard.press("n")
         page.settle()
         look = page.text("#look")
-        assert re.search(r"message [\d,]+", look) and "What led to it" in look and "events follow from it" in look
+        assert re.search(r"message [\d,]+", look) and "Causes" in look and "events follow from it" in look
         assert page.tab.locator("#spacetime .stroke.lit").count() >= 1
         assert page.tab.locator("#spacetime .lit-event").count() >= 1
         first = look
@@ -236,7 +236,7 @@ def test_a_process_at_a_moment_shows_its_state_and_what_had_changed(browser, cra
             changed = ["changed" in (row.get_attribute("class") or "") for row in rows]
             if any(changed):
                 break
-            page.tab.click("#look button:has-text('its event before')")
+            page.tab.click("#look button:has-text('previous event')")
             page.settle()
         assert changed[0] and changed == sorted(changed, reverse=True), "what changed stands first"
         style = page.tab.evaluate("""() => { const { backgroundAttachment, overflowY } = getComputedStyle(look);
@@ -247,7 +247,7 @@ def test_a_process_at_a_moment_shows_its_state_and_what_had_changed(browser, cra
         assert page.tab.locator("#look table.state tr", has_text="term").first.inner_text().split() == ["term", "2"]
         assert page.tab.locator("#look .log .entry").count() == 24
         before = page.text("#look h3")
-        page.tab.click("#look button:has-text('its event before')")
+        page.tab.click("#look button:has-text('previous event')")
         page.settle()
         assert page.text("#look h3") != before
         page.shot("state")
@@ -261,7 +261,7 @@ def test_an_entry_and_an_operation_show_their_way(browser, crash):
         page.tab.locator("#look .log .entry").first.click()
         page.settle()
         look = page.text("#look")
-        assert "When each log first reached that far" in look
+        assert "When each log first reached this index" in look
         assert page.tab.locator("#look table tr").count() == 6
         # Its way: to the other four and, with the news that it is committed, all that led from one to the next.
         lit = page.tab.locator("#spacetime .lit-event").count()
@@ -270,7 +270,7 @@ def test_an_entry_and_an_operation_show_their_way(browser, crash):
         page.tab.press("#operation", "Enter")
         page.settle()
         look = page.text("#look")
-        assert "Operation 1,000" in look and "How it came to its answer" in look and "ClientResponse" in look
+        assert "Operation 1,000" in look and "Path to the response" in look and "ClientResponse" in look
         assert page.tab.locator("#spacetime .stroke.lit").count() >= 2
         assert page.tab.locator("#spacetime text.label", has_text=re.compile("^c")).count() >= 1, "its client is drawn"
         page.shot("operation")
@@ -314,7 +314,7 @@ def test_kinds_and_processes_are_chosen(browser, crash):
 def test_a_run_that_misses_its_promise_says_which_and_why(browser, missed):
     with Page(browser, missed) as page:
         verdict = page.text("#verdict")
-        assert "missed leader_changes" in verdict and "expected at most 0" in verdict
+        assert "leader_changes violated" in verdict and "expected at most 0" in verdict
         assert "/faultline run" in verdict
         assert page.tab.locator("#faults tbody tr").count() >= 1
         page.tab.locator("#faults [data-goto]").first.click()
@@ -331,7 +331,7 @@ def test_lanes_show_clocks_that_are_wrong_and_disks_that_hold_what_a_crash_may_l
         titles = page.tab.locator("#timeline .clock title").all_text_contents()
         assert any("ahead" in title for title in titles) and any("behind" in title for title in titles)
         assert page.tab.locator("#timeline .clock.behind").count() >= 1
-        assert "writes not synced yet" in page.tab.locator("#timeline .disk title").first.text_content()
+        assert "unsynced writes" in page.tab.locator("#timeline .disk title").first.text_content()
         # A clock that drifts makes no lane a crowd of changes.
         assert page.tab.locator("#timeline .lane").count() > page.tab.locator("#timeline .crowd").count()
         availability = page.tab.locator("#timeline svg text.note", has_text="here").text_content().replace("\u00a0", " ")
@@ -400,7 +400,7 @@ def test_a_run_without_its_tape_shows_what_there_is(browser, crash, tmp_path):
             (tmp_path / file.name).write_bytes(file.read_bytes())
     subprocess.run([FAULTLINE, "report", str(tmp_path), "--quiet"], cwd=ROOT, check=True)
     with Page(browser, tmp_path) as page:
-        assert "could not be repeated" in page.text("#lacking")
+        assert "could not be replayed" in page.text("#lacking")
         assert page.tab.locator("#timeline .op-ok").count() > 10
         assert page.tab.locator("#timeline .fault").count() == 1
         assert page.tab.locator("#spacetime").count() == 0

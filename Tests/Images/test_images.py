@@ -136,10 +136,10 @@ def refusal(*words):
 
 
 WRONG = {
-    "it is damaged": saved({"a": bytes(50_000)})[:20_000],
-    "skopeo says": saved({"a": b"original"}).replace(b"original", b"replaced"),
+    "the file is corrupt": saved({"a": bytes(50_000)})[:20_000],
+    "skopeo failed": saved({"a": b"original"}).replace(b"original", b"replaced"),
     "expected linux/amd64": saved({"a": b""}, architecture="arm64"),
-    "points outside of its root": saved({"../../../../escaped": b""}),
+    "points outside the image root": saved({"../../../../escaped": b""}),
     "has no program '/server'": saved({"a": b""}),
 }
 
@@ -197,4 +197,4 @@ def test_symlinks_in_a_layout_or_its_archive_are_rejected(tmp_path):
     (tmp_path / "image/blobs").symlink_to(tmp_path / "elsewhere")
     succeed("tar", "-cf", tmp_path / "image.tar", "-C", tmp_path / "image", ".")
     assert "is a symlink" in refusal(*scenario(tmp_path, {"image": "./image"}))
-    assert "contains a link" in refusal(*scenario(tmp_path, {"image": "image.tar"}))
+    assert "found a link" in refusal(*scenario(tmp_path, {"image": "image.tar"}))

@@ -43,7 +43,7 @@ def test_an_ordinary_user_without_swift_finds_a_bug_with_two_commands(debian, wh
         exec env -i PATH=/usr/bin HOME=/tmp setpriv --reuid 4321 --regid 4321 --clear-groups sh -c '{commands}'
     """
     done = call("unshare", "--mount", "sh", "-c", script)
-    assert done.returncode == 1 and "✗ notes missed linearizable" in done.stdout, done.stdout
+    assert done.returncode == 1 and "✗ notes failed: linearizability violated" in done.stdout, done.stdout
 
 
 def test_the_commands_of_the_tutorial_print_what_it_shows(tmp_path, debian, installed):

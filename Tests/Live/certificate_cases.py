@@ -35,7 +35,7 @@ def path():
     }
     for place, (name, (expected, change)) in itertools.product(PLACES, changes.items()):
         # Such a root is an error in the bundle, before any chain is seen.
-        expected = "the size of a key is not accepted" if (place, name) == ("root", "rsa1024") else expected
+        expected = "unsupported key size" if (place, name) == ("root", "rsa1024") else expected
         yield f"{place}-{name}", expected, question(family(**{place: change}))
     for place, purpose, oid in itertools.product(PLACES, ["client", "server"], ["CLIENT_AUTH", "SERVER_AUTH", "ANY_EXTENDED_KEY_USAGE"]):
         parties = family(**{place: {"other": purposes(getattr(Usage, oid))}})

@@ -110,7 +110,7 @@ def test_without_a_majority_a_write_has_no_outcome_and_the_node_is_not_ready(clu
         assert cluster.http(leader, "/healthz").status_code == 200
         assert cluster.kv("put", "late", "1", timeout="1s").returncode == 69
         # The connections to a stopped process stay open, and only the missing acknowledgments show it.
-        eventually(lambda: "no answer within" in cluster.log(leader))
+        eventually(lambda: "no response within" in cluster.log(leader))
     finally:
         for node in followers:
             cluster.processes[node].send_signal(signal.SIGCONT)

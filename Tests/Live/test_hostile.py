@@ -167,11 +167,11 @@ def test_the_page_of_another_site_cannot_write(make):
 
 @pytest.mark.parametrize("settings, code, message", [
     ({"listen": {"grpc": "0.0.0.0:1", "http": "127.0.0.1:2"}}, 65, "0.0.0.0:1 is not a loopback address"),
-    ({"transport": "http2"}, 65, "expected `tls` too"),
+    ({"transport": "http2"}, 65, "expected a `tls` section"),
     ({"recrod": "a"}, 65, "did you mean 'record'?"),
     ({"name": "n2"}, 65, "the directory is for {name: n1"),
     ({"raft": {}}, 65, "raft.voters: n1 n2"),
-    ({"data": "elsewhere"}, 74, "there is no data directory"),
+    ({"data": "elsewhere"}, 74, "no data directory"),
 ])
 def test_a_node_refuses_an_unsafe_configuration(make, settings, code, message):
     cluster = make(nodes=1, spares=1).start()
@@ -183,7 +183,7 @@ def test_a_node_refuses_an_unsafe_configuration(make, settings, code, message):
 
 def test_a_directory_and_a_port_are_for_one_process(make):
     cluster = make(nodes=1).start()
-    assert "another process uses this data directory" in command("node", "--config", cluster.folder / "n1.yaml").stderr
+    assert "another process is using this data directory" in command("node", "--config", cluster.folder / "n1.yaml").stderr
     cluster.configure("n1", data="other")
     assert "Address already in use" in command("node", "--new", "--config", cluster.folder / "n1.yaml").stderr
 

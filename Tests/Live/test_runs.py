@@ -49,7 +49,7 @@ def test_more_reads_than_a_node_admits_at_once_are_repeated(tmp_path):
 def test_a_run_that_leaves_a_fault_out_says_so_and_does_not_pass(tmp_path):
     fault = "[{at: 1s, clock: {nodes: n1, step: 5s}}]"
     done, summary = run(tmp_path, duration="4s", faults=fault, expect="[safety]", **{"workload.stop": "4s"})
-    assert done.returncode == 2 and "leaves out `clock` faults" in done.stderr
+    assert done.returncode == 2 and "omits `clock` faults" in done.stderr
     assert summary["expectations"][-1]["name"] == "left_out"
 
 
@@ -92,12 +92,12 @@ def test_a_recording_is_repeated_to_the_digest_of_its_node(make, tmp_path):
     assert "whose 10 bytes were not replayed" in " ".join(replay(file).stdout.split())
     rest, changed = whole.replace(b"first", b"other"), b""
     file.write_bytes(rest)
-    assert "is damaged" in replay(file).stderr
+    assert "is corrupt" in replay(file).stderr
     while rest:
         end = 4 + struct.unpack_from("<I", rest)[0]
         changed, rest = changed + rest[:4] + frame(rest[36:end], rest[4:8]), rest[end:]
     file.write_bytes(changed)
-    assert "n1 acts differently in step" in replay(file).stderr
+    assert "n1 diverged in step" in replay(file).stderr
 
 
 def test_the_documentation_has_the_keys_and_its_first_example_works(tmp_path):
@@ -120,5 +120,5 @@ def test_the_benchmark_of_a_snapshot_has_each_phase(tmp_path):
 
 def test_the_benchmark_says_why_a_node_has_failed(tmp_path):
     done = command("--fsize=100000", LIVE, "bench", "--snapshot", "2", "--data", tmp_path, program="prlimit")
-    assert re.search(r"^error: n\d has failed; its last line is: .*File too large", done.stderr, re.M), done.stderr
+    assert re.search(r"^error: n\d failed; last output line: .*File too large", done.stderr, re.M), done.stderr
     assert done.returncode != 0 and not list(tmp_path.iterdir())

@@ -36,7 +36,7 @@ def test_the_queue_is_bounded_and_survives_a_crash(service, tmp_path):
     service.start("--queue", 2)
     jobs = [ENDLESS, {"scenario": SMALL, "kind": "live"}, {"scenario": SMALL, "kind": "sweep", "seeds": "1..5"}, ENDLESS]
     assert [service.post("/jobs", json=job).status_code for job in jobs] == [201, 201, 201, 429]
-    assert "another service uses it" in command("serve", "--data", tmp_path).stderr
+    assert "in use by another service" in command("serve", "--data", tmp_path).stderr
     eventually(workers)
     service.process.kill()
     eventually(lambda: not workers())
@@ -56,8 +56,8 @@ def test_a_job_cannot_use_the_machine_or_run_without_end(service, tmp_path):
     service.auth = ("anyone", token)
     server = (ROOT / "scenarios/servers/redis-steady.yaml").read_text()
     joined = "sweep: {vary: {cluster.policy.file+duration: [[/etc/passwd, 1s]]}}"
-    files = [(text, "reads no other files") for text in ("extends: /etc/passwd", "compose: /etc/passwd", "services: $HOME", joined)]
-    for scenario, reason in [(server, "runs no external programs"), *files]:
+    files = [(text, "does not read other files") for text in ("extends: /etc/passwd", "compose: /etc/passwd", "services: $HOME", joined)]
+    for scenario, reason in [(server, "does not run external programs"), *files]:
         assert reason in service.post("/jobs", json={"scenario": scenario}).json()["message"]
     assert service.post("/jobs", json=ENDLESS | {"seeds": "--help"}).status_code == 400
     assert service.post("/jobs", json=ENDLESS | {"knd": "sweep"}).status_code == 400
@@ -120,6 +120,6 @@ def test_the_page(service):
             page.screenshot(path=f"{folder}/service.png")
         page.get_by_role("button", name="Cancel").click()
         expect(page.locator("#job-3")).to_contain_text("canceled")
-        page.locator("#job-1").get_by_role("link", name="page").click()
-        expect(page.locator("body")).to_contain_text("held all 3 expectations")
+        page.locator("#job-1").get_by_role("link", name="report").click()
+        expect(page.locator("body")).to_contain_text("passed (3 checks)")
         assert not errors

@@ -68,7 +68,7 @@ def test_the_receiver_gets_what_the_files_of_runs_contain(receiver, tmp_path):
     folders = list(tmp_path.glob("*/*"))
     export = ["export", *folders, "--otlp", receiver.url, "--protocol", receiver.protocol]
     done = command(*export)
-    assert len(folders) == 2 and done.returncode == 0 and "trying again" in done.stderr, done.stderr
+    assert len(folders) == 2 and done.returncode == 0 and "retrying" in done.stderr, done.stderr
     for name, received in (("trace", receiver.traces), ("metrics", receiver.metrics)):
         stored = type(received)()
         for line in (line for folder in folders for line in open(folder / f"{name}.otlp.jsonl")):

@@ -125,7 +125,7 @@ def measure():
         before = SIZE.search(re.search(r"^# From (.*)$", text, re.M)[1]).groups()
         after = SIZE.search(re.search(r"^# to (.*)$", text, re.M)[1]).groups()
         runs = re.search(r"in ([\d,]+) runs", text)[1]
-        minimal, pinned = "Nothing can be left out" in text, "It fails with any seed." in text
+        minimal, pinned = "No single fault, operation or node can be removed" in text, "It fails with any seed." in text
         sizes.append((int(after[0]), int(after[1].replace(",", "")), seconds, minimal, pinned, int(before[0])))
         pairs = [f"{then} → {now}" for then, now in zip(before, after)]
         rows.append(f"| {name} | {hunt} | {' | '.join(pairs)} | {'yes' if minimal else 'no'} | {'yes' if pinned else 'no'} | {runs} | {seconds:.1f} |")

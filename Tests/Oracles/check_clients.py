@@ -55,7 +55,7 @@ def workload(client, name):
     plan = f"{{type: {name}, clients: 3, rate: 60/s, timeout: 2s, stop: 3s}}"
     expect = "[safety]" if model == "safety" else f"[safety, {model}]"
     status, summary, _ = run(client, duration="20s", workload=plan, faults="[]", expect=expect)
-    return None if "does not have these operations" in summary.get("error", "") else problems(status, summary)
+    return None if "does not support these operations" in summary.get("error", "") else problems(status, summary)
 
 
 tests = []

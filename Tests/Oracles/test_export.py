@@ -117,7 +117,7 @@ def test_the_receiver_says_when_to_retry(receiver, folder):
 def test_a_lasting_failure_ends_the_export(receiver, folder, status, headers):
     receiver.answers = [(status, headers, {"message": "no room"})]
     done = receiver.export(folder)
-    assert (done.returncode, len(receiver.requests)) == (74, 1) and f"answered {status} (no room)" in done.stderr
+    assert (done.returncode, len(receiver.requests)) == (74, 1) and f"returned HTTP {status} (no room)" in done.stderr
 
 
 @pytest.mark.parametrize("rejected, code", [("7", 74), (7, 74), (0, 0)])

@@ -73,10 +73,10 @@ def test_a_rule_that_could_not_fire_is_not_judged(tmp_path):
         "the metric faultline_raft_has_leeder does not exist": {"expr": "faultline_raft_has_leeder == 0"},
         'no run has a series for up{job="etcd"}': {"expr": 'up{job="etcd"} == 0'},
         "no run has a series for faultline_crdt_changes": {"expr": "faultline_crdt_changes == 0"},
-        "it waits for 5m": {"expr": "up == 0", "for": "5m"},
-        "it waits for 1h": {"expr": "up offset 1h == 0"},
+        "the rule waits for 5m": {"expr": "up == 0", "for": "5m"},
+        "the rule waits for 1h": {"expr": "up offset 1h == 0"},
         'no run has a series for r{job="etdc"}': {"expr": 'r{job="etdc"} == 0'},
-        "its window of 500ms": {"expr": "rate(faultline_messages_sent_total[500ms]) > 0"},
+        "the rule's window of 500ms": {"expr": "rate(faultline_messages_sent_total[500ms]) > 0"},
     }
     done = rehearse(tmp_path, [{"record": "r", "expr": "up"}] + [rule | {"alert": f"A{number}"} for number, rule in enumerate(reasons.values())])
     assert done.returncode == 2

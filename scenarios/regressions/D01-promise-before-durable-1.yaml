@@ -1,10 +1,10 @@
 # D01: A vote is answered before term and vote are on disk, so that a restart forgets it.
 #
-# hunt-partial broke promise-before-durable at 0.192 s on n1: n1 sent its vote for n2 in term 1 before that vote was durable: its disk held term 0 with no vote
+# hunt-partial failed: promise-before-durable violated at 0.192 s on n1: n1 sent its vote for n2 in term 1 before that vote was durable: its disk held term 0 with no vote
 #
 # From 0 faults, 0 operations, 3 nodes and 1 min 00 s of hunt-partial with seed 3790805993000001
 # to 0 faults, 0 operations, 2 nodes and 200 ms, in 189 runs.
-# Nothing can be left out of it: no fault, no operation, no node alone.
+# No single fault, operation or node can be removed.
 # It fails with any seed on the mutant D01, and passes on the core.
 faultline: 1
 name: d01-promise-before-durable-1

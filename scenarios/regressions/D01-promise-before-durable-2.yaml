@@ -1,10 +1,10 @@
 # D01: A vote is answered before term and vote are on disk, so that a restart forgets it.
 #
-# hunt-disks broke promise-before-durable at 0.165 s on n4: n4 sent its vote for n3 in term 1 before that vote was durable: its disk held term 0 with no vote
+# hunt-disks failed: promise-before-durable violated at 0.165 s on n4: n4 sent its vote for n3 in term 1 before that vote was durable: its disk held term 0 with no vote
 #
 # From 0 faults, 0 operations, 5 nodes and 1 min 00 s of hunt-disks with seed 776825821000001
 # to 0 faults, 0 operations, 2 nodes and 200 ms, in 164 runs.
-# Nothing can be left out of it: no fault, no operation, no node alone.
+# No single fault, operation or node can be removed.
 # It fails with any seed on the mutant D01, and passes on the core.
 faultline: 1
 name: d01-promise-before-durable-2

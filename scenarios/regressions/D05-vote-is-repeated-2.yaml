@@ -1,10 +1,10 @@
 # D05: A repeated vote request of the candidate that has this term's vote is refused.
 #
-# hunt-datagrams broke vote-is-repeated at 6.432 s on n2: n2 rejected the vote request of n3 in term 17, although it had already voted for n3 in that term
+# hunt-datagrams failed: vote-is-repeated violated at 6.432 s on n2: n2 rejected the vote request of n3 in term 17, although it had already voted for n3 in that term
 #
 # From 6 faults, 332 operations, 5 nodes and 1 min 00 s of hunt-datagrams with seed 3259230132000002
 # to 0 faults, 0 operations, 5 nodes and 200 ms, in 364 runs.
-# Nothing can be left out of it: no fault, no operation, no node alone.
+# No single fault, operation or node can be removed.
 # It fails with any seed on the mutant D05, and passes on the core.
 faultline: 1
 name: d05-vote-is-repeated-2

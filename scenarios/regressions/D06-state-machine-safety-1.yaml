@@ -1,10 +1,10 @@
 # D06: Who has entered a term for an election still tests the messages of leaders against the term before it, so that a stale leader is obeyed.
 #
-# hunt-disks broke state-machine-safety at 42.058 s on n1: n1 truncated its log to 1710 entries, although it had committed 1717 (and 1 more)
+# hunt-disks failed: state-machine-safety violated at 42.058 s on n1: n1 truncated its log to 1710 entries, although it had committed 1717 (and 1 more)
 #
 # From 43 faults, 2,269 operations, 5 nodes and 1 min 00 s of hunt-disks with seed 3042596970000015
 # to 2 faults, 3 operations, 3 nodes and 1.70 s, in 1131 runs.
-# Nothing can be left out of it: no fault, no operation, no node alone.
+# No single fault, operation or node can be removed.
 # It fails with any seed on the mutant D06, and passes on the core.
 faultline: 1
 name: d06-state-machine-safety-1

@@ -1,10 +1,10 @@
 # D13: The commit index is taken from a message as it is, so that a late message lowers it.
 #
-# hunt-datagrams broke commit-monotonicity at 0.579 s on n2: n2's commit index decreased from 3 to 1 (and 1 more)
+# hunt-datagrams failed: commit-monotonicity violated at 0.579 s on n2: n2's commit index decreased from 3 to 1 (and 1 more)
 #
 # From 0 faults, 3 operations, 5 nodes and 1 min 00 s of hunt-datagrams with seed 3671405907000001
 # to 0 faults, 1 operation, 3 nodes and 600 ms, in 429 runs.
-# Nothing can be left out of it: no fault, no operation, no node alone.
+# No single fault, operation or node can be removed.
 # It fails with any seed on the mutant D13, and passes on the core.
 faultline: 1
 name: d13-commit-monotonicity-1

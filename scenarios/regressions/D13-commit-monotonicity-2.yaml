@@ -1,10 +1,10 @@
 # D13: The commit index is taken from a message as it is, so that a late message lowers it.
 #
-# hunt-partial broke commit-monotonicity at 3.703 s on n1: n1's commit index decreased from 123 to 105 (and 1 more)
+# hunt-partial failed: commit-monotonicity violated at 3.703 s on n1: n1's commit index decreased from 123 to 105 (and 1 more)
 #
 # From 2 faults, 183 operations, 3 nodes and 1 min 00 s of hunt-partial with seed 3123260270000001
 # to 1 fault, 1 operation, 3 nodes and 1.20 s, in 544 runs.
-# Nothing can be left out of it: no fault, no operation, no node alone.
+# No single fault, operation or node can be removed.
 # It fails with any seed on the mutant D13, and passes on the core.
 faultline: 1
 name: d13-commit-monotonicity-2

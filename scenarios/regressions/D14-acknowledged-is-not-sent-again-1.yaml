@@ -1,10 +1,10 @@
 # D14: A stale rejection moves nextIndex down to matchIndex or below.
 #
-# hunt-datagrams broke acknowledged-is-not-sent-again at 0.594 s on n5: n5 sent n4 an AppendEntries with prevLogIndex 3, although n4 had already acknowledged entry 4
+# hunt-datagrams failed: acknowledged-is-not-sent-again violated at 0.594 s on n5: n5 sent n4 an AppendEntries with prevLogIndex 3, although n4 had already acknowledged entry 4
 #
 # From 0 faults, 4 operations, 5 nodes and 1 min 00 s of hunt-datagrams with seed 2516338434000001
 # to 0 faults, 1 operation, 4 nodes and 600 ms, in 1062 runs.
-# Nothing can be left out of it: no fault, no operation, no node alone.
+# No single fault, operation or node can be removed.
 # It fails with any seed on the mutant D14, and passes on the core.
 faultline: 1
 name: d14-acknowledged-is-not-sent-again-1

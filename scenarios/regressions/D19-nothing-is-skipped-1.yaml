@@ -1,10 +1,10 @@
 # D19: A new leader sets nextIndex and matchIndex after it has appended to its log.
 #
-# hunt-partial broke nothing-is-skipped at 0.207 s on n3: n3 sent n1 an AppendEntries with prevLogIndex 1, but had never sent it entry 1 of its own term (and 1 more)
+# hunt-partial failed: nothing-is-skipped violated at 0.207 s on n3: n3 sent n1 an AppendEntries with prevLogIndex 1, but had never sent it entry 1 of its own term (and 1 more)
 #
 # From 0 faults, 0 operations, 3 nodes and 1 min 00 s of hunt-partial with seed 225712202000001
 # to 0 faults, 0 operations, 2 nodes and 200 ms, in 150 runs.
-# Nothing can be left out of it: no fault, no operation, no node alone.
+# No single fault, operation or node can be removed.
 # It fails with any seed on the mutant D19, and passes on the core.
 faultline: 1
 name: d19-nothing-is-skipped-1

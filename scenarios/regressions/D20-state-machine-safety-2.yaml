@@ -1,10 +1,10 @@
 # D20: The commit index of a message is bounded by the end of the log and not by what is known to match.
 #
-# hunt-datagrams broke state-machine-safety at 10.148 s on n1: n1 committed its log up to entry 464, but its entry 448 differs from the one that was committed before (and 1 more)
+# hunt-datagrams failed: state-machine-safety violated at 10.148 s on n1: n1 committed its log up to entry 464, but its entry 448 differs from the one that was committed before (and 1 more)
 #
 # From 10 faults, 558 operations, 5 nodes and 1 min 00 s of hunt-datagrams with seed 47744395000002
 # to 2 faults, 1 operation, 5 nodes and 1.60 s, in 1941 runs.
-# Nothing can be left out of it: no fault, no operation, no node alone.
+# No single fault, operation or node can be removed.
 # It fails with any seed on the mutant D20, and passes on the core.
 faultline: 1
 name: d20-state-machine-safety-2

@@ -1,10 +1,10 @@
 # D22: A follower acknowledges entries before they are durable.
 #
-# hunt-partial broke promise-before-durable at 0.163 s on n3: n3 acknowledged entry 1 in term 1 before both were durable: its disk held term 0 and the log up to entry 0
+# hunt-partial failed: promise-before-durable violated at 0.163 s on n3: n3 acknowledged entry 1 in term 1 before both were durable: its disk held term 0 and the log up to entry 0
 #
 # From 0 faults, 0 operations, 3 nodes and 1 min 00 s of hunt-partial with seed 1180393074000001
 # to 0 faults, 0 operations, 2 nodes and 200 ms, in 193 runs.
-# Nothing can be left out of it: no fault, no operation, no node alone.
+# No single fault, operation or node can be removed.
 # It fails with any seed on the mutant D22, and passes on the core.
 faultline: 1
 name: d22-promise-before-durable-1

@@ -1,10 +1,10 @@
 # D23: The answer to an empty AppendEntries does not wait for the entries that are still being written.
 #
-# hunt-clocks broke promise-before-durable at 0.544 s on n3: n3 acknowledged entry 2 in term 1 before both were durable: its disk held term 1 and the log up to entry 1
+# hunt-clocks failed: promise-before-durable violated at 0.544 s on n3: n3 acknowledged entry 2 in term 1 before both were durable: its disk held term 1 and the log up to entry 1
 #
 # From 0 faults, 3 operations, 5 nodes and 1 min 00 s of hunt-clocks with seed 3887661285000001
 # to 0 faults, 1 operation, 3 nodes and 600 ms, in 534 runs.
-# Nothing can be left out of it: no fault, no operation, no node alone.
+# No single fault, operation or node can be removed.
 # It fails with any seed on the mutant D23, and passes on the core.
 faultline: 1
 name: d23-promise-before-durable-2

@@ -1,10 +1,10 @@
 # D23: The answer to an empty AppendEntries does not wait for the entries that are still being written.
 #
-# hunt-datagrams broke promise-before-durable at 0.765 s on n3: n3 acknowledged entry 16 in term 1 before both were durable: its disk held term 1 and the log up to entry 15
+# hunt-datagrams failed: promise-before-durable violated at 0.765 s on n3: n3 acknowledged entry 16 in term 1 before both were durable: its disk held term 1 and the log up to entry 15
 #
 # From 0 faults, 17 operations, 5 nodes and 1 min 00 s of hunt-datagrams with seed 2931325490000002
 # to 0 faults, 1 operation, 5 nodes and 800 ms, in 630 runs.
-# Nothing can be left out of it: no fault, no operation, no node alone.
+# No single fault, operation or node can be removed.
 # It fails with any seed on the mutant D23, and passes on the core.
 faultline: 1
 name: d23-promise-before-durable-3

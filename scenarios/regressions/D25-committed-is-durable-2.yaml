@@ -1,10 +1,10 @@
 # D25: A leader counts its own copy before it is durable.
 #
-# hunt-datagrams broke committed-is-durable at 0.732 s on n2: n2 committed entry 15 in term 1 while it was durable only on two followers, and not on n2 itself; a quorum is 3 of 5
+# hunt-datagrams failed: committed-is-durable violated at 0.732 s on n2: n2 committed entry 15 in term 1 while it was durable only on two followers, and not on n2 itself; a quorum is 3 of 5
 #
 # From 0 faults, 13 operations, 5 nodes and 1 min 00 s of hunt-datagrams with seed 1139886718000002
 # to 0 faults, 0 operations, 2 nodes and 800 ms, in 295 runs.
-# Nothing can be left out of it: no fault, no operation, no node alone.
+# No single fault, operation or node can be removed.
 # It fails with any seed on the mutant D25, and passes on the core.
 faultline: 1
 name: d25-committed-is-durable-2

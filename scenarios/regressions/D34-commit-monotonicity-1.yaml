@@ -1,10 +1,10 @@
 # D34: An older snapshot is installed over newer state.
 #
-# hunt-datagrams broke commit-monotonicity at 2.77 s on n2: n2's commit index decreased from 124 to 121 (and 2 more)
+# hunt-datagrams failed: commit-monotonicity violated at 2.77 s on n2: n2's commit index decreased from 124 to 121 (and 2 more)
 #
 # From 0 faults, 157 operations, 5 nodes and 1 min 00 s of hunt-datagrams with seed 66
 # to 0 faults, 3 operations, 5 nodes and 2.60 s, in 2323 runs.
-# Nothing can be left out of it: no fault, no operation, no node alone.
+# No single fault, operation or node can be removed.
 # It fails with any seed on the mutant D34, and passes on the core.
 faultline: 1
 name: d34-commit-monotonicity-1

@@ -1,10 +1,10 @@
 # D40: The joint configuration is left before its entry is committed.
 #
-# hunt-members broke changes-wait at 2.191 s on n2: n2 appended a configuration as leader of term 1 before the previous one at entry 57 was committed; its commit index was 56
+# hunt-members failed: changes-wait violated at 2.191 s on n2: n2 appended a configuration as leader of term 1 before the previous one at entry 57 was committed; its commit index was 56
 #
 # From 1 fault, 68 operations, 6 nodes and 1 min 00 s of hunt-members with seed 3320173444000001
 # to 1 fault, 0 operations, 2 nodes and 2.10 s, in 272 runs.
-# Nothing can be left out of it: no fault, no operation, no node alone.
+# No single fault, operation or node can be removed.
 # It fails with any seed on the mutant D40, and passes on the core.
 faultline: 1
 name: d40-changes-wait-1

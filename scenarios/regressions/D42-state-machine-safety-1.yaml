@@ -1,10 +1,10 @@
 # D42: A learner becomes a voter by a snapshot.
 #
-# hunt-members broke state-machine-safety at 12.105 s on n6: n6 stored a snapshot up to entry 375 whose configuration differs from the committed one at that entry
+# hunt-members failed: state-machine-safety violated at 12.105 s on n6: n6 stored a snapshot up to entry 375 whose configuration differs from the committed one at that entry
 #
 # From 25 faults, 558 operations, 6 nodes and 1 min 00 s of hunt-members with seed 1324621833000001
 # to 1 fault, 3 operations, 5 nodes and 1.30 s, in 813 runs.
-# Nothing can be left out of it: no fault, no operation, no node alone.
+# No single fault, operation or node can be removed.
 # It fails with any seed on the mutant D42, and passes on the core.
 faultline: 1
 name: d42-state-machine-safety-1

@@ -1,10 +1,10 @@
 # D46b: The results of clients' requests are left out of the snapshot.
 #
-# hunt-disks broke state-machine-safety at 4.14 s on n3: n3's store after entry 151 differs from another server's store after that entry
+# hunt-disks failed: state-machine-safety violated at 4.14 s on n3: n3's store after entry 151 differs from another server's store after that entry
 #
 # From 1 fault, 204 operations, 5 nodes and 1 min 00 s of hunt-disks with seed 3
 # to 1 fault, 23 operations, 3 nodes and 4.10 s, in 6099 runs.
-# Nothing can be left out of it: no fault, no operation, no node alone.
+# No single fault, operation or node can be removed.
 # It fails with any seed on the mutant D46b, and passes on the core.
 faultline: 1
 name: d46b-state-machine-safety-1

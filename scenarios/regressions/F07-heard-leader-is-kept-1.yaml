@@ -1,10 +1,10 @@
 # F07: A server that has come to a term without a word of who campaigns in it votes there though it hears a leader, whose lease rests on that it does not.
 #
-# hunt-datagrams broke heard-leader-is-kept at 3.228 s on n4: n4 granted n3 a vote for term 2, only 4.39 ms after it had heard from its leader; it should grant none within the minimum election timeout of 196 ms
+# hunt-datagrams failed: heard-leader-is-kept violated at 3.228 s on n4: n4 granted n3 a vote for term 2, only 4.39 ms after it had heard from its leader; it should grant none within the minimum election timeout of 196 ms
 #
 # From 1 fault, 145 operations, 5 nodes and 1 min 00 s of hunt-datagrams with seed 7
 # to 1 fault, 28 operations, 3 nodes and 3.10 s, in 12091 runs.
-# Nothing can be left out of it: no fault, no operation, no node alone.
+# No single fault, operation or node can be removed.
 # It fails with any seed on the mutant F07, and passes on the core.
 faultline: 1
 name: f07-heard-leader-is-kept-1

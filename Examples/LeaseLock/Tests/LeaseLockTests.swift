@@ -25,5 +25,5 @@ func noMargin() async throws {
       found.append("\(error)")
     }
   }
-  #expect(found.contains { $0.contains("“one node has the lock” was broken") })
+  #expect(found.contains { $0.contains("“one node has the lock” was violated") })
 }

@@ -1,17 +1,17 @@
 import CFaultlineZlib
 
-/// Gzip compression for a run's files (RFC 1952). The header contains no time and no operating system, so that equal
-/// input gives equal output.
+/// Gzip compression (RFC 1952) for a run's output files. The header has no timestamp or operating system, so the
+/// output is deterministic.
 package enum Gzip {
-  /// - Precondition: `bytes` has less than 2³² − 1 bytes, which is true for all files of a run.
+  /// Compresses `bytes`, which must be shorter than 2³² − 1 bytes. All output files of a run are below this limit.
   package static func compressed(_ bytes: [UInt8]) -> [UInt8] {
     var stream = z_stream()
-    precondition(faultline_gzip_begin(&stream) == Z_OK, "zlib has no memory")
+    precondition(faultline_gzip_begin(&stream) == Z_OK, "zlib is out of memory")
     defer { deflateEnd(&stream) }
-    precondition(bytes.count < Int(UInt32.max), "a file of a run has less than 4 GiB")
-    let room = Int(deflateBound(&stream, UInt(bytes.count)))
-    guard let output = stream.run(deflate, on: bytes, room: room) else {
-      preconditionFailure("the bound is an upper bound")
+    precondition(bytes.count < Int(UInt32.max), "gzip input must be smaller than 4 GiB")
+    let capacity = Int(deflateBound(&stream, UInt(bytes.count)))
+    guard let output = stream.run(deflate, on: bytes, capacity: capacity) else {
+      preconditionFailure("the compressed output exceeded deflateBound")
     }
     return output
   }
@@ -19,10 +19,11 @@ package enum Gzip {
   /// The first bytes of every gzip file.
   package static let magic: [UInt8] = [0x1F, 0x8B]
 
-  /// nil if the input is not one or more complete gzip files, or if it contains more than 4 GiB.
+  /// Decompresses one or more concatenated gzip files. Returns nil if the input is invalid, truncated or expands to
+  /// more than 4 GiB.
   package static func decompressed(_ bytes: [UInt8]) -> [UInt8]? {
     var stream = z_stream()
-    precondition(faultline_gunzip_begin(&stream) == Z_OK, "zlib has no memory")
+    precondition(faultline_gunzip_begin(&stream) == Z_OK, "zlib is out of memory")
     defer { inflateEnd(&stream) }
     guard bytes.count < Int(UInt32.max) else { return nil }
     var input = bytes

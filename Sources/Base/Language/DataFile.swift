@@ -1,7 +1,7 @@
-/// A file with data that a scenario names, such as a trace of load. Written scenarios have its digest, so that a replay or a
-/// continued sweep notices that the file has changed.
+/// A data file that a scenario references, such as a load trace. Serialized scenarios include the file's digest, so
+/// that a replay or a resumed sweep detects changes to the file.
 package struct DataFile: Hashable, Sendable {
-  /// Absolute.
+  /// The absolute path of the file.
   package let path: String
   package let digest: String
 
@@ -10,12 +10,12 @@ package struct DataFile: Hashable, Sendable {
     self.digest = digest
   }
 
-  /// The keys of the map that names the file.
+  /// The scenario keys of a file reference.
   package static let keys = ["file", "digest"]
 
-  package var written: Spelling.Pairs { [("file", Spelling.quoted(path)), ("digest", Spelling.quoted(digest))] }
+  package var written: CanonicalYAML.Pairs { [("file", CanonicalYAML.quoted(path)), ("digest", CanonicalYAML.quoted(digest))] }
 
-  /// - Parameter others: further keys of the map.
+  /// Returns the JSON Schema of a file reference, with the additional keys in `others`.
   package static func schema(_ explanation: String, _ others: [(key: String, value: SchemaValue)] = [])
     -> SchemaValue
   {

@@ -6,10 +6,10 @@ extension Field {
     "a distribution: a duration, a range such as 1ms..5ms, or a map with "
     + alternatives(distributions)
 
-  /// Reads `1ms`, `1ms..5ms`, or a map whose key names the distribution.
+  /// Parses a distribution: `1ms`, `1ms..5ms`, or a map whose key is the distribution's name.
   package func distribution() throws(ScenarioError) -> Distribution {
-    if case .text(let text, _) = value.content, !value.isNothing {
-      do throws(Malformed) {
+    if case .text(let text, _) = value.content, !value.isNull {
+      do throws(QuantityError) {
         if let range = try Units.range(text) { return .uniform(range.low, range.high) }
         return .constant(try Units.duration(text))
       } catch { throw mismatch(expected: error.message) }
@@ -28,7 +28,7 @@ extension Field {
     }
   }
 
-  /// Reads two durations, `[1ms, 5ms]` or `1ms..5ms`. The first must be below the second.
+  /// Parses a duration range, `[1ms, 5ms]` or `1ms..5ms`. The lower bound must be less than the upper bound.
   package func durationRange() throws(ScenarioError) -> (low: Nanoseconds, high: Nanoseconds) {
     let expected = "two durations, such as [1ms, 5ms]"
     guard case .list(let ends) = value.content else {
@@ -56,7 +56,7 @@ extension Field {
     let deviation = try fields.required("deviation").positiveDuration()
     let low = try fields.optional("min")?.duration() ?? .zero
     // The mean and the deviation are at most ten years each, so the sum cannot overflow.
-    let high = try fields.optional("max")?.duration() ?? min(mean + deviation * 4, Units.longestDuration)
+    let high = try fields.optional("max")?.duration() ?? min(mean + deviation * 4, Units.maxDuration)
     guard low < high else {
       throw error("min is \(Units.text(low)) and max is \(Units.text(high)); expected min below max")
     }
@@ -78,7 +78,7 @@ extension Field {
 }
 
 extension Distribution {
-  /// A lower bound of all samples.
+  /// A lower bound on all samples.
   package var minimum: Nanoseconds {
     switch self {
     case .constant(let value): value

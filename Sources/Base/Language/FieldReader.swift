@@ -1,104 +1,107 @@
 import FaultlinePrimitives
 
-/// A map with a known set of keys. `init` rejects others, so that a misspelled key is not reported as missing.
+/// Reads a YAML map with a known set of keys. `init` rejects unknown keys, so that a misspelled key is not reported
+/// as missing.
 package struct FieldReader {
-  /// The map's path for messages, such as `network` or `cluster.raft`; empty for the whole file.
+  /// The map's path in error messages, such as `network` or `cluster.raft`; empty for the top level.
   package let name: String
-  private let called: String
-  package let place: Place
+  private let displayName: String
+  package let location: FileLocation
   private let entries: [Tree.Entry]
 
-  /// - Throws: if `tree` is no map, or has a key that is not in `keys`. Keys in `later` are reported as not available
-  ///   in this version.
+  /// Creates a reader for `tree`.
+  ///
+  /// - Throws: if `tree` is not a map or has a key that is not in `keys`. Keys in `later` are reported as not
+  ///   available in this version.
   package init(
     _ tree: Tree, name: String, keys: [String], later: [String] = [], whole: String = "the scenario"
   ) throws(ScenarioError) {
-    let called = name.isEmpty ? whole : name
+    let displayName = name.isEmpty ? whole : name
     guard case .map(let entries) = tree.content else {
       throw ScenarioError(
-        at: tree.place, "\(called): found \(tree.found); expected a map with \(alternatives(keys))")
+        at: tree.location, "\(displayName): found \(tree.found); expected a map with \(alternatives(keys))")
     }
     for entry in entries where !keys.contains(entry.key) {
       guard !later.contains(entry.key) else {
-        throw ScenarioError(at: entry.place, "\(quoted(entry.key)) is not available in this version")
+        throw ScenarioError(at: entry.location, "\(quoted(entry.key)) is not available in this version")
       }
-      let offer = suggestion(for: entry.key, among: keys)
+      let hint = suggestion(for: entry.key, among: keys)
       throw ScenarioError(
-        at: entry.place,
-        "unknown key \(quoted(entry.key)) in \(called)"
-          + (offer.isEmpty ? "; expected \(alternatives(keys))" : offer))
+        at: entry.location,
+        "unknown key \(quoted(entry.key)) in \(displayName)"
+          + (hint.isEmpty ? "; expected \(alternatives(keys))" : hint))
     }
     self.name = name
-    self.called = called
-    place = tree.place
+    self.displayName = displayName
+    location = tree.location
     self.entries = entries
   }
 
   package func optional(_ key: String) -> Field? {
     entries.first { $0.key == key }.map {
-      Field(name: name.isEmpty ? key : "\(name).\(key)", keyPlace: $0.place, value: $0.value)
+      Field(name: name.isEmpty ? key : "\(name).\(key)", keyLocation: $0.location, value: $0.value)
     }
   }
 
-  /// - Throws: if the key is missing; the error has the position of the map.
+  /// Returns the field for `key`. Throws an error at the map's source location if the key is missing.
   package func required(_ key: String) throws(ScenarioError) -> Field {
     guard let field = optional(key) else {
-      throw ScenarioError(at: place, "\(called) has no key '\(key)'; it is required")
+      throw ScenarioError(at: location, "\(displayName) has no key '\(key)'; it is required")
     }
     return field
   }
 
-  /// Returns the only key of `choices` that the map has. It is an error if it has none of them, or several.
+  /// Returns the one key of `choices` that is present. Throws if none or several are present.
   package func exactlyOne(of choices: [String]) throws(ScenarioError) -> (key: String, field: Field) {
     var found: (key: String, field: Field)?
     for entry in entries where choices.contains(entry.key) {
       guard let field = optional(entry.key) else { continue }
       if let found {
         throw ScenarioError(
-          at: entry.place, "\(name) has both '\(found.key)' and '\(entry.key)'; expected one of them")
+          at: entry.location, "\(name) has both '\(found.key)' and '\(entry.key)'; expected one of them")
       }
       found = (entry.key, field)
     }
     guard let found else {
-      throw ScenarioError(at: place, "\(name) has none of \(alternatives(choices)); expected one")
+      throw ScenarioError(at: location, "\(name) has none of \(alternatives(choices)); expected one")
     }
     return found
   }
 }
 
-/// A value with the name and position of its key.
+/// A YAML value together with the name and source location of its key.
 package struct Field {
   package let name: String
-  package let keyPlace: Place
+  package let keyLocation: FileLocation
   package let value: Tree
 
-  package init(name: String, keyPlace: Place, value: Tree) {
+  package init(name: String, keyLocation: FileLocation, value: Tree) {
     self.name = name
-    self.keyPlace = keyPlace
+    self.keyLocation = keyLocation
     self.value = value
   }
 
-  /// An error about the value.
-  package func error(_ message: String) -> ScenarioError { ScenarioError(at: value.place, "\(name): \(message)") }
-  /// An error about the key, which should not be there or needs others.
-  package func keyError(_ message: String) -> ScenarioError { ScenarioError(at: keyPlace, "\(name): \(message)") }
+  /// Creates an error that points at the field's value.
+  package func error(_ message: String) -> ScenarioError { ScenarioError(at: value.location, "\(name): \(message)") }
+  /// Creates an error that points at the field's key, for a key that is not allowed or requires other keys.
+  package func keyError(_ message: String) -> ScenarioError { ScenarioError(at: keyLocation, "\(name): \(message)") }
   package func mismatch(expected: String) -> ScenarioError { error("found \(value.found); expected \(expected)") }
 
-  /// The keys and values of this map, in order; nil if this is no map.
+  /// The map's keys and values in source order; nil if the value is not a map.
   package var entries: [(key: String, field: Field)]? {
     guard case .map(let entries) = value.content else { return nil }
-    return entries.map { ($0.key, Field(name: "\(name).\($0.key)", keyPlace: $0.place, value: $0.value)) }
+    return entries.map { ($0.key, Field(name: "\(name).\($0.key)", keyLocation: $0.location, value: $0.value)) }
   }
 
-  /// Returns the value of a key in this map; nil if this is no map or has no such key.
+  /// Returns the nested field for `key`, or nil if the value is not a map or has no such key.
   package func inner(_ key: String) -> Field? { entries?.first { $0.key == key }?.field }
 
-  package func element(_ tree: Tree) -> Field { Field(name: name, keyPlace: tree.place, value: tree) }
+  package func element(_ tree: Tree) -> Field { Field(name: name, keyLocation: tree.location, value: tree) }
 
-  // MARK: Texts
+  // MARK: Strings
 
   package func text(_ expected: @autoclosure () -> String) throws(ScenarioError) -> String {
-    guard case .text(let text, _) = value.content, !value.isNothing else { throw mismatch(expected: expected()) }
+    guard case .text(let text, _) = value.content, !value.isNull else { throw mismatch(expected: expected()) }
     return text
   }
 
@@ -125,11 +128,11 @@ package struct Field {
 
   // MARK: Quantities
 
-  package func quantity<Value>(_ expected: String, _ parse: (String) throws(Malformed) -> Value)
+  package func quantity<Value>(_ expected: String, _ parse: (String) throws(QuantityError) -> Value)
     throws(ScenarioError) -> Value
   {
     let text = try text(expected)
-    do throws(Malformed) { return try parse(text) } catch { throw mismatch(expected: error.message) }
+    do throws(QuantityError) { return try parse(text) } catch { throw mismatch(expected: error.message) }
   }
 
   package func integer(in bounds: ClosedRange<UInt64>) throws(ScenarioError) -> UInt64 {
@@ -161,7 +164,7 @@ package struct Field {
     return elements.map(element)
   }
 
-  /// Returns the elements of a list, or the value itself if it is no list. An empty list is an error.
+  /// Returns the elements of a list, or the value itself if it is not a list. Throws if the list is empty.
   package func oneOrMore(_ expected: String) throws(ScenarioError) -> [Field] {
     guard case .list(let elements) = value.content else { return [self] }
     guard !elements.isEmpty else { throw error("found an empty list; expected \(expected)") }

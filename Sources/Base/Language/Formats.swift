@@ -1,12 +1,12 @@
 import FaultlinePrimitives
 
-// Formats of quantities, words and lists. Their errors say which values are accepted.
+// Formats for quantities, keywords and lists. Their error messages state the accepted values.
 
 extension Format where Value: FixedWidthInteger & Sendable {
   package static func integer(_ bounds: ClosedRange<Value>) -> Format {
     @Sendable func schema() -> SchemaValue {
       var schema: SchemaValue = ["type": "integer", "minimum": .number(Int(bounds.lowerBound))]
-      if let most = Int(exactly: bounds.upperBound) { schema.append("maximum", .number(most)) }
+      if let maximum = Int(exactly: bounds.upperBound) { schema.append("maximum", .number(maximum)) }
       return schema
     }
     return Format(
@@ -21,7 +21,7 @@ extension Format where Value: FixedWidthInteger & Sendable {
     Format(
       read: { field throws(ScenarioError) in
         Value(
-          try field.quantity("a size such as 64KiB") { text throws(Malformed) in try Units.size(text, in: bounds) })
+          try field.quantity("a size such as 64KiB") { text throws(QuantityError) in try Units.size(text, in: bounds) })
       },
       write: { Units.sizeText(UInt64($0)) }, schema: ScenarioSchema.reference("size"))
   }
@@ -30,7 +30,7 @@ extension Format where Value: FixedWidthInteger & Sendable {
   package static func parts(decimals: Int, _ bounds: ClosedRange<UInt64>, _ expected: String) -> Format {
     Format(
       read: { field throws(ScenarioError) in
-        let parts = try field.quantity(expected) { text throws(Malformed) in
+        let parts = try field.quantity(expected) { text throws(QuantityError) in
           try Units.parts(text, decimals: decimals)
         }
         guard bounds.contains(parts) else { throw field.mismatch(expected: expected) }
@@ -40,26 +40,26 @@ extension Format where Value: FixedWidthInteger & Sendable {
       schema: ScenarioSchema.reference("percentage"))
   }
 
-  /// A share from 1 % to 99 %, in parts per million.
+  /// A percentage from 1 % to 99 %, stored in parts per million.
   package static var threshold: Format { parts(decimals: 4, 10_000...990_000, "a percentage from 1% to 99%") }
 
-  /// A number without a unit, stored in thousandths. `least` and `most` are in thousandths too.
-  package static func thousandths(_ least: UInt64, _ most: UInt64, _ expected: String) -> Format {
+  /// A unitless number, stored in thousandths. `minimum` and `maximum` are also in thousandths.
+  package static func thousandths(_ minimum: UInt64, _ maximum: UInt64, _ expected: String) -> Format {
     Format(
       read: { field throws(ScenarioError) in
-        let value = try field.quantity("a number such as 1.6") { text throws(Malformed) in
-          try Units.thousandths(text, upTo: most)
+        let value = try field.quantity("a number such as 1.6") { text throws(QuantityError) in
+          try Units.thousandths(text, upTo: maximum)
         }
-        guard value >= least else { throw field.mismatch(expected: expected) }
+        guard value >= minimum else { throw field.mismatch(expected: expected) }
         return Value(value)
       },
       write: { Units.decimalText(UInt64($0), scale: 3) },
-      schema: ["type": "number", "minimum": .number(Int(least / 1_000)), "maximum": .number(Int(most / 1_000))])
+      schema: ["type": "number", "minimum": .number(Int(minimum / 1_000)), "maximum": .number(Int(maximum / 1_000))])
   }
 }
 
 extension Format<Int64> {
-  /// The error of a clock's rate, or the assumed maximum of it, in parts per million.
+  /// A clock drift rate, or its assumed maximum, in parts per million.
   package static let clockError = parts(decimals: 4, 0...500_000, "a percentage from 0% to 50%, such as 0.1%")
 }
 
@@ -88,7 +88,7 @@ extension Format<Nanoseconds> {
     positiveDuration.checked { time, field throws(ScenarioError) in
       guard !bounds.contains(time) else { return }
       throw field.mismatch(
-        expected: "a time from \(Units.text(bounds.lowerBound)) to \(Units.text(bounds.upperBound))")
+        expected: "a duration from \(Units.text(bounds.lowerBound)) to \(Units.text(bounds.upperBound))")
     }
   }
 }
@@ -107,7 +107,7 @@ extension Format<Range<Nanoseconds>> {
 
 extension Format<Distribution> {
   package static let distribution = Format(
-    read: { field throws(ScenarioError) in try field.distribution() }, write: Spelling.distribution,
+    read: { field throws(ScenarioError) in try field.distribution() }, write: CanonicalYAML.distribution,
     schema: ScenarioSchema.reference("distribution"))
 }
 
@@ -131,9 +131,9 @@ extension Format where Value: CaseIterable & RawRepresentable<String> & Sendable
 }
 
 extension Format {
-  /// A list of at least one word.
+  /// A non-empty list of keywords.
   ///
-  /// - Parameter what: completes "expected a list of".
+  /// - Parameter what: the plural noun that follows "expected a list of" in error messages.
   package static func words<Word: CaseIterable & RawRepresentable<String> & Sendable>(_ what: String) -> Format
   where Value == [Word] {
     Format(
@@ -143,12 +143,12 @@ extension Format {
         guard !words.isEmpty else { throw field.mismatch(expected: "a list of \(what)") }
         return words
       },
-      write: { Spelling.list($0.map(\.rawValue)) }, schema: ["type": "array", "items": Format<Word>.word.schema])
+      write: { CanonicalYAML.list($0.map(\.rawValue)) }, schema: ["type": "array", "items": Format<Word>.word.schema])
   }
 }
 
 extension Format where Value: Equatable & Sendable {
-  /// One of several values, each of which has a word.
+  /// A keyword that selects one of several values.
   package static func word(_ words: KeyValuePairs<String, Value>) -> Format {
     let pairs = words.map { (word: $0.key, value: $0.value) }
     return Format(
@@ -163,8 +163,8 @@ extension Format where Value: Equatable & Sendable {
 }
 
 extension Format {
-  /// The same format, extended by a word that stands for nil.
-  package func orNothing(_ word: String) -> Format<Value?> {
+  /// Returns a format that also accepts `word`, which is parsed as nil.
+  package func orNil(_ word: String) -> Format<Value?> {
     Format<Value?>(
       read: { field throws(ScenarioError) in
         if case .text(word, plain: true) = field.value.content { return nil }
@@ -175,30 +175,30 @@ extension Format {
 }
 
 extension Format<[String: String]> {
-  /// A map with any keys, and texts as values.
+  /// A map from arbitrary keys to strings.
   package static let texts = Format(
     read: { field throws(ScenarioError) in
       guard let entries = field.entries else { throw field.mismatch(expected: "a map such as {LOG_LEVEL: debug}") }
       var texts: [String: String] = [:]
-      for (key, value) in entries { texts[key] = try value.text("a text") }
+      for (key, value) in entries { texts[key] = try value.text("a string") }
       return texts
     },
     write: { texts in
-      Spelling.map(texts.sorted { $0.key < $1.key }.map { (Spelling.quoted($0.key), Spelling.quoted($0.value)) })
+      CanonicalYAML.map(texts.sorted { $0.key < $1.key }.map { (CanonicalYAML.quoted($0.key), CanonicalYAML.quoted($0.value)) })
     },
     schema: ["type": "object", "additionalProperties": ["type": ["string", "number", "boolean"]]])
 }
 
 extension Format<String> {
   package static let text = Format(
-    read: { field throws(ScenarioError) in try field.text("a text") }, write: Spelling.quoted,
+    read: { field throws(ScenarioError) in try field.text("a string") }, write: CanonicalYAML.quoted,
     schema: ["type": "string"])
 }
 
 extension Format<[String]> {
-  /// One text, or a list of any number.
+  /// A single string or a possibly empty list of strings.
   ///
-  /// - Parameter read: reads and checks one element.
+  /// - Parameter read: parses and validates one element.
   package static func list(
     _ expected: String,
     _ read: @escaping @Sendable (Field) throws(ScenarioError) -> String = Format<String>.text.read
@@ -208,7 +208,7 @@ extension Format<[String]> {
         if case .list(let elements) = field.value.content, elements.isEmpty { return [] }
         return try field.oneOrMore(expected).map(read)
       },
-      write: { Spelling.list($0.map(Spelling.quoted)) },
+      write: { CanonicalYAML.list($0.map(CanonicalYAML.quoted)) },
       schema: ["type": ["string", "array"], "items": ["type": "string"]])
   }
 }

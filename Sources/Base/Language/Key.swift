@@ -1,15 +1,16 @@
-/// How values of one type are read from a scenario, written to it, and described in the JSON Schema.
+/// Defines how scenario values of one type are parsed, serialized and described in the JSON Schema.
 package struct Format<Value>: Sendable {
-  /// - Throws: an error with the position, the value that was found, and what was expected.
+  /// Parses a value. Errors include the source location, the value found and what was expected.
   package let read: @Sendable (Field) throws(ScenarioError) -> Value
-  /// Returns canonical YAML on one line. Reading it gives an equal value.
+  /// Serializes a value as single-line canonical YAML that round-trips through `read`.
   package let write: @Sendable (Value) -> String
   private let makeSchema: @Sendable () -> SchemaValue
 
   /// A JSON Schema that accepts every value that `read` accepts, and possibly more.
   package var schema: SchemaValue { makeSchema() }
 
-  /// - Parameter schema: is only evaluated when it is needed. For a section it costs more than reading a scenario.
+  /// Creates a format. `schema` is evaluated lazily, because building a section's schema costs more than parsing a
+  /// scenario.
   package init(
     read: @escaping @Sendable (Field) throws(ScenarioError) -> Value, write: @escaping @Sendable (Value) -> String,
     schema: @autoclosure @escaping @Sendable () -> SchemaValue
@@ -21,7 +22,7 @@ package struct Format<Value>: Sendable {
 }
 
 extension Format {
-  /// The same format, for values that `check` accepts.
+  /// Returns a format that also validates each parsed value with `check`.
   package func checked(_ check: @escaping @Sendable (Value, Field) throws(ScenarioError) -> Void) -> Format {
     Format(
       read: { field throws(ScenarioError) in
@@ -33,8 +34,8 @@ extension Format {
   }
 }
 
-/// One key of a map in a scenario. This single declaration is the source for reading, writing, `--set`, suggestions,
-/// the JSON Schema, and the tables in docs/reference/scenarios.md.
+/// One key of a scenario map. This declaration is the single source for parsing, serialization, `--set`,
+/// suggestions, the JSON Schema and the tables in docs/reference/scenarios.md.
 ///
 /// ```swift
 /// Key("missed_hellos", \.missedHellos, .integer(1...100), "Consecutive missing hellos after which a link is down.")
@@ -44,22 +45,22 @@ package struct Key<Settings: Sendable>: Sendable {
   package let read: @Sendable (Field, inout Settings) throws(ScenarioError) -> Void
   /// Returns the value as YAML; nil if there is none.
   package let value: @Sendable (Settings) -> String?
-  /// Whether the key is written for these settings.
+  /// Whether the key is serialized for the given settings.
   private var isWritten: @Sendable (Settings) -> Bool = { _ in true }
-  /// Describes the default if it is not a single value.
+  /// A description of the default, if the default is not a constant.
   private(set) var otherwise: String?
   package private(set) var isRequired = false
   /// The page and section in `docs` with more information.
   private(set) var page: String?
-  // Descriptions are only made when they are needed, because the keys of a fault are built for each fault.
+  // Documentation is built lazily, because a fault's keys are rebuilt for every fault.
   private var makeExplanation: @Sendable () -> String
   private let makeSchema: @Sendable () -> SchemaValue
   private var makeRows: @Sendable () -> [KeyRow] = { [] }
 
-  /// A sentence for the documentation.
+  /// The key's description in the reference documentation.
   package var explanation: String { makeExplanation() }
   package var schema: SchemaValue { makeSchema() }
-  /// If the value is a map, its keys, for the documentation.
+  /// The documentation rows of the nested keys, if the value is a map.
   package var rows: [KeyRow] { makeRows() }
 
   package init<Value>(
@@ -69,7 +70,7 @@ package struct Key<Settings: Sendable>: Sendable {
     self.init(name, path, { _ in format }, explanation)
   }
 
-  /// Creates a key that is not written if its value is nil.
+  /// Creates an optional key, which is not serialized if its value is nil.
   package init<Value>(
     _ name: String, _ path: any WritableKeyPath<Settings, Value?> & Sendable, _ format: Format<Value>,
     _ explanation: String
@@ -80,8 +81,9 @@ package struct Key<Settings: Sendable>: Sendable {
       value: { $0[keyPath: path].map(format.write) })
   }
 
-  /// - Parameter format: returns the format. It is given the settings with all keys that were read before, or nil for
-  ///   the JSON Schema.
+  /// Creates a key whose format depends on earlier keys.
+  ///
+  /// - Parameter format: receives the settings parsed so far, or nil when the JSON Schema is generated.
   package init<Value>(
     _ name: String, _ path: any WritableKeyPath<Settings, Value> & Sendable,
     _ format: @escaping @Sendable (Settings?) -> Format<Value>, _ explanation: String
@@ -92,7 +94,7 @@ package struct Key<Settings: Sendable>: Sendable {
       value: { format($0).write($0[keyPath: path]) })
   }
 
-  /// Creates a key for a value that the settings contain in another form. It is not written if `get` returns nil.
+  /// Creates a key with a custom getter and setter. The key is not serialized if `get` returns nil.
   package init<Value>(
     _ name: String, _ format: Format<Value>, _ explanation: String, get: @escaping @Sendable (Settings) -> Value?,
     set: @escaping @Sendable (inout Settings, Value) -> Void
@@ -115,13 +117,13 @@ package struct Key<Settings: Sendable>: Sendable {
     self.value = value
   }
 
-  /// Creates a key that is only described here. Separate code reads and writes it.
+  /// Creates a key for the schema and documentation only. Separate code parses and serializes it.
   package init(_ name: String, _ schema: @autoclosure @escaping @Sendable () -> SchemaValue, _ explanation: String)
   {
     self.init(name, explanation, schema: schema, read: { _, _ in }, value: { _ in nil })
   }
 
-  /// Creates a key for a section that is only described here. Separate code reads and writes it.
+  /// Creates a section key for the schema and documentation only. Separate code parses and serializes it.
   package init<Other>(_ name: String, _ section: @autoclosure @escaping @Sendable () -> Section<Other>) {
     self.init(name, section().schema, "")
     makeExplanation = { section().explanation }
@@ -133,11 +135,11 @@ package struct Key<Settings: Sendable>: Sendable {
     self.init(
       name, section.explanation, schema: { section.schema },
       read: { field, settings throws(ScenarioError) in settings = try section.read(field, over: settings) },
-      value: { Spelling.map(section.write($0)) })
+      value: { CanonicalYAML.map(section.write($0)) })
     makeRows = { section.rows }
   }
 
-  /// The same, but the value may also be `off` or `on`.
+  /// Creates a key whose value is `off`, `on`, or a map whose keys set properties of the same settings.
   package init(
     _ name: String, isOn: any WritableKeyPath<Settings, Bool> & Sendable, within section: Section<Settings>
   ) {
@@ -156,7 +158,7 @@ package struct Key<Settings: Sendable>: Sendable {
     makeRows = { section.rows }
   }
 
-  /// Returns the same key for outer settings that contain these.
+  /// Adapts the key to an outer settings type that contains `Settings` at `path`.
   package func within<Outer>(_ path: any WritableKeyPath<Outer, Settings> & Sendable) -> Key<Outer> {
     let read = read
     let value = value
@@ -166,20 +168,24 @@ package struct Key<Settings: Sendable>: Sendable {
       read: { field, outer throws(ScenarioError) in try read(field, &outer[keyPath: path]) },
       value: { value($0[keyPath: path]) })
     key.isWritten = { isWritten($0[keyPath: path]) }
-    (key.otherwise, key.isRequired, key.page, key.makeRows) = (otherwise, isRequired, page, makeRows)
+    key.otherwise = otherwise
+    key.isRequired = isRequired
+    key.page = page
+    key.makeRows = makeRows
     return key
   }
 
-  /// Returns the value as YAML; nil if the key is not to be written.
+  /// Serializes the value as YAML. Returns nil if the key should be omitted.
   package func write(_ settings: Settings) -> String? { isWritten(settings) ? value(settings) : nil }
 
-  /// Writes the key only if `isWritten` returns true, because the reader would otherwise reject it or not need it.
+  /// Serializes the key only if `isWritten` returns true. Use this for keys that are invalid or redundant with some
+  /// settings.
   package func written(if isWritten: @escaping @Sendable (Settings) -> Bool) -> Key {
     changed { $0.isWritten = isWritten }
   }
   package var required: Key { changed { $0.isRequired = true } }
-  /// - Parameter words: describe the default in the documentation, such as "as `check_quorum`".
-  package func otherwise(_ words: String) -> Key { changed { $0.otherwise = words } }
+  /// Sets the description of the default value in the documentation, such as "same as `check_quorum`".
+  package func otherwise(_ description: String) -> Key { changed { $0.otherwise = description } }
   package func page(_ page: String) -> Key { changed { $0.page = page } }
 
   /// Lists the keys of `section` in the documentation, for a key whose value is a map.
@@ -196,12 +202,13 @@ package struct Key<Settings: Sendable>: Sendable {
 
 /// The keys of one map in a scenario.
 package struct Section<Settings: Sendable>: Sendable {
-  /// A sentence for the documentation.
+  /// The section's description in the reference documentation.
   package let explanation: String
   package let standard: Settings
-  /// The keys, in the order in which they are read and written.
+  /// The keys in parsing and serialization order.
   package let keys: [Key<Settings>]
-  /// Applies rules that involve several keys. The `FieldReader` tells which keys the map has, and their positions.
+  /// Applies rules that involve several keys. The `FieldReader` provides the keys that are present and their source
+  /// locations.
   package let check: @Sendable (inout Settings, FieldReader) throws(ScenarioError) -> Void
 
   package init(
@@ -214,13 +221,15 @@ package struct Section<Settings: Sendable>: Sendable {
     self.check = check
   }
 
-  /// - Parameter base: the values of missing keys; `standard` if nil.
-  /// - Throws: the first problem. Unknown keys are reported before all others.
+  /// Parses the section from `field`.
+  ///
+  /// - Parameter base: the values for missing keys; nil uses the section's defaults.
+  /// - Throws: the first error found. Unknown keys are reported before other errors.
   package func read(_ field: Field, over base: Settings? = nil) throws(ScenarioError) -> Settings {
     try read(FieldReader(field.value, name: field.name, keys: names), over: base)
   }
 
-  /// The same, for a map that may have other keys too.
+  /// Parses the section's keys from a map that may also contain other keys.
   package func read(_ fields: FieldReader, over base: Settings? = nil) throws(ScenarioError) -> Settings {
     var settings = base ?? standard
     for key in keys {
@@ -232,23 +241,25 @@ package struct Section<Settings: Sendable>: Sendable {
     return settings
   }
 
-  package func write(_ settings: Settings) -> Spelling.Pairs {
+  package func write(_ settings: Settings) -> CanonicalYAML.Pairs {
     keys.compactMap { key in key.write(settings).map { (key.name, $0) } }
   }
 
   /// The format of a key whose value is this section.
   package var format: Format<Settings> {
     Format(
-      read: { field throws(ScenarioError) in try read(field) }, write: { Spelling.map(write($0)) }, schema: schema)
+      read: { field throws(ScenarioError) in try read(field) }, write: { CanonicalYAML.map(write($0)) }, schema: schema)
   }
 
-  // A key path of a generic type is made anew for each call.
+  // Uses a closure, because a key path into a generic type is instantiated on every call.
   package var names: [String] { keys.map { $0.name } }
 
-  // MARK: Descriptions
+  // MARK: Schema and documentation
 
   package var properties: [(key: String, value: SchemaValue)] { properties(hasDefaults: true) }
 
+  /// Returns the JSON Schema of each key.
+  ///
   /// - Parameter hasDefaults: whether missing keys get their default; false if they leave a setting unchanged.
   package func properties(hasDefaults: Bool) -> [(key: String, value: SchemaValue)] {
     keys.map { key in
@@ -267,12 +278,12 @@ package struct Section<Settings: Sendable>: Sendable {
     ScenarioSchema.map(explanation, required: keys.filter(\.isRequired).map(\.name), properties)
   }
 
-  /// The rows of the documentation's table. The keys of a nested map follow it, with its name as a prefix.
+  /// The rows of the section's documentation table. Nested keys follow their parent, prefixed with its name.
   package var rows: [KeyRow] {
     keys.flatMap { key in
       let text = key.value(standard).map { "`\($0)`" }
-      let usual = key.isRequired ? "required" : key.otherwise ?? (key.rows.isEmpty ? text ?? "none" : "below")
-      let row = KeyRow(name: key.name, usual: usual, explanation: key.explanation, page: key.page)
+      let defaultValue = key.isRequired ? "required" : key.otherwise ?? (key.rows.isEmpty ? text ?? "none" : "below")
+      let row = KeyRow(name: key.name, defaultValue: defaultValue, explanation: key.explanation, page: key.page)
       return [row]
         + key.rows.map { inner in
           var inner = inner
@@ -283,7 +294,7 @@ package struct Section<Settings: Sendable>: Sendable {
   }
 }
 
-/// Builds a list of keys. The compiler checks separate statements seconds faster than one array literal.
+/// Builds a list of keys. Separate statements type-check several seconds faster than one array literal.
 @resultBuilder
 package enum KeyList<Settings: Sendable> {
   package static func buildExpression(_ key: Key<Settings>) -> [Key<Settings>] { [key] }
@@ -292,16 +303,16 @@ package enum KeyList<Settings: Sendable> {
   package static func buildBlock(_ keys: [Key<Settings>]...) -> [Key<Settings>] { keys.reduce(into: [], +=) }
 }
 
-/// A row of the documentation's table of keys.
+/// A row of a key table in the reference documentation.
 package struct KeyRow: Sendable {
   package var name: String
   /// The default value, or a description of it.
-  package let usual: String
+  package let defaultValue: String
   package let explanation: String
   package let page: String?
 
   package var markdown: String {
-    let more = page.map { " See [\($0.split(separator: "#").first ?? "")](\($0))." } ?? ""
-    return "| `\(name)` | \(usual) | \(explanation)\(more) |"
+    let more = page.map { " See [\($0.split(separator: "#").first ?? "")](../\($0))." } ?? ""
+    return "| `\(name)` | \(defaultValue) | \(explanation)\(more) |"
   }
 }

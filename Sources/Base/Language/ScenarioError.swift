@@ -1,5 +1,5 @@
-/// A position in a file. Lines and columns count from 1; columns count Unicode scalars.
-package struct Place: Hashable, Sendable {
+/// A source location in a file. Lines and columns are 1-based; columns count Unicode scalars.
+package struct FileLocation: Hashable, Sendable {
   package let file: String
   package let line: Int
   package let column: Int
@@ -11,41 +11,41 @@ package struct Place: Hashable, Sendable {
   }
 }
 
-/// The error for a scenario that is rejected: where the problem is, what was found, and what was expected.
+/// An error in a scenario file: its source location, what was found and what was expected.
 package struct ScenarioError: Error, Hashable, Sendable, CustomStringConvertible {
   package let file: String
   package let line: Int
   package let column: Int
   package let message: String
 
-  package init(at place: Place, _ message: String) {
-    file = place.file
-    line = place.line
-    column = place.column
+  package init(at location: FileLocation, _ message: String) {
+    file = location.file
+    line = location.line
+    column = location.column
     self.message = message
   }
 
   package var description: String { "\(file):\(line):\(column): \(message)" }
 }
 
-/// Quotes up to `limit` characters of a text, without those that could break the line or control a terminal.
+/// Quotes up to `limit` characters of a string, replacing line breaks and other non-printing characters.
 package func quoted(_ text: String, limit: Int = 40) -> String {
-  var shown = ""
+  var escaped = ""
   var length = 0
   for scalar in text.unicodeScalars {
-    if length == limit { return "'\(shown)…'" }
+    if length == limit { return "'\(escaped)…'" }
     let invisible: Bool =
       switch scalar.properties.generalCategory {
       case .control, .format, .lineSeparator, .paragraphSeparator, .unassigned, .privateUse: true
       default: false
       }
-    shown.unicodeScalars.append(invisible ? "␣" : scalar)
+    escaped.unicodeScalars.append(invisible ? "␣" : scalar)
     length += 1
   }
-  return "'\(shown)'"
+  return "'\(escaped)'"
 }
 
-/// `a, b or c`.
+/// Joins words in the form `a, b or c`.
 package func alternatives(_ words: [String]) -> String {
   guard words.count > 1, let last = words.last else { return words.first ?? "" }
   return words.dropLast().joined(separator: ", ") + " or " + last
@@ -56,11 +56,12 @@ package func suggestion(for word: String, among candidates: some Sequence<String
   nearest(to: word, among: candidates).map { "; did you mean '\($0)'?" } ?? ""
 }
 
-/// Returns the candidate with the smallest edit distance to `word`, the first one on ties. If even that distance is
-/// above 1 and above a third of the longer word, returns the first candidate that begins with `word`, or nil.
+/// Returns the candidate with the smallest edit distance to `word`, preferring the first on ties. If that distance
+/// exceeds both 1 and a third of the longer word's length, returns the first candidate with the prefix `word`, or
+/// nil.
 package func nearest(to word: String, among candidates: some Sequence<String>) -> String? {
   let letters = Array(word.utf8)
-  // A word of this length is no misspelled key, and the cost of the distance is the product of the lengths.
+  // A longer word is not a misspelled key, and computing the edit distance takes quadratic time.
   guard letters.count <= 64 else { return nil }
   var best: (candidate: String, distance: Int)?
   for candidate in candidates {
@@ -91,7 +92,7 @@ private func editDistance(_ left: [UInt8], _ right: [UInt8]) -> Int {
   return previous[right.count]
 }
 
-extension Place {
-  /// The directory of the file, with a slash at its end; empty for the working directory.
+extension FileLocation {
+  /// The file's directory with a trailing slash; empty for the working directory.
   package var directory: String { file.lastIndex(of: "/").map { String(file[...$0]) } ?? "" }
 }

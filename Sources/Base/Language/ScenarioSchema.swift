@@ -1,4 +1,4 @@
-/// Builds the JSON Schema of the scenario format. The definitions that `reference` names stand under `$defs`.
+/// Builds the JSON Schema of the scenario format. `reference` points to definitions under `$defs`.
 package enum ScenarioSchema {
   package static func reference(_ name: String, _ description: String? = nil) -> SchemaValue {
     var pairs: [(key: String, value: SchemaValue)] = [("$ref", .text("#/$defs/\(name)"))]

@@ -1,4 +1,4 @@
-/// A JSON value whose keys keep their order, so that the text of the schema is always the same.
+/// A JSON value with ordered keys, so that the generated schema is deterministic.
 // `Sendable` is explicit because some debug builds fail with "circular reference" if the compiler has to infer it.
 package enum SchemaValue: Sendable {
   case text(String)
@@ -9,7 +9,7 @@ package enum SchemaValue: Sendable {
 
   package static func words(_ words: [String]) -> SchemaValue { .list(words.map(SchemaValue.text)) }
 
-  /// Converts a scalar of canonical YAML; returns nil for a map or a list.
+  /// Converts a canonical YAML scalar. Returns nil for a map or a list.
   package init?(plain text: String) {
     guard let first = text.first, first != "{", first != "[" else { return nil }
     self =

@@ -1,47 +1,47 @@
-/// A parsed YAML document: texts, lists and maps with their positions. Aliases are resolved. Scalars stay texts; the
-/// field that contains one decides whether it is a number or a duration.
+/// A parsed YAML document: scalars, lists and maps with their source locations. Aliases are resolved. Scalars
+/// remain strings until a field parses them, for example as a number or a duration.
 package struct Tree: Equatable, Sendable {
   package enum Content: Equatable, Sendable {
-    /// `plain` tells whether the text had no quotation marks.
+    /// A scalar. `plain` is true if it was unquoted.
     case text(String, plain: Bool)
     case list([Tree])
-    /// The entries, in the order of the file and without duplicate keys.
+    /// A map, with entries in source order and no duplicate keys.
     case map([Entry])
   }
 
   package struct Entry: Equatable, Sendable {
     package let key: String
-    package let place: Place
+    package let location: FileLocation
     package var value: Tree
 
-    package init(key: String, place: Place, value: Tree) {
+    package init(key: String, location: FileLocation, value: Tree) {
       self.key = key
-      self.place = place
+      self.location = location
       self.value = value
     }
   }
 
-  package let place: Place
+  package let location: FileLocation
   package var content: Content
   /// The number of nested levels below this one.
   package var height = 0
   /// The number of alias expansions in this tree, nested ones included.
   package var aliases = 0
 
-  package init(place: Place, content: Content) {
-    self.place = place
+  package init(location: FileLocation, content: Content) {
+    self.location = location
     self.content = content
   }
 
   /// Whether the value is missing or null: `key:`, `null` or `~`.
-  package var isNothing: Bool {
+  package var isNull: Bool {
     guard case .text(let text, plain: true) = content else { return false }
     return ["", "~", "null", "Null", "NULL"].contains(text)
   }
 
-  /// Describes the value for messages.
+  /// A short description of the value for error messages.
   package var found: String {
-    if isNothing { return "nothing" }
+    if isNull { return "nothing" }
     return switch content {
     case .text(let text, _): quoted(text)
     case .list: "a list"

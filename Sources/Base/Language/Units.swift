@@ -1,21 +1,21 @@
 import FaultlinePrimitives
 
-/// The error for a text that is not a valid quantity. The message says what was expected.
-package struct Malformed: Error {
+/// The error thrown for a string that is not a valid quantity. The message describes what was expected.
+package struct QuantityError: Error {
   package let message: String
 
   package init(message: String) { self.message = message }
 }
 
-/// Parses and formats quantities. They are integers of their smallest unit, and are computed in 128 bits from at most
-/// 19 digits, so that parsing neither overflows nor rounds.
+/// Parses and formats quantities, which are stored as integer multiples of their smallest unit. Parsing accepts at
+/// most 19 digits and uses 128-bit arithmetic, so it neither overflows nor rounds.
 package enum Units {
-  /// Ten Julian years.
-  package static let longestDuration = Nanoseconds.seconds(315_576_000)
+  /// The maximum duration in a scenario: ten Julian years.
+  package static let maxDuration = Nanoseconds.seconds(315_576_000)
 
   private typealias Unit = (name: String, size: UInt128)
 
-  // In texts, a value has the first unit that divides it.
+  // Formatting uses the first unit that divides the value exactly.
   private static let durationUnits: [Unit] = [
     ("d", 86_400_000_000_000), ("h", 3_600_000_000_000), ("m", 60_000_000_000), ("s", 1_000_000_000),
     ("ms", 1_000_000), ("us", 1_000), ("µs", 1_000), ("μs", 1_000), ("ns", 1),
@@ -30,7 +30,7 @@ package enum Units {
     ("GB/s", 1_000_000_000), ("MB/s", 1_000_000), ("kB/s", 1_000), ("B/s", 1),
   ]
 
-  /// - Precondition: `value > 0`.
+  /// Formats a positive value with the first unit that divides it exactly.
   private static func text(_ value: UInt64, in units: [Unit]) -> String {
     for unit in units where UInt128(value) % unit.size == 0 { return "\(UInt128(value) / unit.size)\(unit.name)" }
     return "\(value)"
@@ -52,7 +52,8 @@ package enum Units {
     }
   }
 
-  /// Removes a number such as `1.5` from the beginning of the text; nil if there is none, or one of over 19 digits.
+  /// Consumes a number such as `1.5` from the start of `text`. Returns nil if there is none or it has more than 19
+  /// digits.
   private static func decimal(_ text: inout Substring) -> Decimal? {
     var value = Decimal(digits: 0, scale: 0)
     let whole = text.prefix { $0.isASCII && $0.isNumber }
@@ -83,35 +84,35 @@ package enum Units {
     return fraction.isEmpty ? String(digits / power) : "\(digits / power).\(fraction)"
   }
 
-  package static func integer(_ text: String) throws(Malformed) -> UInt64 {
+  package static func integer(_ text: String) throws(QuantityError) -> UInt64 {
     guard !text.isEmpty, text.utf8.allSatisfy({ $0 >= 48 && $0 <= 57 }), let value = UInt64(text) else {
-      throw Malformed(message: "a whole number")
+      throw QuantityError(message: "a whole number")
     }
     return value
   }
 
   // MARK: Durations
 
-  /// Parses a number with its unit, or several with decreasing units, as in `1m30s`. The duration is at most ten years.
-  package static func duration(_ text: some StringProtocol) throws(Malformed) -> Nanoseconds {
+  /// Parses a duration of at most ten years, such as `10ms` or `1m30s`. Units must appear in decreasing order.
+  package static func duration(_ text: some StringProtocol) throws(QuantityError) -> Nanoseconds {
     var rest = Substring(text)
     var sum: UInt128 = 0
     var smallest = UInt128.max
     repeat {
-      guard let number = decimal(&rest) else { throw Malformed(message: "a duration such as 10ms or 2s") }
+      guard let number = decimal(&rest) else { throw QuantityError(message: "a duration such as 10ms or 2s") }
       let name = rest.prefix { !$0.isASCII || !$0.isNumber }
       rest = rest.dropFirst(name.count)
-      guard !name.isEmpty else { throw Malformed(message: "a duration with its unit: ns, us, ms, s, m, h or d") }
+      guard !name.isEmpty else { throw QuantityError(message: "a duration with a unit: ns, us, ms, s, m, h or d") }
       guard let unit = durationUnits.first(where: { $0.name == name })?.size, unit < smallest else {
-        throw Malformed(message: "a duration such as 10ms or 2s; its units are ns, us, ms, s, m, h and d")
+        throw QuantityError(message: "a duration such as 10ms or 2s; valid units are ns, us, ms, s, m, h and d")
       }
       guard let nanoseconds = number.whole(times: unit) else {
-        throw Malformed(message: "a duration of whole nanoseconds")
+        throw QuantityError(message: "a whole number of nanoseconds")
       }
       smallest = unit
       sum += nanoseconds
-      guard sum <= UInt128(longestDuration.count) else {
-        throw Malformed(message: "a duration of at most 10 years")
+      guard sum <= UInt128(maxDuration.count) else {
+        throw QuantityError(message: "a duration of at most 10 years")
       }
     } while !rest.isEmpty
     return Nanoseconds(Int64(sum))
@@ -121,34 +122,34 @@ package enum Units {
     duration.count > 0 ? text(UInt64(duration.count), in: durationUnits) : "0s"
   }
 
-  /// Parses a range such as `1ms..5ms`; returns nil if the text does not contain `..`.
-  package static func range(_ text: String) throws(Malformed) -> (low: Nanoseconds, high: Nanoseconds)? {
+  /// Parses a range such as `1ms..5ms`. Returns nil if the string does not contain `..`.
+  package static func range(_ text: String) throws(QuantityError) -> (low: Nanoseconds, high: Nanoseconds)? {
     let bytes = Array(text.utf8)
     guard let dots = bytes.indices.dropLast().first(where: { bytes[$0] == 46 && bytes[$0 + 1] == 46 }) else {
       return nil
     }
     let low = try duration(String(decoding: bytes[..<dots], as: UTF8.self))
     let high = try duration(String(decoding: bytes[(dots + 2)...], as: UTF8.self))
-    guard low < high else { throw Malformed(message: "a range whose lower end is below its upper end") }
+    guard low < high else { throw QuantityError(message: "a range whose lower bound is below its upper bound") }
     return (low, high)
   }
 
-  // MARK: Shares
+  // MARK: Percentages
 
-  /// Parses a percentage such as `0.1%`. With `decimals`, 100 % is `100 × 10^decimals`.
-  package static func parts(_ text: String, decimals: Int) throws(Malformed) -> UInt64 {
+  /// Parses a percentage such as `0.1%` into a fixed-point integer in which 100 % is `100 × 10^decimals`.
+  package static func parts(_ text: String, decimals: Int) throws(QuantityError) -> UInt64 {
     var rest = Substring(text)
-    guard let number = decimal(&rest), rest == "%" else { throw Malformed(message: "a percentage such as 0.1%") }
+    guard let number = decimal(&rest), rest == "%" else { throw QuantityError(message: "a percentage such as 0.1%") }
     var unit: UInt128 = 1
     for _ in 0..<decimals { unit *= 10 }
     guard let parts = number.whole(times: unit) else {
-      throw Malformed(message: "a percentage with at most \(decimals) decimals")
+      throw QuantityError(message: "a percentage with at most \(decimals) decimals")
     }
-    guard parts <= 100 * unit else { throw Malformed(message: "a percentage from 0% to 100%") }
+    guard parts <= 100 * unit else { throw QuantityError(message: "a percentage from 0% to 100%") }
     return UInt64(parts)
   }
 
-  package static func percentage(_ text: String) throws(Malformed) -> Ratio {
+  package static func percentage(_ text: String) throws(QuantityError) -> Ratio {
     let parts = try parts(text, decimals: 6)
     guard parts > 0 else { return .zero }
     var divisor = UInt64(100_000_000)
@@ -166,46 +167,46 @@ package enum Units {
   // MARK: Rates
 
   /// Parses `200/s`, `30/m` or `5/h`, up to a million per second, in thousandths of an operation per second.
-  package static func rate(_ text: String) throws(Malformed) -> UInt64 {
+  package static func rate(_ text: String) throws(QuantityError) -> UInt64 {
     var rest = Substring(text)
     let periods: [Substring: UInt128] = ["/s": 1, "/m": 60, "/h": 3600]
     guard let number = decimal(&rest), let seconds = periods[rest] else {
-      throw Malformed(message: "a rate such as 200/s or 30/m")
+      throw QuantityError(message: "a rate such as 200/s or 30/m")
     }
     guard let scaled = number.whole(times: 1000), scaled % seconds == 0 else {
-      throw Malformed(message: "a rate of whole thousandths of an operation a second")
+      throw QuantityError(message: "a rate that is a multiple of 0.001/s")
     }
     let rate = scaled / seconds
-    guard rate > 0, rate <= 1_000_000_000 else { throw Malformed(message: "a rate above 0 and up to 1000000/s") }
+    guard rate > 0, rate <= 1_000_000_000 else { throw QuantityError(message: "a rate above 0 and up to 1000000/s") }
     return UInt64(rate)
   }
 
   // MARK: Sizes
 
   /// Parses a size such as `64B`, `64kB` or `1MiB`. The result and `bounds` are in bytes.
-  package static func size(_ text: String, in bounds: ClosedRange<UInt64>) throws(Malformed) -> UInt64 {
+  package static func size(_ text: String, in bounds: ClosedRange<UInt64>) throws(QuantityError) -> UInt64 {
     var rest = Substring(text)
     guard let number = decimal(&rest), let unit = sizeUnits.first(where: { $0.name == rest })?.size else {
-      throw Malformed(message: "a size such as 64kB or 1MiB; its units are B, kB, MB, GB, KiB, MiB and GiB")
+      throw QuantityError(message: "a size such as 64kB or 1MiB; valid units are B, kB, MB, GB, KiB, MiB and GiB")
     }
-    guard let bytes = number.whole(times: unit) else { throw Malformed(message: "a size of whole bytes") }
+    guard let bytes = number.whole(times: unit) else { throw QuantityError(message: "a whole number of bytes") }
     guard bytes >= bounds.lowerBound, bytes <= bounds.upperBound else {
-      throw Malformed(message: "a size from \(sizeText(bounds.lowerBound)) to \(sizeText(bounds.upperBound))")
+      throw QuantityError(message: "a size from \(sizeText(bounds.lowerBound)) to \(sizeText(bounds.upperBound))")
     }
     return UInt64(bytes)
   }
 
   /// Parses a bandwidth such as `10MB/s`. The result is in bytes per second; the maximum is 1000 GB/s.
-  package static func bandwidth(_ text: String) throws(Malformed) -> UInt64 {
+  package static func bandwidth(_ text: String) throws(QuantityError) -> UInt64 {
     var rest = Substring(text)
     guard let number = decimal(&rest), let unit = bandwidthUnits.first(where: { $0.name == rest })?.size else {
-      throw Malformed(message: "a bandwidth such as 10MB/s; its units are B/s, kB/s, MB/s and GB/s")
+      throw QuantityError(message: "a bandwidth such as 10MB/s; valid units are B/s, kB/s, MB/s and GB/s")
     }
     guard let bytes = number.whole(times: unit) else {
-      throw Malformed(message: "a bandwidth of whole bytes a second")
+      throw QuantityError(message: "a whole number of bytes per second")
     }
     guard bytes >= 1, bytes <= 1_000_000_000_000 else {
-      throw Malformed(message: "a bandwidth from 1B/s to 1000GB/s")
+      throw QuantityError(message: "a bandwidth from 1B/s to 1000GB/s")
     }
     return UInt64(bytes)
   }
@@ -219,10 +220,10 @@ package enum Units {
   // MARK: Plain decimals
 
   /// Parses a number such as `0.99`. The result is in thousandths, from 0 to `limit`.
-  package static func thousandths(_ text: String, upTo limit: UInt64) throws(Malformed) -> UInt64 {
+  package static func thousandths(_ text: String, upTo limit: UInt64) throws(QuantityError) -> UInt64 {
     var rest = Substring(text)
     guard let number = decimal(&rest), rest.isEmpty, let value = number.whole(times: 1000), value <= limit else {
-      throw Malformed(message: "a number from 0 to \(decimalText(limit, scale: 3)) with at most 3 decimals")
+      throw QuantityError(message: "a number from 0 to \(decimalText(limit, scale: 3)) with at most 3 decimals")
     }
     return UInt64(value)
   }

@@ -12,7 +12,7 @@ public struct Violation: Hashable, Sendable {
   public let detail: String
 
   /// The maximum number of violations that a checker records. Only the first ones are of interest.
-  package static let most = 100
+  package static let maxRecorded = 100
 
   public init(invariant: StaticText, at: Instant, process: Int, detail: String) {
     self.invariant = invariant
@@ -31,18 +31,18 @@ public protocol Checker<Watched>: Sendable {
     _ input: Input<Watched>, effects: borrowing Effects<Watched>, program: borrowing Watched, process: Int,
     at now: Instant)
 
-  /// The process has crashed. Its memory and everything that was not durable are lost.
+  /// Called when a process crashes and loses its memory and all non-durable data.
   mutating func observeCrash(process: Int, at now: Instant)
 
-  /// The process's disk has silently lost data that it had reported as durable. Called before the process starts again
-  /// and finds out.
-  mutating func observeForgetting(process: Int)
+  /// Called when a process's disk silently lost data that it had reported as durable, before the process restarts
+  /// and detects the loss.
+  mutating func observeDataLoss(process: Int)
 
   /// Whether there is any violation. This is read after every event. If other modules use the checker, the property
   /// should be inlinable, because a call from there would copy the checker each time.
   var isViolated: Bool { get }
 
-  /// In the order in which they were found. The first one is the most important; a checker may stop after it.
+  /// The violations in the order they were found. The first is the most important; a checker may stop after it.
   var violations: [Violation] { get }
 
   /// A hint that the process will probably take a step soon, like `Program.prefetch(for:)`.
@@ -54,7 +54,7 @@ extension Checker {
   public func prefetch(process: Int) {}
 }
 
-/// For runs without a checker.
+/// A checker that does nothing, for runs without invariant checks.
 public struct NoChecker<Watched: Program>: Checker {
   @inlinable
   public init() {}
@@ -66,7 +66,7 @@ public struct NoChecker<Watched: Program>: Checker {
   @inlinable
   public mutating func observeCrash(process: Int, at now: Instant) {}
   @inlinable
-  public mutating func observeForgetting(process: Int) {}
+  public mutating func observeDataLoss(process: Int) {}
   @inlinable
   public var isViolated: Bool { false }
   public var violations: [Violation] { [] }

@@ -4,50 +4,50 @@ import FaultlineTelemetry
 /// An action of a process that runs the program `P`.
 public typealias Effect<P: Program> = ProgramEffect<P.Message, P.Record, P.Response>
 
-/// An action of a process. The type is generic over the program's parts and not over the program. An effect is copied
-/// and destroyed for every event, and would otherwise have to look up the program's associated types each time.
+/// An action of a process. The type is generic over the program's associated types instead of the program, because
+/// effects are copied and destroyed for every event and would otherwise need a run-time type lookup each time.
 public enum ProgramEffect<Message: Sendable, Record: Sendable, Response: Sendable>: Sendable {
-  /// `after`: the message is sent once this write is durable, and never if the write fails. `under`: the open span to
-  /// which the message belongs.
+  /// Sends a message. If `after` is set, the message is sent once that write is durable, and never if the write
+  /// fails. `under` is the open span that the message belongs to.
   case send(Message, to: Endpoint, after: WriteToken?, under: SpanKey?)
-  /// Sets the timer, or resets it, to fire once `after` has passed on the monotonic clock.
+  /// Sets or resets the timer to fire once `after` has elapsed on the monotonic clock.
   case setTimer(TimerID, after: Nanoseconds)
   case cancelTimer(TimerID)
   case append(Record, to: FileID)
-  /// Removes the records at position `keeping` and after it.
+  /// Removes all records from position `keeping` onward.
   case truncate(FileID, keeping: Int)
-  /// Removes the records before this position. The others keep their positions. If the file ends before it, the file
-  /// becomes empty, and the next record gets this position. After a crash, the records may be back unless a sync has
-  /// completed.
+  /// Removes the records before the given position; the remaining records keep their positions. If the file ends
+  /// earlier, it becomes empty and the next record gets this position. Removed records may reappear after a crash
+  /// unless a sync completed.
   case discard(FileID, before: Int)
   /// Replaces the file's content with this record, atomically: after a crash, the file has either the old or the new
   /// content.
   case replace(FileID, with: Record)
-  /// Makes all earlier file operations durable. `directory`: whether to sync the directory too. Without this, a crash
-  /// may remove a new file, or restore the old content of a replaced one.
+  /// Makes all earlier file operations durable. Unless `directory` is true, the directory is not synced, so a crash
+  /// may remove a new file or restore the old content of a replaced one.
   case sync(WriteToken, directory: Bool)
-  /// A client begins an operation that it has chosen itself, under a number that is unique in the run. `reply` ends it. A run
-  /// with such clients has no workload that generates requests.
+  /// Invokes an operation that the client generated itself, with an ID that is unique in the run. `reply` completes
+  /// it. Runs with such clients have no request-generating workload.
   case begin(RequestID, Boxed<Operation>)
-  /// A line that the process has written. A highlighted line is shown among the causes of a failure.
+  /// A line of process output. Highlighted lines are listed among the causes of a failure.
   case output(String, isHighlighted: Bool)
   /// The outcome of a client's request.
   case reply(RequestID, Response)
-  /// The process terminates, because it cannot continue safely after a failed write, or because a restart would help.
-  /// The host restarts it after a while.
+  /// Terminates the process, because it cannot continue safely after a failed write or because a restart would
+  /// help. The host restarts it after a delay.
   case exit(StaticText)
-  /// Gives the host's processor a piece of work, which begins after all earlier ones. `workDone` reports its end.
+  /// Queues a work item on the host's CPU, behind all earlier items. `workDone` reports its completion.
   case work(WorkID, Demand)
-  /// From now on the process keeps this many bytes of memory, besides that of its work.
+  /// Sets the memory that the process retains, in addition to the memory of its work items.
   case retain(bytes: UInt64)
-  /// Asks how much of the host's resources is in use. The answer is `resources`.
+  /// Requests the host's resource usage, which is delivered as a `resources` input.
   case readResources
-  /// Asks another host to kill its process and to start it again. The host carries this out, so that it works even if
-  /// the process hangs. There is no confirmation.
+  /// Requests that another host kill and restart its process. The host performs the restart, so it works even if
+  /// the process hangs. There is no acknowledgment.
   case restart(Endpoint)
 }
 
-/// The effects of a step, in a buffer that the host owns. Telemetry is kept apart because it is not part of the
+/// The effects of a step, in a host-owned buffer. Telemetry is stored separately because it is not part of the
 /// process's behavior.
 public struct Effects<P: Program>: Sendable {
   @usableFromInline package var items = Outbox<Effect<P>>()

@@ -11,8 +11,8 @@ public struct Endpoint: Hashable, Comparable, Sendable {
     self.process = process
   }
 
-  /// Both numbers in one word, for digests and for the keys of choices: the process in the lower 16 bits, the host
-  /// above them; at most 48 bits in all.
+  /// The endpoint packed into 48 bits, for digests and choice keys: the process in the low 16 bits and the host
+  /// above them.
   @inlinable
   public var word: UInt64 { UInt64(host.rawValue) << 16 | UInt64(process) }
 

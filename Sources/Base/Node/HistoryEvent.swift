@@ -17,11 +17,11 @@ import FaultlineTelemetry
   /// The arguments of an invocation or the results of an outcome, in order.
   @usableFromInline package var fields: [Field]
 
-  /// The error of an operation that was still open when the run ended.
+  /// The error recorded for an operation that was still pending when the run ended.
   package static let runEnded: StaticText = "run ended"
 
-  /// Whether the operation was still open when the run ended, which says nothing about the service.
-  package var isCutShort: Bool {
+  /// Whether the operation was still pending when the run ended. This does not indicate a service failure.
+  package var wasPendingAtEnd: Bool {
     kind == .outcome(.info) && fields.contains { $0.value == .text(Self.runEnded.description) }
   }
 

@@ -1,21 +1,21 @@
 import FaultlinePrimitives
 
-/// A timer of a process. The number is below `StepLimits.timers`.
+/// Identifies one of a process's timers. The value must be less than `StepLimits.timers`.
 public struct TimerID: Hashable, Sendable {
   public let rawValue: UInt8
   @inlinable
   public init(_ rawValue: UInt8) { self.rawValue = rawValue }
 }
 
-/// A file of a process, which is a sequence of records. The number is below `StepLimits.files`.
+/// Identifies one of a process's files, each a sequence of records. The value must be less than `StepLimits.files`.
 public struct FileID: Hashable, Sendable {
   public let rawValue: UInt8
   @inlinable
   public init(_ rawValue: UInt8) { self.rawValue = rawValue }
 }
 
-/// Identifies a sync. The program chooses the tokens in ascending order, and may begin anew after a restart. Completed
-/// writes are matched by token and not by log index, because an overwritten entry has the same index as its
+/// Identifies a sync. The program assigns tokens in ascending order and may start over after a restart. Completed
+/// writes are matched by token instead of log index, because an overwritten entry has the same index as its
 /// replacement.
 public struct WriteToken: Hashable, Comparable, Sendable {
   public let rawValue: UInt64
@@ -25,9 +25,9 @@ public struct WriteToken: Hashable, Comparable, Sendable {
   public static func < (left: WriteToken, right: WriteToken) -> Bool { left.rawValue < right.rawValue }
 }
 
-/// The number of a client's request, unique in the run.
+/// Identifies a client request uniquely within a run.
 public struct RequestID: Hashable, Sendable {
-  /// The final reads of a workload have the numbers from this one on.
+  /// The first request ID of a workload's final reads.
   @inlinable package static var firstFinal: UInt64 { 1_000_000_000_000 }
 
   public let rawValue: UInt64
@@ -35,24 +35,24 @@ public struct RequestID: Hashable, Sendable {
   public init(_ rawValue: UInt64) { self.rawValue = rawValue }
 }
 
-/// Identifies a piece of work. The program chooses the number, which must be unique until the process restarts.
+/// Identifies a work item. The program assigns the ID, which must be unique until the process restarts.
 public struct WorkID: Hashable, Sendable {
   public let rawValue: UInt64
   @inlinable
   public init(_ rawValue: UInt64) { self.rawValue = rawValue }
 }
 
-/// The resources that a piece of work needs.
+/// The CPU time and memory that a work item needs.
 public struct Demand: Hashable, Sendable {
-  /// The processing time on an otherwise idle processor; not negative.
+  /// The processing time on an otherwise idle CPU; never negative.
   public let time: Nanoseconds
-  /// The bytes of memory in use from when the work is submitted until it ends.
+  /// The memory in use from submission until completion, in bytes.
   public let memory: UInt64
 
-  /// - Precondition: `time >= .zero`.
+  /// Creates a demand. `time` must not be negative.
   @inlinable
   public init(time: Nanoseconds, memory: UInt64) {
-    precondition(time >= .zero, "work takes time or none")
+    precondition(time >= .zero, "processing time must not be negative")
     self.time = time
     self.memory = memory
   }
@@ -60,12 +60,11 @@ public struct Demand: Hashable, Sendable {
 
 /// The resource usage that a host reports to its process.
 public struct ResourceReading: Hashable, Sendable {
-  /// The share of processor time that was in use, by this process or anything else, in millionths. Covers the time
-  /// since the last reading, or since the process started.
+  /// The host's total CPU utilization since the last reading or the process start, in parts per million.
   public let busy: UInt64
-  /// The share of processor time that the process's own work used, in millionths.
+  /// The CPU utilization caused by the process's own work, in parts per million.
   public let own: UInt64
-  /// The bytes in use by the process. It is killed when they reach `limit`; nil means that there is no limit.
+  /// The process's memory usage in bytes. The process is killed when this reaches `limit`, unless `limit` is nil.
   public let memory: UInt64
   public let limit: UInt64?
 
@@ -83,32 +82,32 @@ public typealias Input<P: Program> = ProgramInput<P.Message, P.Record, P.Request
 
 /// An event for a process.
 public enum ProgramInput<Message: WireMessage, Record: StoredRecord, Request: RecordedOperation>: Sendable {
-  /// The process has started, with what it finds on its disk.
+  /// The process started. The payload is the state recovered from its disk.
   case started(Recovered<Record>)
   case message(Message, from: Endpoint)
   case timerFired(TimerID)
   /// All file operations before this sync are durable.
   case writeCompleted(WriteToken)
-  /// The sync has failed. Nothing that it covered can be relied upon.
+  /// The sync failed. None of the writes that it covered is guaranteed to be durable.
   case writeFailed(WriteToken)
-  /// The stream to the peer was closed, and the messages in flight on it are lost. The next send opens another one.
+  /// The connection to the peer closed and its in-flight messages are lost. The next send reconnects.
   case connectionClosed(Endpoint)
   /// The message was not sent, and will not be, because no connection to the peer could be established.
   case undelivered(Message, to: Endpoint)
   case request(RequestID, Request)
-  /// A piece of work is done that this process has submitted since it started.
+  /// A work item that the process submitted since its last start completed.
   case workDone(WorkID)
-  /// The answer to `readResources`.
+  /// The response to `readResources`.
   case resources(ResourceReading)
-  /// A command from an administrator. A program ignores commands that it does not have. Indirect, so that the other
-  /// cases stay small.
+  /// An administrative command. Programs ignore commands that they do not support. The case is indirect to keep the
+  /// enum small.
   indirect case admin(any AdministratorCommand)
 }
 
-/// A command that an administrator can give to processes of some program.
+/// A program-specific command that an administrator can send to a process.
 public protocol AdministratorCommand: Sendable {
-  /// A description for users, which follows "is told to".
+  /// A user-facing description that completes the phrase "is told to".
   var summary: String { get }
-  /// Folds everything that the command says.
+  /// Folds all of the command's fields into `digest`.
   func fold(into digest: inout Digest)
 }

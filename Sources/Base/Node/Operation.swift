@@ -1,11 +1,12 @@
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// What an operation does. Each workload declares its functions, and each client says which of them it has.
+/// The type of an operation, such as read or write. Each workload declares its functions, and each client declares
+/// which ones it supports.
 public struct Function: Hashable, Sendable {
-  /// The name in histories.
+  /// The function's name as recorded in histories.
   public let name: StaticText
-  /// Tells apart functions with the same name, such as `add` of a set and of a counter.
+  /// The data type that the function applies to, which distinguishes a set's `add` from a counter's.
   private let object: StaticText
 
   package init(_ name: StaticText, of object: StaticText) {
@@ -14,18 +15,18 @@ public struct Function: Hashable, Sendable {
   }
 }
 
-/// What a client asks for, in the terms of a workload. A transaction is a function whose value lists its steps.
+/// A workload-level client request. A transaction is an operation whose value lists its steps.
 public struct Operation: Hashable, Sendable {
   public var function: Function
-  /// nil if the workload has a single object.
+  /// The key to operate on; nil if the workload has a single object.
   public var key: Value?
   /// The argument; nil if the function has none.
   public var value: Value?
-  /// What a compare-and-set expects; `null` expects that the key is absent.
+  /// The expected value of a compare-and-set; `null` means that the key must be absent.
   public var expected: Value?
-  /// The name of the node that is asked; nil if the client chooses it.
+  /// The name of the node to send the request to; nil if the client chooses.
   package var server: String?
-  /// A client's own name for the thread that waits for the outcome.
+  /// The client's identifier for the thread that waits for the outcome.
   package var thread: Value?
 
   package init(_ function: Function, key: Value? = nil, value: Value? = nil, expected: Value? = nil) {
@@ -36,17 +37,17 @@ public struct Operation: Hashable, Sendable {
   }
 }
 
-/// How an operation has ended.
+/// The result of an operation: success, failure or unknown.
 public struct Outcome: Hashable, Sendable {
   public let kind: OutcomeKind
   /// The result; nil if the function has none. A read of an absent key gives `null`.
   public private(set) var value: Value?
-  /// Why the operation has failed, or why its outcome is unknown.
+  /// The reason why the operation failed or its outcome is unknown.
   public private(set) var error: String?
   package private(set) var isMismatch = false
-  /// The name of the node that the client has chosen.
+  /// The name of the node that the client chose.
   package var server: String?
-  /// The argument, if the client has taken it from its own state, such as the offsets from which it polls.
+  /// The argument, if the client supplied it from its own state, such as the offsets to poll from.
   package var argument: Value?
 
   package init(_ kind: OutcomeKind, value: Value? = nil, error: String? = nil) {
@@ -55,13 +56,13 @@ public struct Outcome: Hashable, Sendable {
     self.error = error
   }
 
-  /// The operation has taken effect, and has this result.
+  /// The operation took effect and returned `value`.
   public static func ok(_ value: Value? = nil) -> Outcome { Outcome(.ok, value: value) }
-  /// The operation has had no effect, and never will.
+  /// The operation did not take effect and never will.
   public static func failed(_ error: String) -> Outcome { Outcome(.fail, error: error) }
-  /// The operation may have taken effect, or may still.
+  /// The operation may have taken effect or may take effect later.
   public static func unknown(_ error: String) -> Outcome { Outcome(.info, error: error) }
-  /// A compare-and-set has found another value than it expected.
+  /// A compare-and-set found a value other than the expected one.
   public static var mismatch: Outcome {
     var outcome = Outcome(.ok)
     outcome.isMismatch = true

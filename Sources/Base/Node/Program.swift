@@ -3,14 +3,14 @@ import FaultlineTelemetry
 
 /// The program of a process: a state machine that takes one input at a time and appends effects to a buffer that the
 /// host owns. It has no access to threads or global state, and no clocks or randomness except those in `StepContext`.
-/// Therefore a step can be replayed and forked, and is the same in a simulation and on a real machine.
+/// A step can therefore be replayed and forked, and behaves the same in simulation and in production.
 ///
 /// Every host follows these rules. Effects happen in order. A message that is sent `after` a write leaves once that
 /// write is durable, and only delays later messages to the same endpoint. A timer never fires early on the node's
 /// monotonic clock. Data that is not durable when the process crashes may be lost.
 public protocol Program: Sendable {
   associatedtype Message: WireMessage
-  /// What the program stores: an entry of its log, or the whole content of a small file.
+  /// The unit of storage: a log entry, or the entire content of a small file.
   associatedtype Record: StoredRecord
   /// The source of client requests.
   associatedtype Requests: RequestSource
@@ -20,14 +20,14 @@ public protocol Program: Sendable {
   /// The program's tags, each with its bit. Faults can select processes by tag, such as "leader".
   static var tags: [Tag] { get }
 
-  /// Which stored data the program can recover after a loss.
+  /// Describes which kinds of data loss the program can recover from.
   static var layout: DiskLayout { get }
 
-  /// The purposes of the random durations that a process chooses, by slot. Scenarios use their names to fix single
-  /// choices.
+  /// The purposes of the random durations that a process draws, indexed by slot. Scenarios use their names to pin
+  /// individual choices.
   static var lengths: [Purpose] { get }
 
-  /// Handles one input. It never fails and never waits: everything that takes time is an effect.
+  /// Handles one input. A step never fails or blocks: anything that takes time is an effect.
   mutating func step(_ input: Input<Self>, context: inout StepContext, effects: inout Effects<Self>)
 
   /// The tags and the epoch of the process after the last step.
@@ -36,16 +36,17 @@ public protocol Program: Sendable {
   /// The state that is shown to users who inspect a process, in display order.
   var details: [(name: StaticText, value: Detail)] { get }
 
-  /// Reports the process's gauges for a sample of the metrics. `now` is on its monotonic clock.
+  /// Reports the process's gauges for a metrics sample. `now` is the process's monotonic time.
   func measure(_ gauges: inout Gauges, at now: Instant)
 
-  /// A hint that the message will probably be an input soon. A program whose clusters have thousands of nodes can load the memory that the
-  /// step will need (`ContiguousArray.prefetch`).
+  /// Hints that `message` will probably be delivered soon. Programs that run on thousands of nodes can prefetch the
+  /// memory that the step will need (`ContiguousArray.prefetch`).
   ///
-  /// It must not change the state. It is `mutating` only because the compiler would copy the program otherwise.
+  /// This method must not change the state. It is `mutating` only to keep the compiler from copying the program.
   mutating func prefetch(for message: borrowing Message)
 
-  /// Called one event after `prefetch(for:)`, when the memory that it has requested can be read without waiting. It must not change the state.
+  /// Performs the second prefetch stage, one event after `prefetch(for:)`, when the first stage's memory is in the
+  /// cache. Must not change the state.
   ///
   /// - Returns: the host to which the step will probably send a message; nil if there is none, or if that is not known.
   mutating func prefetchAgain(for message: borrowing Message, from sender: NodeID) -> NodeID?
@@ -69,14 +70,14 @@ extension Program {
 public protocol WireMessage: Sendable {
   /// The kind of message, below `StepLimits.kinds`. Messages are numbered, filtered and counted by kind.
   var kind: UInt8 { get }
-  /// The names of the kinds, by number.
+  /// The names of the message kinds, indexed by `kind`.
   static var kinds: [StaticString] { get }
-  /// Exactly the number of bytes that `encode` writes.
+  /// The exact number of bytes that `encode` writes.
   var wireSize: Int { get }
   func encode(into writer: inout WireWriter)
   static func decode(from reader: inout WireReader) throws(WireError) -> Self
   func fold(into digest: inout Digest)
-  /// A description of the content for users, shown after the kind; empty if the kind says everything.
+  /// A user-facing description of the content, shown after the kind; empty if the kind is sufficient.
   var summary: String { get }
 }
 
@@ -94,20 +95,20 @@ public protocol StoredRecord: Sendable {
 
 /// A record that can be stored on a real disk.
 package protocol EncodableRecord: StoredRecord {
-  /// Takes the place of a record that cannot be read. Programs never see its content.
+  /// A placeholder for a record that cannot be read. Programs never see its content.
   static var unreadable: Self { get }
   func encode(into writer: inout WireWriter)
-  /// The bytes that `encode` writes, in parts, so that a large content need not be copied.
+  /// The bytes that `encode` writes, split into chunks to avoid copying large content.
   var parts: [[UInt8]] { get }
   static func decode(from reader: inout WireReader) throws(WireError) -> Self
 }
 
 public enum StepLimits {
-  /// The maximum number of message kinds of a program.
+  /// The maximum number of message kinds per program.
   public static let kinds = 16
-  /// The maximum number of timers of a process, which are numbered from 0.
+  /// The maximum number of timers per process. Timers are numbered from 0.
   public static let timers = 16
-  /// The maximum number of files of a process, which are numbered from 0.
+  /// The maximum number of files per process. Files are numbered from 0.
   public static let files = 5
   /// The maximum number of purposes for which a process makes random choices.
   public static let draws = 8
@@ -125,7 +126,7 @@ public struct Tag: Hashable, Sendable {
 }
 
 /// A process's tags, and the epoch for which it claims them. If two processes claim to be the leader, the one with the
-/// higher epoch counts.
+/// higher epoch wins.
 public struct Status: Hashable, Sendable {
   public var tags: UInt32
   public var epoch: UInt64

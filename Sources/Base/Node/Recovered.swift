@@ -1,39 +1,39 @@
-/// What a process finds on its disk when it starts.
+/// The state that a process recovers from its disk at startup.
 public struct Recovered<Record: StoredRecord>: Sendable {
   private let files: [StoredFile<Record>]
-  /// The number of earlier starts; 0 at the first one.
+  /// The number of restarts so far; 0 on the first start.
   public let restarts: UInt64
-  /// Whether the disk was replaced, according to the operator who replaced it. Everything that the process has
-  /// acknowledged may be lost.
+  /// Whether the operator reported that the disk was replaced. If so, all data that the process acknowledged may be
+  /// lost.
   public let isNewDisk: Bool
 
-  /// - Parameter files: the files, by file number.
+  /// Creates the recovered state from `files`, which is indexed by file ID.
   public init(files: [StoredFile<Record>], restarts: UInt64, isNewDisk: Bool = false) {
     self.files = files
     self.restarts = restarts
     self.isNewDisk = isNewDisk
   }
 
-  /// Creates files without any damage.
+  /// Creates the recovered state from intact files.
   public init(files: [ContiguousArray<Record>], restarts: UInt64) {
     self.init(files: files.map { StoredFile($0) }, restarts: restarts)
   }
 
-  /// The file with this number; empty if it was never written.
+  /// The file with the given ID; empty if it was never written.
   public subscript(file: FileID) -> StoredFile<Record> {
     Int(file.rawValue) < files.count ? files[Int(file.rawValue)] : StoredFile([])
   }
 }
 
-/// The result of reading one record. Every record is stored with a checksum and its position, so that damage is always
-/// detected.
+/// The result of reading one record. Every record is stored with a checksum and its position, so corruption is
+/// always detected.
 public enum Stored<Record: Sendable>: Sendable {
   case intact(Record)
-  /// The record was written only in part, or not at all. Unwritten parts contain what was there before the file grew.
+  /// The record was written partially or not at all. Unwritten parts contain stale data from before the file grew.
   case torn
   /// The checksum is wrong, or the disk reports a read error.
   case damaged
-  /// Another record of this file was written here. It belongs at position `from`.
+  /// A misdirected write stored another record of this file here. That record belongs at position `from`.
   case misplaced(from: Int)
 }
 
@@ -60,10 +60,10 @@ public struct StoredFile<Record: StoredRecord>: Sendable {
   /// The position of the first record. Records before it were discarded.
   public let first: Int
   private let records: ContiguousArray<Record>
-  /// In ascending order of position. There are few, and usually none.
+  /// The unreadable records in ascending order of position; usually empty.
   public let damagedRecords: [DamagedRecord]
 
-  /// - Parameter records: all records. Those at the positions of `damagedRecords` are what should be there, and cannot be read.
+  /// Creates a file. `records` also has an element at each damaged position, which programs cannot read.
   public init(_ records: ContiguousArray<Record>, from first: Int = 0, damagedRecords: [DamagedRecord] = []) {
     self.first = first
     self.records = records
@@ -78,7 +78,7 @@ public struct StoredFile<Record: StoredRecord>: Sendable {
     ArraySlice(records.prefix(damagedRecords.first.map { $0.position - first } ?? records.count))
   }
 
-  /// - Precondition: there is a record at the position.
+  /// Reads the record at `position`, which must be within the file.
   public subscript(position: Int) -> Stored<Record> {
     guard let damagedRecord = damagedRecords.first(where: { $0.position == position }) else {
       return .intact(records[position - first])
@@ -90,9 +90,9 @@ public struct StoredFile<Record: StoredRecord>: Sendable {
     }
   }
 
-  /// Whether data may be missing that was durable before. Torn records alone do not count: their write was never
+  /// Whether previously durable data may be missing. Torn records do not count, because their writes were never
   /// completed or acknowledged.
-  public var hasLost: Bool { damagedRecords.contains { $0.kind != .torn } }
+  public var hasDataLoss: Bool { damagedRecords.contains { $0.kind != .torn } }
 }
 
 /// Describes which stored data a program can recover after a loss. The simulation can use this to limit disk faults to
@@ -115,7 +115,7 @@ public struct DiskLayout: Sendable {
 }
 
 extension StoredFile where Record: EncodableRecord {
-  /// A real file, which is read up to its first damaged record.
+  /// Creates the content of a real file that was read up to its first damaged record.
   package init(_ records: ContiguousArray<Record>, from first: Int, endsInDamage: Bool) {
     self.init(
       endsInDamage ? records + [.unreadable] : records, from: first,

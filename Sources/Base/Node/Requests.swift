@@ -1,8 +1,8 @@
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// The source of a workload's requests. Each request depends only on its `number` and on the choices, so that two runs
-/// have the same requests whatever else differs.
+/// Generates a workload's requests. Each request depends only on `number` and `choices`, so runs that differ in
+/// anything else still issue the same requests.
 public protocol RequestSource: Sendable {
   associatedtype Request: RecordedOperation
   associatedtype Response: RecordedOutcome
@@ -10,10 +10,10 @@ public protocol RequestSource: Sendable {
   func request(number: UInt64, choices: Choices) -> Request
 }
 
-/// A source whose requests stand for other operations, as a list of amounts can stand for a counter.
-package protocol RestatingSource {
-  /// Changes the events of the requests into those of the operations.
-  func restate(_ history: inout [HistoryEvent])
+/// A request source that encodes higher-level operations, such as a counter implemented as a list of increments.
+package protocol HistoryRewritingSource {
+  /// Rewrites the request events in `history` as events of the higher-level operations.
+  func rewriteHistory(_ history: inout [HistoryEvent])
 }
 
 /// How an operation ended, in Jepsen's terms: `ok` if it took effect, `fail` if it did not and never will, and `info`

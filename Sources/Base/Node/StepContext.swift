@@ -9,31 +9,31 @@ public struct DrawCounters: Sendable {
   public init() {}
 }
 
-/// What the host provides to a process during a step: two clocks and random choices.
+/// The services that the host provides to a process during a step: two clocks and randomness.
 public struct StepContext: Sendable {
   /// The clock for timers, leases and timeouts. It never runs backwards.
-  @inlinable public var monotonic: Instant { shownMonotonic }
-  @usableFromInline var shownMonotonic: Instant
+  @inlinable public var monotonic: Instant { monotonicReading }
+  @usableFromInline var monotonicReading: Instant
   /// The wall clock, in nanoseconds since 1970: for certificates, hybrid clocks and display. It may jump.
   ///
-  /// The host records whether it was read, because a fault of a clock that is never read has no effect.
+  /// The host records each access, because a clock fault has no effect if the clock is never read.
   public var wall: Instant {
     @inlinable
     mutating get {
       readsWall = true
-      return shownWall
+      return wallReading
     }
   }
-  /// The wall clock's reading, for the host itself.
-  @usableFromInline package var shownWall: Instant
-  /// Whether the program has read the wall clock in this step.
+  /// The wall-clock time, which the host can read without setting `readsWall`.
+  @usableFromInline package var wallReading: Instant
+  /// Whether the program read the wall clock in this step.
   @usableFromInline package var readsWall = false
   /// Whether spans and metrics are recorded. Nothing but telemetry may depend on this.
   public let telemetry: Bool
   /// Whether metrics are recorded.
   @usableFromInline package var measures: Bool
-  /// Whether the input has a span or the process has open ones. If not, only a span that begins a trace can be recorded, so
-  /// that a program can save the work for all others.
+  /// Whether the input carries a span or the process has open spans. If false, only root spans can be recorded, so
+  /// the program can skip creating all others.
   @usableFromInline package var isTraced: Bool
   @usableFromInline package var choices: Choices
   @usableFromInline var process: Entities
@@ -45,28 +45,30 @@ public struct StepContext: Sendable {
   package init(
     monotonic: Instant, wall: Instant, telemetry: Bool, choices: Choices, process: Entities, draws: DrawCounters
   ) {
-    shownMonotonic = monotonic
-    shownWall = wall
-    (self.telemetry, measures, isTraced) = (telemetry, telemetry, telemetry)
+    monotonicReading = monotonic
+    wallReading = wall
+    self.telemetry = telemetry
+    measures = telemetry
+    isTraced = telemetry
     self.choices = choices
     self.process = process
     self.draws = draws
   }
 
-  /// Prepares this context for another step. A host that keeps one context saves the cost of making and destroying one for each step.
+  /// Resets the context for the next step. Reusing one context avoids creating and destroying one per step.
   @inlinable
   @inline(__always)
   package mutating func begin(monotonic: Instant, wall: Instant, process: Entities, draws: DrawCounters) {
-    shownMonotonic = monotonic
-    shownWall = wall
+    monotonicReading = monotonic
+    wallReading = wall
     readsWall = false
     self.process = process
     self.draws = draws
     drawn = 0
   }
 
-  /// A random duration from `distribution`. `slot` selects the counter for this purpose, and is below
-  /// `StepLimits.draws`. Each purpose of a program needs a slot of its own.
+  /// Returns a random duration from `distribution`. `slot` selects the counter for `purpose`; it must be less than
+  /// `StepLimits.draws` and unique to the purpose.
   @inlinable
   public mutating func choose(
     _ purpose: Purpose, slot: Int, from distribution: Distribution
@@ -76,7 +78,7 @@ public struct StepContext: Sendable {
     return value
   }
 
-  /// A random number that is uniform over 0..<bound.
+  /// Returns a uniformly distributed random number in `0..<bound`.
   @inlinable
   public mutating func choose(_ purpose: Purpose, slot: Int, below bound: UInt64) -> UInt64 {
     let value = choices.choose(purpose, process, nextOccurrence(slot), below: bound)

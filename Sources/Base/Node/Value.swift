@@ -1,17 +1,17 @@
-/// A value in a history: a key, an argument or a result. Every value of JSON or EDN fits.
+/// A key, argument or result in a history. Can represent any JSON or EDN value.
 public enum Value: Hashable, Sendable {
   case null
   case truth(Bool)
   case integer(Int64)
-  /// A number with a fraction, or one that is too large for `integer`, in decimal digits.
+  /// A fractional number, or one too large for `integer`, as a decimal string.
   case number(String)
   case text(String)
   case list([Value])
-  /// Elements in any order, without duplicates.
+  /// An unordered collection without duplicates.
   case set([Value])
   case map([String: Value])
 
-  /// The value under a key; nil if there is none, or if this is no map.
+  /// The value for `key`; nil if the key is absent or this value is not a map.
   public subscript(key: String) -> Value? { map?[key] }
 
   public var text: String? { if case .text(let text) = self { text } else { nil } }
@@ -27,7 +27,7 @@ public enum Value: Hashable, Sendable {
     }
   }
 
-  /// The members of a map in the order of their keys; empty for any other value.
+  /// The members of a map, sorted by key; empty for any other value.
   public var members: [(key: String, value: Value)] { (map ?? [:]).sorted { $0.key < $1.key } }
 }
 
@@ -35,7 +35,7 @@ extension Value: CustomStringConvertible, ExpressibleByStringLiteral, Expressibl
   public init(stringLiteral text: String) { self = .text(text) }
   public init(integerLiteral integer: Int64) { self = .integer(integer) }
 
-  /// The value in readable form. Texts have no quotation marks.
+  /// The value in human-readable form. Strings are not quoted.
   public var description: String {
     switch self {
     case .null: "nothing"

@@ -1,7 +1,7 @@
 extension Range<Int> {
   /// The first number for which `isReached` returns true, found by binary search; `upperBound` if there is none.
   ///
-  /// - Parameter isReached: must return true for all numbers after the first one, too.
+  /// - Parameter isReached: a monotonic predicate: once true, it must stay true for all larger numbers.
   @inlinable
   @inline(__always)
   public func partitioningIndex(where isReached: (Int) -> Bool) -> Int {

@@ -1,5 +1,5 @@
-/// What a choice is for. Each module declares its purposes as static members. `rawValue` is part of the choice's key
-/// and never changes once published; `name` is used in output and in scenarios.
+/// Identifies what a random choice is used for. Each module declares its purposes as static members. `rawValue` is
+/// part of the choice's key and must never change once published; `name` is used in output and scenarios.
 public struct Purpose: Hashable, Sendable {
   public let rawValue: UInt16
   public let name: StaticString
@@ -39,36 +39,37 @@ public struct Entities: Hashable, Sendable {
 public struct Choices: Hashable, Sendable {
   @usableFromInline let first: UInt64
   @usableFromInline let second: UInt64
-  /// Whether any choice is fixed. If so, callers must also ask for choices with probability zero, because these may be
+  /// Whether any choice is fixed. If so, callers must also evaluate zero-probability choices, because those may be
   /// fixed too.
-  public let someAreFixed: Bool
-  /// Sorted by key.
+  public let hasFixedChoices: Bool
+  /// The fixed choices, sorted by key.
   @usableFromInline let fixed: ContiguousArray<FixedChoice>
 
-  /// - Parameter fixed: choices with a given value instead of a random one. If several have the same key, the last one
-  ///   counts.
+  /// Creates a source of randomness from a seed.
+  ///
+  /// - Parameter fixed: values that override random choices. If several have the same key, the last one wins.
   public init(seed: UInt64, fixed: [FixedChoice] = []) {
     first = avalanche(seed &+ MixingConstant.a)
     second = avalanche(seed ^ MixingConstant.b)
-    someAreFixed = !fixed.isEmpty
+    hasFixedChoices = !fixed.isEmpty
     self.fixed = FixedChoice.table(fixed)
   }
 
   /// The value to which this choice is fixed; nil if it is random.
   @inlinable
   public func fixed(_ purpose: Purpose, _ entities: Entities, _ occurrence: UInt64) -> FixedChoice.Value? {
-    someAreFixed ? find(purpose, entities, occurrence) : nil
+    hasFixedChoices ? find(purpose, entities, occurrence) : nil
   }
 
   @usableFromInline func find(
     _ purpose: Purpose, _ entities: Entities, _ occurrence: UInt64
   ) -> FixedChoice.Value? {
     let key = FixedChoice.Key(purpose, entities, occurrence)
-    let place = fixed.indices.partitioningIndex { fixed[$0].key >= key }
-    return place < fixed.count && fixed[place].key == key ? fixed[place].value : nil
+    let index = fixed.indices.partitioningIndex { fixed[$0].key >= key }
+    return index < fixed.count && fixed[index].key == key ? fixed[index].value : nil
   }
 
-  /// Word number `word` of the choice with this key; uniform over all 64 bits.
+  /// Returns the uniformly distributed 64-bit word at index `word` of the random stream for the given key.
   @inlinable
   public func word(
     _ purpose: Purpose, _ entities: Entities, _ occurrence: UInt64, word: UInt64 = 0
@@ -89,16 +90,16 @@ public struct Choices: Hashable, Sendable {
       && choose(purpose, entities, occurrence, below: chance.denominator) < chance.numerator
   }
 
-  /// Uniform over 0..<bound, without bias (Lemire's multiplication with rejection). Words that replace rejected ones
-  /// belong to the same key.
+  /// Returns an unbiased random number in `0..<bound`, using Lemire's multiply-and-reject method. Retries draw
+  /// further words for the same key.
   ///
   /// - Precondition: `bound > 0`.
   @inlinable
   public func choose(
     _ purpose: Purpose, _ entities: Entities, _ occurrence: UInt64, below bound: UInt64
   ) -> UInt64 {
-    precondition(bound > 0, "nothing to choose from")
-    // If there are fewer options than when the choice was fixed, the last one is taken.
+    precondition(bound > 0, "bound must be positive")
+    // Clamp the value, because there may be fewer options now than when the choice was fixed.
     if case .number(let value)? = fixed(purpose, entities, occurrence) { return min(value, bound - 1) }
     var product = word(purpose, entities, occurrence).multipliedFullWidth(by: bound)
     if product.low < bound {

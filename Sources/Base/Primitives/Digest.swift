@@ -1,7 +1,6 @@
 /// A rolling 128-bit digest of a sequence of words. Two runs are identical if their digests are equal.
 ///
-/// It detects differences that are caused by mistakes, not by an adversary: the mixing is fast and spreads well, but it
-/// is not cryptographic.
+/// The hash is fast and mixes well, but it is not cryptographic: it detects accidental differences only.
 public struct Digest: Hashable, Sendable {
   @usableFromInline var high: UInt64
   @usableFromInline var low: UInt64
@@ -28,11 +27,11 @@ public struct Digest: Hashable, Sendable {
   @inlinable
   public mutating func fold(_ other: Digest) { fold(other.high, other.low) }
 
-  /// Folds the length and the content.
+  /// Folds the length and content of `bytes` into the digest.
   public mutating func fold(bytes: [UInt8]) { bytes.withUnsafeBytes { fold(bytes: $0) } }
 
-  /// Folds the length and the content, sixteen bytes at a time. The last bytes are padded with zeros; the length
-  /// distinguishes these from zeros in the content.
+  /// Folds the length and content of `bytes` into the digest, 16 bytes at a time. The last block is zero-padded;
+  /// the length distinguishes padding from content.
   public mutating func fold(bytes: UnsafeRawBufferPointer) {
     fold(UInt64(bytes.count), MixingConstant.b)
     var position = 0
@@ -61,7 +60,7 @@ public struct Digest: Hashable, Sendable {
     return word
   }
 
-  /// The two halves, the more significant one first.
+  /// The finalized digest as two 64-bit words.
   @inlinable
   public var words: (high: UInt64, low: UInt64) {
     // Each result depends on both halves. The last folded word may have left one half unchanged, and fingerprints and
@@ -70,13 +69,13 @@ public struct Digest: Hashable, Sendable {
     return (avalanche(high &+ second), second)
   }
 
-  /// 32 lowercase hexadecimal digits.
+  /// The digest as 32 lowercase hexadecimal digits.
   public var hexadecimal: String {
     let (high, low) = words
     return Self.hexadecimal(high) + Self.hexadecimal(low)
   }
 
-  /// Restores a digest from its hexadecimal form; nil if the text does not consist of 32 lowercase hexadecimal digits.
+  /// Parses a digest. Returns nil unless `text` consists of 32 lowercase hexadecimal digits.
   package init?(hexadecimal text: String) {
     guard text.utf8.count == 32, text.utf8.allSatisfy({ (48...57).contains($0) || (97...102).contains($0) }),
       let upper = UInt64(text.prefix(16), radix: 16), let lower = UInt64(text.suffix(16), radix: 16)
@@ -86,7 +85,7 @@ public struct Digest: Hashable, Sendable {
     low = unavalanche(lower) ^ high
   }
 
-  /// 16 lowercase hexadecimal digits.
+  /// Formats `word` as 16 lowercase hexadecimal digits.
   package static func hexadecimal(_ word: UInt64) -> String {
     let digits = String(word, radix: 16)
     return String(repeating: "0", count: 16 - digits.count) + digits

@@ -4,7 +4,7 @@
 /// machine.
 public enum Distribution: Hashable, Sendable {
   case constant(Nanoseconds)
-  /// Uniform over `low..<high`; `low < high`.
+  /// A uniform distribution over `low..<high`; requires `low < high`.
   case uniform(Nanoseconds, Nanoseconds)
   /// `minimum` plus an exponentially distributed duration with the given mean.
   case exponential(minimum: Nanoseconds, mean: Nanoseconds)
@@ -13,13 +13,14 @@ public enum Distribution: Hashable, Sendable {
   /// `minimum` plus a log-normally distributed duration, given by its median and 99th percentile; `0 < median < p99`.
   case logNormal(minimum: Nanoseconds = .zero, median: Nanoseconds, p99: Nanoseconds)
 
-  /// The length at which the tails of unbounded distributions are cut: a century.
+  /// The cap on samples from unbounded distributions: 100 years.
   public static let longest = Nanoseconds.seconds(3_155_760_000)
 
   package var median: Nanoseconds { value(at: 1 << 63) }
 
   package var mean: Nanoseconds {
-    // The mean of the quantiles at the middles of 1,024 equal parts is within 0.1 % of that of an exponential distribution.
+    // Averaging the quantiles at the midpoints of 1,024 equal intervals is accurate to 0.1 % for an exponential
+    // distribution.
     (0..<1_024).reduce(.zero) { $0 + value(at: $1 << 54 | 1 << 53) / 1_024 }
   }
 
@@ -31,19 +32,19 @@ public enum Distribution: Hashable, Sendable {
     case .uniform(let low, let high):
       return low + Nanoseconds(Int64(word.multipliedFullWidth(by: UInt64(high.count - low.count)).high))
     case .exponential(let minimum, let mean):
-      return minimum + Self.rounded(Double(mean.count) * -Elementary.logarithm(Elementary.unit(~word)))
+      return minimum + Self.rounded(Double(mean.count) * -PortableMath.logarithm(PortableMath.unit(~word)))
     case .truncatedNormal(let mean, let deviation, let low, let high):
       let scale = Double(deviation.count)
       let from = NormalTable.cumulative(Double(low.count - mean.count) / scale)
       let to = NormalTable.cumulative(Double(high.count - mean.count) / scale)
-      let position = from + (to - from) * Elementary.unit(word)
+      let position = from + (to - from) * PortableMath.unit(word)
       let value = Self.rounded(Double(mean.count) + scale * NormalTable.quantile(position))
       return Swift.min(Swift.max(value, low), high)
     case .logNormal(let minimum, let median, let p99):
       // ln(p99 / median) is 2.326… standard deviations.
-      let deviation = Elementary.logarithm(Double(p99.count) / Double(median.count)) / NormalTable.upperPercentile
-      let exponent = deviation * NormalTable.quantile(Elementary.unit(word))
-      return minimum + Self.rounded(Double(median.count) * Elementary.exponential(exponent))
+      let deviation = PortableMath.logarithm(Double(p99.count) / Double(median.count)) / NormalTable.upperPercentile
+      let exponent = deviation * NormalTable.quantile(PortableMath.unit(word))
+      return minimum + Self.rounded(Double(median.count) * PortableMath.exponential(exponent))
     }
   }
 

@@ -1,12 +1,12 @@
-/// A value that replaces the random one of a choice, together with the key that identifies the choice.
+/// An override for one random choice: the choice's key and the value to use.
 public struct FixedChoice: Hashable, Sendable {
-  /// The value. If it is not of the kind that the choice needs, the choice stays random.
+  /// The overriding value. It is ignored if its kind does not match the choice.
   public enum Value: Hashable, Sendable {
-    /// Whether something happens.
+    /// The result of a yes-or-no choice.
     case truth(Bool)
-    /// The number of an option, from 0.
+    /// The zero-based index of an option.
     case number(UInt64)
-    /// How long something takes; not negative.
+    /// A non-negative duration.
     case length(Nanoseconds)
   }
 

@@ -8,51 +8,51 @@
 
   @usableFromInline package init() {}
 
-  /// The slot that holds the value of `hash`; nil if there is none.
-  @inlinable package func place(of hash: UInt64) -> Int? {
-    var place = home(of: hash)
-    while values[place] != nil {
-      if hashes[place] == hash { return place }
-      place = next(place)
+  /// Returns the slot that holds the value for `hash`, or nil if there is none.
+  @inlinable package func slot(of hash: UInt64) -> Int? {
+    var slot = home(of: hash)
+    while values[slot] != nil {
+      if hashes[slot] == hash { return slot }
+      slot = next(slot)
     }
     return nil
   }
 
-  /// - Precondition: `place` was returned by `place(of:)`, and nothing was inserted or removed since.
-  @inlinable package subscript(place: Int) -> Value {
-    _read { yield values[place]! }
-    _modify { yield &values[place]! }
+  /// Accesses the value in a slot. Any insertion or removal invalidates slots returned by earlier lookups.
+  @inlinable package subscript(slot: Int) -> Value {
+    _read { yield values[slot]! }
+    _modify { yield &values[slot]! }
   }
 
   /// The occupied slots.
-  @inlinable package var places: [Int] { values.indices.filter { values[$0] != nil } }
+  @inlinable package var occupiedSlots: [Int] { values.indices.filter { values[$0] != nil } }
 
-  /// The occupied slots in ascending order of their hashes. This order is the same for equal content.
-  @inlinable package var placesByHash: [Int] {
-    places.sorted { hashes[$0] < hashes[$1] }
+  /// The occupied slots sorted by hash, so that the order depends only on the table's content.
+  @inlinable package var slotsByHash: [Int] {
+    occupiedSlots.sorted { hashes[$0] < hashes[$1] }
   }
 
-  @inlinable package func hash(at place: Int) -> UInt64 { hashes[place] }
+  @inlinable package func hash(at slot: Int) -> UInt64 { hashes[slot] }
 
-  /// - Precondition: there is no value of `hash`.
+  /// Inserts a value. The table must not already contain `hash`.
   @inlinable package mutating func insert(_ value: Value, _ hash: UInt64) {
     if (count + 1) * 2 > values.count {
       let formerHashes = hashes
       let former = values
       hashes = ContiguousArray(repeating: 0, count: former.count * 2)
       values = ContiguousArray(repeating: nil, count: former.count * 2)
-      for place in former.indices {
-        if let value = former[place] { put(value, formerHashes[place]) }
+      for slot in former.indices {
+        if let value = former[slot] { put(value, formerHashes[slot]) }
       }
     }
     put(value, hash)
     count += 1
   }
 
-  /// - Precondition: as for the subscript.
-  @inlinable package mutating func remove(at place: Int) {
+  /// Removes the value in a slot, which must have been looked up since the last insertion or removal.
+  @inlinable package mutating func remove(at slot: Int) {
     count -= 1
-    var free = place
+    var free = slot
     values[free] = nil
     // Values in the following slots may have been displaced by the removed one. A lookup ends at a free slot, so they
     // must move back.
@@ -69,12 +69,12 @@
   }
 
   @inlinable mutating func put(_ value: Value, _ hash: UInt64) {
-    var place = home(of: hash)
-    while values[place] != nil { place = next(place) }
-    hashes[place] = hash
-    values[place] = value
+    var slot = home(of: hash)
+    while values[slot] != nil { slot = next(slot) }
+    hashes[slot] = hash
+    values[slot] = value
   }
 
   @inlinable func home(of hash: UInt64) -> Int { Int(truncatingIfNeeded: hash) & (values.count - 1) }
-  @inlinable func next(_ place: Int) -> Int { (place + 1) & (values.count - 1) }
+  @inlinable func next(_ slot: Int) -> Int { (slot + 1) & (values.count - 1) }
 }

@@ -1,7 +1,7 @@
 /// Formats numbers for display. A no-break space separates a number from its unit, so that line wrapping keeps them
 /// together; the terminal prints it as an ordinary space.
 package enum HumanFormat {
-  /// A duration in nanoseconds, to three significant digits: `850 ns`, `12.4 ms`, `1.20 s`, `2 min 05 s`, `3 h 20 min`.
+  /// Formats a duration to three significant digits: `850 ns`, `12.4 ms`, `1.20 s`, `2 min 05 s`, `3 h 20 min`.
   package static func duration(_ nanoseconds: Int64) -> String {
     let sign = nanoseconds < 0 ? "−" : ""
     let count = nanoseconds.magnitude
@@ -16,8 +16,8 @@ package enum HumanFormat {
     return "\(sign)\(pair(seconds / 3_600, 24, "d", "h"))"
   }
 
-  /// A moment of a run in seconds, to the millisecond and without trailing zeros (`10 s`, `12.437 s`), so that it can
-  /// be looked up in the trace.
+  /// Formats a timestamp in seconds with millisecond precision and no trailing zeros (`10 s`, `12.437 s`), so that
+  /// it can be looked up in the trace.
   package static func moment(_ nanoseconds: Int64) -> String {
     let milliseconds = nanoseconds / 1_000_000 + (nanoseconds % 1_000_000 + 500_000) / 1_000_000
     var text = String(milliseconds / 1_000)
@@ -33,7 +33,7 @@ package enum HumanFormat {
     return text + "\u{A0}s"
   }
 
-  /// `1,234,567`.
+  /// Formats a count with thousands separators: `1,234,567`.
   package static func count(_ value: UInt64) -> String {
     let digits = String(value)
     var grouped = ""
@@ -44,14 +44,14 @@ package enum HumanFormat {
     return grouped
   }
 
-  /// `1 operation`, `2 operations`, `0 operations`.
+  /// Formats a count with a pluralized noun: `1 operation`, `2 operations`, `0 operations`.
   package static func count(_ value: UInt64, _ noun: String) -> String { count(value, one: noun, many: noun + "s") }
 
   package static func count(_ value: UInt64, one: String, many: String) -> String {
     "\(count(value))\u{A0}\(value == 1 ? one : many)"
   }
 
-  /// A rate to three significant digits, with a letter for the power of a thousand: `850`, `1.20 M`.
+  /// Formats a rate to three significant digits with an SI prefix: `850`, `1.20 M`.
   package static func rate(_ value: Double) -> String {
     guard value.isFinite, value >= 0.5 else { return "0" }
     let whole = UInt64(min(value, 9e15) + 0.5)
@@ -61,14 +61,15 @@ package enum HumanFormat {
     return threeDigits(whole, unit: 1_000_000_000) + "\u{A0}G"
   }
 
-  /// A share in percent, rounded. `0 %` and `100 %` are only used for exact values: 9,999 of 10,000 is `99.99 %`.
+  /// Formats a fraction as a rounded percentage. `0 %` and `100 %` are used only when exact: 9,999 of 10,000 is
+  /// `99.99 %`.
   package static func share(_ part: UInt64, of whole: UInt64) -> String {
     guard whole > 0, part > 0 else { return "0\u{A0}%" }
     guard part < whole else { return "100\u{A0}%" }
     return percent(Double(part) / Double(whole) * 100)
   }
 
-  /// A percentage, rounded like `share`.
+  /// Formats a percentage, never rounding to `0 %` or `100 %`.
   package static func percent(_ value: Double) -> String {
     guard value.isFinite, value > 0 else { return "0\u{A0}%" }
     if value == 100 { return "100\u{A0}%" }
@@ -78,7 +79,7 @@ package enum HumanFormat {
     return decimal(value, places: places) + "\u{A0}%"
   }
 
-  /// A measured value with its unit.
+  /// Formats a measured value with its unit.
   package static func figure(_ value: Double, unit: String) -> String {
     guard value.isFinite, abs(value) < 9e18 else { return "–" }
     switch unit {
@@ -91,8 +92,8 @@ package enum HumanFormat {
     }
   }
 
-  /// A value that is shown next to a bound. If it differs from the bound but would look the same, it gets as many
-  /// digits as are needed to tell them apart: `98.96 %` instead of `99.0 %` next to `99.0 %`.
+  /// Formats a value for display next to `bound`, adding digits if the two differ but would look the same: `98.96
+  /// %` instead of `99.0 %` next to `99.0 %`.
   package static func figure(_ value: Double, unit: String, besides bound: Double) -> String {
     let text = figure(value, unit: unit)
     guard value != bound, text == figure(bound, unit: unit) else { return text }
@@ -115,7 +116,7 @@ package enum HumanFormat {
     return (value < 0 ? "−" : "") + "\(scaled / scale).\(zeros)\(fraction)"
   }
 
-  /// `count / unit` with three significant digits; `count` is at least one unit and below 999.5 units.
+  /// Formats `count / unit` to three significant digits. The quotient must be at least 1 and less than 999.5.
   private static func threeDigits(_ count: UInt64, unit: UInt64) -> String {
     let hundredths = (count * 100 + unit / 2) / unit
     if hundredths < 1_000 { return "\(hundredths / 100).\(twoDigits(hundredths % 100))" }

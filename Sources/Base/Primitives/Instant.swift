@@ -1,7 +1,7 @@
 /// A duration of virtual time in whole nanoseconds. The difference of two instants may be negative.
 ///
-/// Ten years are 3.2 × 10¹⁷ ns, which is far inside the range of 63 bits. Overflow is a programming error and traps;
-/// user input is checked when it is read.
+/// Ten years is 3.2 × 10¹⁷ ns, well within 63 bits. Overflow is a programming error and traps; user input is
+/// validated during parsing.
 public struct Nanoseconds: Hashable, Comparable, Sendable {
   public var count: Int64
 
@@ -17,7 +17,7 @@ public struct Nanoseconds: Hashable, Comparable, Sendable {
   @inlinable
   public static func seconds(_ count: Int64) -> Nanoseconds { Nanoseconds(count * 1_000_000_000) }
 
-  /// For statistics and charts only. Decisions use the integer.
+  /// The duration in seconds, for statistics and charts only. Simulation logic must use `count`.
   @inlinable
   public var seconds: Double { Double(count) / 1e9 }
 
@@ -45,7 +45,7 @@ public struct Instant: Hashable, Comparable, Sendable {
   public init(nanoseconds: Int64) { self.nanoseconds = nanoseconds }
 
   public static let zero = Instant(nanoseconds: 0)
-  /// Later than all other instants.
+  /// An instant that is later than all others.
   @inlinable
   public static var never: Instant { Instant(nanoseconds: .max) }
 

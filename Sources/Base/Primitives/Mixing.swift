@@ -1,6 +1,5 @@
-/// Multiplies to 128 bits and combines the halves with an exclusive or. This construction (a folded wide multiplication
-/// with odd constants) is that of wyhash by Wang Yi. The constants below are the fractional digits of √2, √3, √5, √7
-/// and √11, made odd.
+/// Computes the 128-bit product and XORs its halves, as in Wang Yi's wyhash. The constants in `MixingConstant` are
+/// the fractional digits of √2, √3, √5, √7 and √11, made odd.
 @inlinable
 @inline(__always)
 package func foldedProduct(_ left: UInt64, _ right: UInt64) -> UInt64 {
@@ -17,8 +16,7 @@ package enum MixingConstant {
   @usableFromInline package static let e: UInt64 = 0x510E_527F_ADE6_82D1
 }
 
-/// The inverse of `avalanche`. It exists because multiplications by odd numbers and shifted exclusive ors are
-/// invertible.
+/// The inverse of `avalanche`, whose odd multiplications and xorshifts are all invertible.
 package func unavalanche(_ word: UInt64) -> UInt64 {
   var mixed = word
   mixed = mixed ^ (mixed >> 31) ^ (mixed >> 62)

@@ -1,17 +1,17 @@
-/// The identity of a node in a cluster. Numbers are dense from 0, so that state about nodes is kept in arrays. Output
-/// shows number 0 as `n1`; other names are assigned by the code that builds the cluster.
+/// Identifies a node in a cluster. IDs are consecutive from 0, so per-node state can be stored in arrays. ID 0 is
+/// displayed as `n1` unless the code that builds the cluster assigns another name.
 public struct NodeID: Hashable, Comparable, Sendable {
-  /// From 0 to 4,294,967,295; dense within one cluster.
+  /// The zero-based node number, consecutive within a cluster.
   public let rawValue: UInt32
 
   @inlinable
   public init(_ rawValue: UInt32) { self.rawValue = rawValue }
 
-  /// The same number as an array index.
+  /// The node number as an array index.
   @inlinable
   public var index: Int { Int(rawValue) }
 
-  /// `n1` for number 0.
+  /// The default display name: `n1` for node 0.
   public var name: String { "n\(index + 1)" }
 
   @inlinable

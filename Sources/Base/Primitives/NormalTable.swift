@@ -1,5 +1,5 @@
 /// The standard normal distribution, from a table of its cumulative function at multiples of 1/64 from −9 to +9. The
-/// table is computed once with `Elementary`. Values between its points come from cubic Hermite interpolation, with the
+/// table is computed once with `PortableMath`. Values between its points come from cubic Hermite interpolation, with the
 /// exactly known density as slopes. The error is below 1e-9.
 package struct NormalTable: Sendable {
   private static let step = 1.0 / 64
@@ -17,7 +17,7 @@ package struct NormalTable: Sendable {
 
   /// The cumulative probability at −9 + i/64, by Simpson's rule for each cell (error below 1e-14 per cell).
   private let points: ContiguousArray<Double>
-  /// The density at the same points, multiplied by the width of a cell.
+  /// The density at each table point, multiplied by the cell width.
   private let slopes: ContiguousArray<Double>
   /// The last cell that begins at or below probability i/1024.
   private let cells: ContiguousArray<Int>
@@ -51,10 +51,10 @@ package struct NormalTable: Sendable {
   }
 
   private static func density(_ value: Double) -> Double {
-    inverseRootTwoPi * Elementary.exponential(-value * value / 2)
+    inverseRootTwoPi * PortableMath.exponential(-value * value / 2)
   }
 
-  /// P(X ≤ value).
+  /// Returns the cumulative probability P(X ≤ value).
   package static func cumulative(_ value: Double) -> Double {
     guard value > -bound else { return 0 }
     guard value < bound else { return 1 }
@@ -79,7 +79,7 @@ package struct NormalTable: Sendable {
   }
 }
 
-/// The cubic with given values and slopes at 0 and 1 (Hermite). It increases between them.
+/// A cubic Hermite polynomial with given values and slopes at 0 and 1, increasing over that interval.
 private struct Cubic {
   let constant: Double
   let linear: Double

@@ -1,10 +1,10 @@
-/// A queue that passes elements from one part of a step to the next. Elements are moved, and copied only when the queue
-/// grows. The memory is kept for the next step.
+/// A FIFO queue that passes elements between the parts of a step. Elements are moved, and are copied only when the
+/// queue grows. The storage is reused across steps.
 ///
-/// It has value semantics: copies share the elements until one of them changes, so that outboxes can be sent between
-/// threads.
+/// An outbox is a copy-on-write value, so it can be sent between threads.
 public struct Outbox<Element: Sendable>: @unchecked Sendable {
-  /// nil until the first element is appended. Many outboxes never get one, and then cost no allocation and no cache miss.
+  /// The buffer, allocated on the first append. Many outboxes stay empty and so avoid an allocation and a cache
+  /// miss.
   @usableFromInline var storage: OutboxStorage<Element>?
 
   @inlinable
@@ -23,7 +23,7 @@ public struct Outbox<Element: Sendable>: @unchecked Sendable {
 
   @inlinable
   public mutating func append(_ element: consuming Element) {
-    if !isKnownUniquelyReferenced(&storage) || !storage.unsafelyUnwrapped.hasRoom { storage = .copy(of: storage) }
+    if !isKnownUniquelyReferenced(&storage) || !storage.unsafelyUnwrapped.hasCapacity { storage = .copy(of: storage) }
     let head = storage.unsafelyUnwrapped.head
     (storage.unsafelyUnwrapped.elements + head.pointee.end).initialize(to: element)
     head.pointee.end &+= 1
@@ -57,23 +57,23 @@ public struct Outbox<Element: Sendable>: @unchecked Sendable {
     return body(UnsafeBufferPointer(start: storage.elements + storage.head.pointee.first, count: count))
   }
 
-  /// Calls `body` with each element, in order and without copying it. The compiler copies a large enum that it reads in
-  /// place, and retains everything that the enum refers to. To avoid this, the bits of each element are copied to a
-  /// temporary location that nothing else can write to, and are discarded there without releasing anything.
+  /// Calls `body` with each element in order, without retaining it. Reading a large enum in place makes the
+  /// compiler copy it and retain its payload. To avoid this, each element is copied bitwise to a private temporary,
+  /// which is discarded without a release.
   ///
   /// - Precondition: elements can be moved bitwise, which is true for all types without weak references.
   @inlinable
   @inline(__always)
-  package func lendEach(_ body: (Element) -> Void) {
+  package func forEachBorrowed(_ body: (Element) -> Void) {
     guard let storage else { return }
-    withUnsafeTemporaryAllocation(of: Element.self, capacity: 1) { place in
-      guard let place = place.baseAddress else { return }
+    withUnsafeTemporaryAllocation(of: Element.self, capacity: 1) { temporary in
+      guard let temporary = temporary.baseAddress else { return }
       for number in storage.head.pointee.first..<storage.head.pointee.end {
-        UnsafeMutableRawPointer(place).copyMemory(
+        UnsafeMutableRawPointer(temporary).copyMemory(
           from: storage.elements + number, byteCount: MemoryLayout<Element>.size)
-        let element = place.move()
+        let element = temporary.move()
         body(element)
-        place.initialize(to: consume element)
+        temporary.initialize(to: consume element)
       }
     }
     withExtendedLifetime(storage) {}
@@ -85,7 +85,7 @@ extension Outbox: Sequence {
   public func makeIterator() -> IndexingIterator<[Element]> { withElements { Array($0) }.makeIterator() }
 }
 
-/// The memory of an outbox. It is only written while a single outbox refers to it.
+/// The backing storage of an `Outbox`, which is mutated only while uniquely referenced.
 @usableFromInline
 final class OutboxStorage<Element: Sendable>: ManagedBuffer<OutboxStorage.Header, Element> {
   @usableFromInline
@@ -114,9 +114,9 @@ final class OutboxStorage<Element: Sendable>: ManagedBuffer<OutboxStorage.Header
   var count: Int { head.pointee.end &- head.pointee.first }
 
   @inlinable
-  var hasRoom: Bool { head.pointee.end < head.pointee.capacity }
+  var hasCapacity: Bool { head.pointee.end < head.pointee.capacity }
 
-  /// Copies the elements to a new buffer with room for more.
+  /// Copies the elements to a new buffer with spare capacity.
   @inlinable
   @inline(never)
   static func copy(of other: OutboxStorage?) -> OutboxStorage {

@@ -1,12 +1,12 @@
 import CFaultlinePrefetch
 
 extension ContiguousArray {
-  /// Starts to load an element into the processor's cache, and returns at once. This has no effect on any value, and an index that is out
-  /// of range does no harm.
+  /// Prefetches an element into the CPU cache without blocking. This changes no value, and an out-of-range index is
+  /// harmless.
   ///
   /// - Parameters:
-  ///   - bytes: how much is needed from the element's beginning on.
-  ///   - withCount: whether the array's count is needed too, which each checked access reads.
+  ///   - bytes: the number of bytes to prefetch from the start of the element.
+  ///   - withCount: whether to also prefetch the array's count, which every bounds check reads.
   @inlinable
   @inline(__always)
   public func prefetch(_ index: Int, bytes: Int = MemoryLayout<Element>.size, withCount: Bool = true) {

@@ -1,14 +1,14 @@
-/// A probability or share from 0 to 1 as a fraction of integers, so that no decision depends on floating-point
-/// rounding.
+/// A probability or proportion from 0 to 1, stored as an integer fraction so that no decision depends on
+/// floating-point rounding.
 public struct Ratio: Hashable, Sendable {
   public let numerator: UInt64
   public let denominator: UInt64
 
-  /// - Precondition: `numerator <= denominator`, `denominator` from 1 to 10¹².
+  /// Creates a ratio. `denominator` must be between 1 and 10¹², and `numerator` must not exceed it.
   @inlinable
   public init(_ numerator: UInt64, _ denominator: UInt64) {
-    precondition(denominator > 0 && denominator <= 1_000_000_000_000, "a ratio's denominator is 1...10^12")
-    precondition(numerator <= denominator, "a ratio is at most 1")
+    precondition(denominator > 0 && denominator <= 1_000_000_000_000, "a ratio's denominator must be in 1...10^12")
+    precondition(numerator <= denominator, "a ratio must not exceed 1")
     self.numerator = numerator
     self.denominator = denominator
   }
@@ -19,7 +19,7 @@ public struct Ratio: Hashable, Sendable {
   @inlinable
   public var isZero: Bool { numerator == 0 }
 
-  /// For statistics and charts.
+  /// The ratio as a floating-point number, for statistics and charts.
   @inlinable
   public var double: Double { Double(numerator) / Double(denominator) }
 

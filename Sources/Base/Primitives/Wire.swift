@@ -1,4 +1,4 @@
-/// An error in an encoded message: its position, and what was expected there.
+/// A decoding error: the byte offset in the message and what was expected there.
 public struct WireError: Error, Hashable, Sendable, CustomStringConvertible {
   public let position: Int
   public let expected: StaticString
@@ -16,50 +16,50 @@ public struct WireError: Error, Hashable, Sendable, CustomStringConvertible {
   public func hash(into hasher: inout Hasher) { hasher.combine(position) }
 }
 
-/// Writes the wire format: fixed-width little-endian integers, and byte strings that follow a 32-bit length. Because of
-/// the fixed widths, a message's size is known without encoding it.
+/// Writes the wire format: fixed-width little-endian integers, and byte strings with a 32-bit length prefix. The
+/// fixed widths make it possible to compute a message's size without encoding it.
 public struct WireWriter: Sendable {
-  // Longer than the part in use, so that a write only needs one check for room and a store.
+  // Over-allocated, so that a write needs only one capacity check and a store.
   private var storage: [UInt8]
   private var count = 0
 
   public init() { storage = [] }
 
-  /// - Parameter capacity: the expected number of bytes.
+  /// Creates a writer with `capacity` bytes preallocated.
   public init(capacity: Int) { storage = .zeros(capacity) }
 
   /// The bytes written so far.
   public var bytes: [UInt8] { count == storage.count ? storage : Array(storage[..<count]) }
 
-  /// Makes room for exactly this many further bytes, so that a large content is not copied as it grows.
+  /// Reserves capacity for exactly `length` more bytes, so that large content is not copied as the buffer grows.
   package mutating func reserve(_ length: Int) {
-    var room = [UInt8].zeros(count + length)
-    room.replaceSubrange(..<count, with: storage[..<count])
-    storage = room
+    var buffer = [UInt8].zeros(count + length)
+    buffer.replaceSubrange(..<count, with: storage[..<count])
+    storage = buffer
   }
 
   public mutating func write(_ byte: UInt8) {
-    let place = take(1)
-    storage[place] = byte
+    let writeOffset = take(1)
+    storage[writeOffset] = byte
   }
 
   public mutating func write(_ word: UInt32) { store(word.littleEndian, at: take(4)) }
 
   public mutating func write(_ word: UInt64) { store(word.littleEndian, at: take(8)) }
 
-  /// Writes the length and the bytes, which take `4 + count` bytes on the wire.
+  /// Writes a length-prefixed byte string, which takes `4 + count` bytes on the wire.
   public mutating func write(_ string: [UInt8]) { string.withUnsafeBytes { write($0) } }
 
-  /// Writes the length and the bytes, which take `4 + count` bytes on the wire.
+  /// Writes a length-prefixed byte string, which takes `4 + count` bytes on the wire.
   public mutating func write(_ string: UnsafeRawBufferPointer) {
-    let place = take(4 + string.count)
-    store(UInt32(string.count).littleEndian, at: place)
-    storage.withUnsafeMutableBytes { room in
-      UnsafeMutableRawBufferPointer(rebasing: room[(place + 4)...]).copyMemory(from: string)
+    let writeOffset = take(4 + string.count)
+    store(UInt32(string.count).littleEndian, at: writeOffset)
+    storage.withUnsafeMutableBytes { buffer in
+      UnsafeMutableRawBufferPointer(rebasing: buffer[(writeOffset + 4)...]).copyMemory(from: string)
     }
   }
 
-  /// Reserves the next `length` bytes and returns their position.
+  /// Reserves the next `length` bytes and returns their offset.
   @inline(__always)
   private mutating func take(_ length: Int) -> Int {
     defer { count += length }
@@ -73,12 +73,13 @@ public struct WireWriter: Sendable {
   }
 
   @inline(__always)
-  private mutating func store<Word: FixedWidthInteger & BitwiseCopyable>(_ word: Word, at place: Int) {
-    storage.withUnsafeMutableBytes { $0.storeBytes(of: word, toByteOffset: place, as: Word.self) }
+  private mutating func store<Word: FixedWidthInteger & BitwiseCopyable>(_ word: Word, at writeOffset: Int) {
+    storage.withUnsafeMutableBytes { $0.storeBytes(of: word, toByteOffset: writeOffset, as: Word.self) }
   }
 }
 
-/// Reads what `WireWriter` wrote. Damaged input throws an error and never traps, whatever lengths it contains.
+/// Decodes the format that `WireWriter` writes. Corrupt input, including invalid lengths, throws an error and never
+/// traps.
 public struct WireReader: Sendable {
   private let bytes: [UInt8]
   public private(set) var position = 0
@@ -93,7 +94,7 @@ public struct WireReader: Sendable {
     return bytes[position]
   }
 
-  /// A byte that is 0 or 1.
+  /// Reads a Boolean encoded as the byte 0 or 1.
   public mutating func flag() throws(WireError) -> Bool {
     let start = position
     let flag = try byte()
@@ -101,7 +102,7 @@ public struct WireReader: Sendable {
     return flag == 1
   }
 
-  /// A byte that is the number of a case.
+  /// Reads an enum case encoded as its one-byte raw value.
   public mutating func value<Value: RawRepresentable<UInt8>>(expected: StaticString) throws(WireError) -> Value {
     let start = position
     guard let value = Value(rawValue: try byte()) else { throw WireError(position: start, expected: expected) }
@@ -138,7 +139,7 @@ public struct WireReader: Sendable {
 }
 
 extension [UInt8] {
-  /// The same as `init(repeating: 0, count:)`, which looks up the metadata of its buffer's type in each call.
+  /// Returns `count` zero bytes. Faster than `init(repeating:count:)`, which looks up type metadata on every call.
   package static func zeros(_ count: Int) -> [UInt8] {
     // In a debug build, appending takes about 0.3 s for each MiB.
     guard count <= 256 else { return [UInt8](repeating: 0, count: count) }

@@ -1,33 +1,33 @@
 import Foundation
 import Synchronization
 
-/// A child process that reads and writes lines. It has its own process group, so that it can be ended together with all
-/// processes that it started.
+/// A child process with line-based input and output. It runs in its own process group, so that it can be terminated
+/// together with its descendants.
 package final class ChildProcess {
-  /// Where its standard error goes.
-  package enum Errors {
+  /// The destination of the child's standard error.
+  package enum ErrorDestination {
     case inherited
-    /// To its standard output.
+    /// Merges standard error into the child's standard output.
     case output
-    /// To a file, which is replaced.
+    /// Writes standard error to a file, replacing its content.
     case file(String)
-    /// To this process, which keeps the beginning: it has the cause, before any backtrace.
+    /// Captures the start of standard error, where the cause of a crash precedes any backtrace.
     case kept
-    /// Through this process to its standard error. This process keeps the end, which has a script's exception.
+    /// Forwards standard error to this process's own and captures the end, where a script prints its exception.
     case copied
   }
 
   package enum Line: Equatable, Sendable {
     case text(String)
     case end
-    /// No line arrived within the given time.
-    case silence
+    /// No line arrived before the timeout.
+    case timedOut
   }
 
-  package struct Ending: Sendable {
-    /// The exit status; nil if a signal ended the process.
+  package struct ExitStatus: Sendable {
+    /// The exit status; nil if a signal terminated the process.
     package let status: Int32?
-    /// The signal that ended the process, or 0.
+    /// The signal that terminated the process, or 0.
     package let signal: Int32
     /// The CPU time of the process and of all children that it waited for.
     package let cpuSeconds: Double
@@ -45,27 +45,31 @@ package final class ChildProcess {
   private var outgoing: [UInt8] = []
   private var incoming: [UInt8] = []
   private var lines: ArraySlice<[UInt8]> = []
-  private var ending: Ending?
-  private var complaints: [UInt8] = []
+  private var exitStatus: ExitStatus?
+  private var capturedErrors: [UInt8] = []
   package private(set) var outputEnded = false
   private var errorsEnded = false
 
+  /// Spawns the process.
+  ///
   /// - Parameters:
-  ///   - words: the path of the program, followed by its arguments.
-  ///   - changes: differences from this process's environment; nil removes a variable.
+  ///   - command: the path of the executable, followed by its arguments.
+  ///   - changes: overrides for the inherited environment; a nil value removes the variable.
   package init(
-    _ words: [String], errors kind: Errors = .inherited, environment changes: [String: String?] = [:]
+    _ command: [String], errors kind: ErrorDestination = .inherited, environment changes: [String: String?] = [:]
   ) throws(StartError) {
-    // Children are started one at a time. Otherwise one could inherit the write end of another's pipe, and the reader of
-    // that pipe would not see its end.
-    Self.starting.lock()
-    defer { Self.starting.unlock() }
+    // Spawn one child at a time. Otherwise a child could inherit the write end of another child's pipe, whose
+    // reader would then never see EOF.
+    Self.spawnLock.lock()
+    defer { Self.spawnLock.unlock() }
     var ends: [Int32] = [-1, -1, -1, -1, -1, -1]
     let isPiped = ends.withUnsafeMutableBufferPointer { ends in
       (0..<3).allSatisfy { pipe(ends.baseAddress! + 2 * $0) == 0 }
     }
     for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
-    (input, output, errors) = (ends[1], ends[2], ends[4])
+    input = ends[1]
+    output = ends[2]
+    errors = ends[4]
     copiesErrors = if case .copied = kind { true } else { false }
     var actions = posix_spawn_file_actions_t()
     posix_spawn_file_actions_init(&actions)
@@ -81,29 +85,29 @@ package final class ChildProcess {
     var attributes = posix_spawnattr_t()
     posix_spawnattr_init(&attributes)
     defer { posix_spawnattr_destroy(&attributes) }
-    // The threads of Dispatch block signals, and the child would inherit that. The mask in the attributes is empty.
+    // Dispatch threads block signals. Set an empty signal mask so that the child does not inherit theirs.
     posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK))
     let variables = ProcessInfo.processInfo.environment.merging(changes.mapValues { $0 ?? "" }) { $1 }
       .filter { changes[$0.key] != .some(nil) }
-    let arguments = words.map { strdup($0) } + [nil]
+    let arguments = command.map { strdup($0) } + [nil]
     let environment = variables.map { strdup("\($0.key)=\($0.value)") } + [nil]
     defer { for pointer in arguments + environment { free(pointer) } }
-    let answer = isPiped ? posix_spawn(&identifier, words[0], &actions, &attributes, arguments, environment) : errno
+    let spawnResult = isPiped ? posix_spawn(&identifier, command[0], &actions, &attributes, arguments, environment) : errno
     for end in [ends[0], ends[3], ends[5]] { close(end) }
-    guard answer == 0 else { throw StartError(description: "\(words[0]): \(String(cString: strerror(answer)))") }
-    // Room for hundreds of lines, so that the child does not wait while this process stores others. Swift does not
-    // import Linux's `F_SETPIPE_SZ`.
+    guard spawnResult == 0 else { throw StartError(description: "\(command[0]): \(String(cString: strerror(spawnResult)))") }
+    // Enlarge the pipe to hold hundreds of lines, so that the child does not block while this process stores
+    // earlier ones. 1031 is Linux's `F_SETPIPE_SZ`, which Swift does not import.
     _ = fcntl(output, 1031, Int32(1 << 20))
     for end in [input, output, errors] { _ = fcntl(end, F_SETFL, O_NONBLOCK) }
   }
 
-  private static let starting = NSLock()
+  private static let spawnLock = NSLock()
 
   deinit { for end in [input, output, errors] { close(end) } }
 
   // MARK: Input and output
 
-  /// The descriptors for `poll`: the input if there are unwritten lines, and the outputs until they end.
+  /// The file descriptors to `poll`: standard input while data is pending, and standard output and error until EOF.
   package var watched: [pollfd] {
     [(input, POLLOUT, !outgoing.isEmpty), (output, POLLIN, !outputEnded), (errors, POLLIN, !errorsEnded)].map {
       pollfd(fd: $2 ? $0 : -1, events: Int16($1), revents: 0)
@@ -118,16 +122,16 @@ package final class ChildProcess {
   package func writeOut() {
     while !outgoing.isEmpty {
       let count = outgoing.withUnsafeBytes { write(input, $0.baseAddress, $0.count) }
-      // The pipe is full, or the process no longer reads. If it has ended, its output shows that.
+      // The pipe is full or the child stopped reading. An exit is detected through EOF on its output.
       guard count > 0 else { return }
       outgoing.removeFirst(count)
     }
   }
 
-  /// Lets it read the end of its input.
+  /// Closes the child's standard input, so that the child reads EOF.
   package func closeInput() { close(exchange(&input, with: -1)) }
 
-  /// Reads what is available, and returns the complete lines.
+  /// Reads the available output without blocking and returns the complete lines.
   package func readLines() -> [[UInt8]] {
     readErrors()
     outputEnded = Self.read(output) { incoming += $0 } || outputEnded
@@ -145,21 +149,21 @@ package final class ChildProcess {
     let hasEnded = Self.read(errors) { bytes in
       if copiesErrors {
         try? FileHandle.standardError.write(contentsOf: bytes)
-        complaints = (complaints + bytes).suffix(1 << 14)
-      } else if complaints.count < 1 << 14 {
-        complaints += bytes
+        capturedErrors = (capturedErrors + bytes).suffix(1 << 14)
+      } else if capturedErrors.count < 1 << 14 {
+        capturedErrors += bytes
       }
     }
     errorsEnded = hasEnded || outputEnded
   }
 
-  /// What is kept of its standard error.
-  package var said: String {
+  /// The captured part of the child's standard error.
+  package var errorOutput: String {
     readErrors()
-    return String(decoding: complaints, as: UTF8.self)
+    return String(decoding: capturedErrors, as: UTF8.self)
   }
 
-  /// Reads everything that is available. Returns whether the pipe has ended.
+  /// Reads all available bytes from a pipe. Returns true at EOF.
   private static func read(_ end: Int32, _ take: (ArraySlice<UInt8>) -> Void) -> Bool {
     var chunk = [UInt8](unsafeUninitializedCapacity: 1 << 16) { _, count in count = 1 << 16 }
     while true {
@@ -170,7 +174,7 @@ package final class ChildProcess {
     }
   }
 
-  /// Waits for the next line of its output.
+  /// Waits for the next line of the child's standard output.
   ///
   /// - Parameter isInterrupted: called about five times per second. If it returns true, the result is `.end`; the child
   ///   keeps running.
@@ -179,7 +183,7 @@ package final class ChildProcess {
     while true {
       if let line = lines.popFirst() { return .text(String(decoding: line, as: UTF8.self)) }
       if outputEnded || isInterrupted() { return .end }
-      if ContinuousClock.now > deadline { return .silence }
+      if ContinuousClock.now > deadline { return .timedOut }
       var watched = watched
       _ = poll(&watched, nfds_t(watched.count), 200)
       writeOut()
@@ -187,43 +191,44 @@ package final class ChildProcess {
     }
   }
 
-  /// Whether it has written more than the lines that `line` has returned.
+  /// Whether there are buffered lines that `line` has not returned yet.
   package var hasUnreadLines: Bool { !lines.isEmpty }
 
-  /// Waits for the end of its output, and returns all lines.
+  /// Reads the child's standard output until EOF and returns the remaining lines.
   package func rest(isInterrupted: () -> Bool = { false }) -> String {
     var text = ""
     while case .text(let line) = line(isInterrupted: isInterrupted) { text += line + "\n" }
     return text
   }
 
-  // MARK: Ending
+  // MARK: Termination
 
-  /// Sends a signal to the whole process group: `SIGINT` is what Ctrl-C sends.
+  /// Sends a signal to the child's process group, for example `SIGINT` to emulate Ctrl-C.
   package func signal(_ signal: Int32) { kill(-identifier, signal) }
 
-  /// Kills the whole process group, and waits until the process has ended.
+  /// Kills the child's process group and waits for the child to exit.
   @discardableResult
-  package func end() -> Ending { wait(within: 0) }
+  package func end() -> ExitStatus { wait(within: 0) }
 
-  /// How the process ended; nil if it is still running.
-  package func currentEnding() -> Ending? {
-    var (status, usage): (Int32, rusage) = (0, rusage())
-    if ending == nil, wait4(identifier, &status, WNOHANG, &usage) == identifier {
+  /// Returns the child's exit status without blocking, or nil if it is still running.
+  package func pollExitStatus() -> ExitStatus? {
+    var status: Int32 = 0
+    var usage = rusage()
+    if exitStatus == nil, wait4(identifier, &status, WNOHANG, &usage) == identifier {
       let signal = status & 0x7F
       let times = [usage.ru_utime, usage.ru_stime]
-      ending = Ending(
+      exitStatus = ExitStatus(
         status: signal == 0 ? status >> 8 & 0xFF : nil, signal: signal,
         cpuSeconds: times.reduce(0) { $0 + Double($1.tv_sec) + Double($1.tv_usec) / 1_000_000 })
     }
-    return ending
+    return exitStatus
   }
 
-  /// Waits until the process has ended. Kills its process group if it still runs after the given number of seconds.
-  package func wait(within seconds: Double = 1e6) -> Ending {
+  /// Waits for the child to exit. Kills its process group if the timeout expires first.
+  package func wait(within seconds: Double = 1e6) -> ExitStatus {
     let deadline = ContinuousClock.now + .seconds(seconds)
     while true {
-      if let ending = currentEnding() { return ending }
+      if let exitStatus = pollExitStatus() { return exitStatus }
       if ContinuousClock.now > deadline { signal(SIGKILL) }
       usleep(2_000)
     }

@@ -22,8 +22,8 @@ package struct ConfinedPath {
   private let root: String
   private let names: [String]
 
-  /// The root is the working directory if that contains the path. Otherwise it is the part of the path that the user has given on
-  /// the command line, such as the value of `--out`.
+  /// Confines `path` to the working directory if the path is inside it. Otherwise the root is the prefix that the
+  /// user passed on the command line, such as the value of `--out`.
   package init(_ path: String) {
     let working = FileManager.default.currentDirectoryPath.pathParts
     func components(_ path: String) -> [String] {
@@ -79,14 +79,15 @@ package struct ConfinedPath {
     _ = try open(Self.pathOnly | O_DIRECTORY, createsDirectories: true)
   }
 
-  /// For a path that a library or another program will open. It need not exist.
+  /// Throws if the path has a symlink below the root. Use this before a library or another program opens the path,
+  /// which need not exist.
   package func rejectSymlinks() throws(Failure) {
     do { _ = try open(Self.pathOnly) } catch {
       if case .symlink = error { throw error }
     }
   }
 
-  /// The same for everything in a directory.
+  /// Throws if the path has a symlink below the root, or if the directory tree at the path contains one.
   package func rejectSymlinksRecursively() throws(Failure) {
     try rejectSymlinks()
     let path = ([root] + names).joined(separator: "/")
@@ -95,6 +96,6 @@ package struct ConfinedPath {
     }
   }
 
-  /// Returns nil if the file cannot be read.
+  /// Returns the file's contents, or nil if it cannot be read.
   package func contents() -> Data? { try? open(O_RDONLY).readToEnd() ?? Data() }
 }

@@ -6,47 +6,48 @@ import Foundation
 package struct DataText {
   package let file: DataFile
   package let text: String
-  /// The path as errors show it.
-  private let shownPath: String
+  /// The path shown in error messages.
+  private let displayPath: String
 
-  private static let mostBytes = 256 << 20
+  private static let maxBytes = 256 << 20
 
-  /// Reads the file that the keys `file` and `digest` of a map name. The path is relative to the scenario.
+  /// Reads the file specified by a map's `file` and `digest` keys. The path is relative to the scenario.
   ///
-  /// - Throws: if it is no regular file, is too large, is not UTF-8, or has another digest.
+  /// - Throws: if the file is not a regular file, is too large, is not UTF-8, or does not match the digest.
   package init(_ fields: FieldReader) throws(ScenarioError) {
     let field = try fields.required("file")
-    shownPath = try field.inputPath("the path of a file")
+    displayPath = try field.inputPath("the path of a file")
     var status = stat()
-    guard stat(shownPath, &status) == 0 else {
-      throw field.error("\(shownPath): cannot open the file: \(String(cString: strerror(errno)))")
+    guard stat(displayPath, &status) == 0 else {
+      throw field.error("\(displayPath): cannot open the file: \(String(cString: strerror(errno)))")
     }
-    guard status.st_mode & S_IFMT == S_IFREG, status.st_size <= Self.mostBytes,
-      let data = FileManager.default.contents(atPath: shownPath), let text = String(validating: data, as: UTF8.self)
-    else { throw field.error("\(shownPath): cannot read the file; expected text in UTF-8, of at most 256 MiB") }
-    // Derived scenarios name this file too, and need the grant.
+    guard status.st_mode & S_IFMT == S_IFREG, status.st_size <= Self.maxBytes,
+      let data = FileManager.default.contents(atPath: displayPath), let text = String(validating: data, as: UTF8.self)
+    else { throw field.error("\(displayPath): cannot read the file; expected UTF-8 text of at most 256 MiB") }
+    // Grant access to the file, because derived scenarios reference it too.
     _ = try field.hostPath()
     var digest = Digest()
     digest.fold(bytes: Array(data))
-    file = DataFile(path: absolutePath(shownPath, in: ""), digest: String(digest.hexadecimal.prefix(16)))
+    file = DataFile(path: absolutePath(displayPath, in: ""), digest: String(digest.hexadecimal.prefix(16)))
     self.text = text.hasPrefix("\u{FEFF}") ? String(text.dropFirst()) : text
     if let known = fields.optional("digest"), try known.text("a digest") != file.digest {
-      throw known.error("\(shownPath) has changed since this scenario was written; expected its earlier content")
+      throw known.error("\(displayPath) has changed since this scenario was written; expected the original content")
     }
   }
 
-  /// - Parameter line: counted from 1.
+  /// Creates an error at a 1-based line number in the file.
   package func error(line: Int, _ message: String) -> ScenarioError {
-    ScenarioError(at: Place(file: shownPath, line: line), message)
+    ScenarioError(at: FileLocation(file: displayPath, line: line), message)
   }
 
-  /// A line of a table.
+  /// A table row with its line number.
   package struct Row {
     package let line: Int
     package let cells: [String]
   }
 
-  /// The lines that are neither empty nor begin with `#`. Commas separate the cells of a line, and white space if it has none.
+  /// The file's table rows, skipping blank lines and `#` comments. Cells are separated by commas, or by whitespace
+  /// in lines without a comma.
   package var rows: [Row] {
     let blank: (UInt8) -> Bool = { $0 <= UInt8(ascii: " ") }
     let padding: (UInt8) -> Bool = { blank($0) || $0 == UInt8(ascii: "\"") }
@@ -63,7 +64,7 @@ package struct DataText {
     }
   }
 
-  /// - Parameter expected: describes the number and its bounds.
+  /// Parses a cell as a number within `bounds`. `expected` describes the valid values in the error message.
   package func number(_ cell: String, in bounds: ClosedRange<Double>, line: Int, _ expected: String)
     throws(ScenarioError) -> Double
   {

@@ -1,8 +1,8 @@
 import Synchronization
 
-/// Whether the user has pressed Ctrl-C.
+/// Tracks whether the user pressed Ctrl-C.
 package enum Interruption {
-  /// The millisecond of the monotonic clock in which the first signal came; 0 if none has.
+  /// The monotonic time of the first signal in milliseconds; 0 if no signal was received.
   package static let requestedAt = Atomic<Int>(0)
 
   package static var isRequested: Bool { requestedAt.load(ordering: .relaxed) != 0 }

@@ -1,9 +1,9 @@
 import FaultlineNode
 import Foundation
 
-/// Converts messages of OTLP between their JSON encoding and protobuf. The field numbers are those of opentelemetry-proto 1.x.
+/// Converts OTLP messages between JSON and protobuf. Field numbers follow opentelemetry-proto 1.x.
 ///
-/// SwiftProtobuf would add minutes to the first build of every user, and is therefore only used with the trait `Live`.
+/// SwiftProtobuf would add minutes to every user's first build, so it is used only with the `Live` trait.
 package enum OTLPMessage: Sendable {
   case traces, resourceSpans, scopeSpans, span, event, link, status
   case metrics, resourceMetrics, scopeMetrics, metric, numbers, histograms, exponentialHistograms
@@ -13,10 +13,10 @@ package enum OTLPMessage: Sendable {
 
   private enum Kind {
     case text, flag, double
-    /// Bytes, which JSON has in hexadecimal.
+    /// A byte string, hex-encoded in JSON.
     case id
-    /// A varint that JSON has as a number, and one that it has as a text.
-    case small, large
+    /// A varint, encoded in JSON as a number (32 bits) or as a string (64 bits).
+    case varint32, varint64
     case zigzag, fixed64
     case message(OTLPMessage)
     indirect case list(Kind)
@@ -35,12 +35,12 @@ package enum OTLPMessage: Sendable {
       [
         (1, "traceId", .id), (2, "spanId", .id), (3, "traceState", .text), (4, "parentSpanId", .id),
         (5, "name", .text),
-        (6, "kind", .small), (7, start, .fixed64), (8, "endTimeUnixNano", .fixed64), (9, "attributes", attributes),
+        (6, "kind", .varint32), (7, start, .fixed64), (8, "endTimeUnixNano", .fixed64), (9, "attributes", attributes),
         (11, "events", list(.event)), (13, "links", list(.link)), (15, "status", .message(.status)),
       ]
     case .event: [(1, time, .fixed64), (2, "name", .text), (3, "attributes", attributes)]
     case .link: [(1, "traceId", .id), (2, "spanId", .id), (4, "attributes", attributes)]
-    case .status: [(2, "message", .text), (3, "code", .small)]
+    case .status: [(2, "message", .text), (3, "code", .varint32)]
     case .metrics: [(1, "resourceMetrics", list(.resourceMetrics))]
     case .resourceMetrics: [(1, "resource", .message(.resource)), (2, "scopeMetrics", list(.scopeMetrics))]
     case .scopeMetrics: [(1, "scope", .message(.scope)), (2, "metrics", list(.metric))]
@@ -51,10 +51,10 @@ package enum OTLPMessage: Sendable {
         (10, "exponentialHistogram", .message(.exponentialHistograms)),
       ]
     case .numbers:
-      [(1, "dataPoints", list(.numberPoint)), (2, "aggregationTemporality", .small), (3, "isMonotonic", .flag)]
-    case .histograms: [(1, "dataPoints", list(.histogramPoint)), (2, "aggregationTemporality", .small)]
+      [(1, "dataPoints", list(.numberPoint)), (2, "aggregationTemporality", .varint32), (3, "isMonotonic", .flag)]
+    case .histograms: [(1, "dataPoints", list(.histogramPoint)), (2, "aggregationTemporality", .varint32)]
     case .exponentialHistograms:
-      [(1, "dataPoints", list(.exponentialPoint)), (2, "aggregationTemporality", .small)]
+      [(1, "dataPoints", list(.exponentialPoint)), (2, "aggregationTemporality", .varint32)]
     case .numberPoint:
       [
         (2, start, .fixed64), (3, time, .fixed64), (4, "asDouble", .double), (6, "asInt", .fixed64),
@@ -74,16 +74,16 @@ package enum OTLPMessage: Sendable {
         (6, "scale", .zigzag), (7, "zeroCount", .fixed64), (8, "positive", .message(.buckets)),
         (11, "exemplars", list(.exemplar)),
       ]
-    case .buckets: [(1, "offset", .zigzag), (2, "bucketCounts", .list(.large))]
+    case .buckets: [(1, "offset", .zigzag), (2, "bucketCounts", .list(.varint64))]
     case .exemplar: [(2, time, .fixed64), (3, "asDouble", .double), (4, "spanId", .id), (5, "traceId", .id)]
     case .response: [(1, "partialSuccess", .message(.partialSuccess))]
-    case .partialSuccess: [(1, "rejectedSpans", .large), (2, "errorMessage", .text)]
+    case .partialSuccess: [(1, "rejectedSpans", .varint64), (2, "errorMessage", .text)]
     case .resource: [(1, "attributes", attributes)]
     case .scope: [(1, "name", .text), (2, "version", .text)]
     case .attribute: [(1, "key", .text), (2, "value", .message(.value))]
     case .value:
       [
-        (1, "stringValue", .text), (2, "boolValue", .flag), (3, "intValue", .large), (4, "doubleValue", .double),
+        (1, "stringValue", .text), (2, "boolValue", .flag), (3, "intValue", .varint64), (4, "doubleValue", .double),
         (5, "arrayValue", .message(.values)), (6, "kvlistValue", .message(.attributes)),
       ]
     case .values: [(1, "values", list(.value))]
@@ -93,7 +93,7 @@ package enum OTLPMessage: Sendable {
 
   // MARK: Encoding
 
-  /// Members that the message does not have are left out.
+  /// Encodes a JSON message as protobuf, ignoring unknown fields.
   package func encode(_ json: Value) -> [UInt8] {
     var bytes: [UInt8] = []
     for (number, name, kind) in fields {
@@ -116,7 +116,7 @@ package enum OTLPMessage: Sendable {
 
   private static func wireType(of kind: Kind) -> UInt64 {
     switch kind {
-    case .flag, .small, .large, .zigzag: 0
+    case .flag, .varint32, .varint64, .zigzag: 0
     case .double, .fixed64: 1
     case .text, .id, .message, .list: 2
     }
@@ -129,7 +129,7 @@ package enum OTLPMessage: Sendable {
     case .flag: return [value == .truth(true) ? 1 : 0]
     case .double: return withUnsafeBytes(of: (Double(value.description) ?? 0).bitPattern.littleEndian, Array.init)
     case .fixed64: return withUnsafeBytes(of: integer.littleEndian, Array.init)
-    case .small, .large: return varint(UInt64(bitPattern: integer))
+    case .varint32, .varint64: return varint(UInt64(bitPattern: integer))
     case .zigzag: return varint(UInt64(bitPattern: integer << 1 ^ integer >> 63))
     case .message(let inner): return inner.encode(value)
     case .list(let inner): return value.elements.flatMap { content(of: $0, as: inner) }
@@ -145,7 +145,7 @@ package enum OTLPMessage: Sendable {
 
   // MARK: Decoding
 
-  /// Decodes traces or a response. Returns nil if the bytes are no such message.
+  /// Decodes a protobuf trace export request or response. Returns nil if the bytes are malformed.
   package func decode(_ bytes: ArraySlice<UInt8>, depth: Int = 0) -> Value? {
     var rest = bytes
     var members = [String: Value]()
@@ -169,13 +169,13 @@ package enum OTLPMessage: Sendable {
       case .text: members[name] = .text(String(decoding: content, as: UTF8.self))
       case .id: members[name] = .text(content.map { String(format: "%02x", $0) }.joined())
       case .flag: members[name] = .truth(word != 0)
-      case .small, .zigzag: members[name] = .integer(Int64(bitPattern: word))
-      case .large, .fixed64: members[name] = .text("\(Int64(bitPattern: word))")
+      case .varint32, .zigzag: members[name] = .integer(Int64(bitPattern: word))
+      case .varint64, .fixed64: members[name] = .text("\(Int64(bitPattern: word))")
       case .double: members[name] = Double(bitPattern: word).isFinite ? .number("\(Double(bitPattern: word))") : nil
       case .message(let inner), .list(.message(let inner)):
         guard let value = inner.decode(content, depth: depth + 1) else { return nil }
         if case .list = kind { lists[name, default: []].append(value) } else { members[name] = value }
-      case .list: preconditionFailure("only metrics have lists of numbers")
+      case .list: preconditionFailure("decoding packed fields, which only metrics use, is not supported")
       }
     }
     return .map(members.merging(lists.mapValues(Value.list)) { $1 })

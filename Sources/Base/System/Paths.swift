@@ -1,38 +1,39 @@
 import FaultlineLanguage
 import Foundation
 
-/// The commands that scenarios name: a program and its arguments.
-package enum CommandWords {
+/// Resolves the paths in a scenario's command lines, each an executable followed by its arguments.
+package enum CommandResolver {
   /// The directories of installed software.
   package static let software = ["/usr", "/bin", "/sbin", "/lib", "/lib64", "/opt", "/nix"]
 
-  /// Finds the program that a scenario names, and makes paths absolute, because each process runs in a directory of its own.
+  /// Locates a command's executable and makes its paths absolute, because each process runs in its own directory.
   ///
-  /// The first word is the path of an executable file, or the name of a program that the shell would find. It and all
-  /// other words that name an existing file are relative to `directory`.
+  /// The first element is either a path to an executable or a name to look up in `PATH`. That path, and any
+  /// argument that names an existing file, is resolved relative to `directory`.
   ///
   /// - Returns: nil if there is no such program.
-  package static func resolve(_ words: [String], in directory: String) -> [String]? {
-    let paths = words.map { word in
-      let path = absolutePath(word, in: directory)
-      return !word.isEmpty && FileManager.default.fileExists(atPath: path) ? path : word
+  package static func resolve(_ arguments: [String], in directory: String) -> [String]? {
+    let paths = arguments.map { argument in
+      let path = absolutePath(argument, in: directory)
+      return !argument.isEmpty && FileManager.default.fileExists(atPath: path) ? path : argument
     }
-    guard let name = words.first, !name.isEmpty else { return nil }
+    guard let name = arguments.first, !name.isEmpty else { return nil }
     let searched = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":").map { "\($0)/\(name)" }
     let candidates = name.contains("/") ? [paths[0]] : searched
     guard let program = candidates.first(where: { isProgram($0) }) else { return nil }
     return [program] + paths.dropFirst()
   }
 
-  /// The inverse of `resolve`: the words as a scenario in `directory` has them, so that it can be used on another machine.
-  package static func portable(_ words: [String], in directory: String) -> [String] {
-    words.enumerated().map { place, word in
-      let name = URL(fileURLWithPath: word).lastPathComponent
-      if place == 0, resolve([name], in: "/dev") == [word] { return name }
-      let isInstalled = (software + ["/etc", "/dev", "/proc"]).contains { word.hasPrefix($0 + "/") }
-      guard word.hasPrefix("/"), !isInstalled, FileManager.default.fileExists(atPath: word) else { return word }
-      let path = relativePath(word, from: directory)
-      return place == 0 && !path.contains("/") ? "./" + path : path
+  /// Reverses `resolve`: makes a command's paths relative to `directory`, so that the scenario works on other
+  /// machines.
+  package static func portable(_ arguments: [String], in directory: String) -> [String] {
+    arguments.enumerated().map { index, argument in
+      let name = URL(fileURLWithPath: argument).lastPathComponent
+      if index == 0, resolve([name], in: "/dev") == [argument] { return name }
+      let isInstalled = (software + ["/etc", "/dev", "/proc"]).contains { argument.hasPrefix($0 + "/") }
+      guard argument.hasPrefix("/"), !isInstalled, FileManager.default.fileExists(atPath: argument) else { return argument }
+      let path = relativePath(argument, from: directory)
+      return index == 0 && !path.contains("/") ? "./" + path : path
     }
   }
 
@@ -46,42 +47,42 @@ package enum CommandWords {
 }
 
 extension Format<[String]> {
-  /// A program on the host and its arguments. It may run outside of the sandbox.
+  /// A host executable and its arguments. The command may run outside the sandbox.
   package static let command = Format(
     read: { field throws(ScenarioError) in
-      guard TrustBoundary.current.trusts(field.value.place), TrustBoundary.current.privileges == nil else {
+      guard TrustBoundary.current.trusts(field.value.location), TrustBoundary.current.privileges == nil else {
         throw field.error(
           "untrusted input cannot run a command outside of the sandbox; expected the program 'server'")
       }
       let expected = "a program and its arguments, such as [./node, --verbose]"
-      var words: [String] = []
-      for element in try field.list(expected) { words.append(try element.text("a text")) }
-      guard let name = words.first else { throw field.mismatch(expected: expected) }
-      guard let found = CommandWords.resolve(words, in: field.value.place.directory) else {
+      var arguments: [String] = []
+      for element in try field.list(expected) { arguments.append(try element.text("a string")) }
+      guard let name = arguments.first else { throw field.mismatch(expected: expected) }
+      guard let found = CommandResolver.resolve(arguments, in: field.value.location.directory) else {
         throw field.error(
           name.contains("/")
-            ? "there is no program \(quoted(name)); expected an executable file"
-            : "there is no program \(quoted(name)) in PATH; a file beside the scenario is ./\(name)")
+            ? "cannot find the program \(quoted(name)); expected an executable file"
+            : "cannot find the program \(quoted(name)) in PATH; use ./\(name) for a file next to the scenario")
       }
       return found
     },
-    write: { Spelling.list($0.map(Spelling.quoted)) },
+    write: { CanonicalYAML.list($0.map(CanonicalYAML.quoted)) },
     schema: ["type": "array", "items": ["type": ["string", "number", "boolean"]], "minItems": 1])
 }
 
-/// A scenario in canonical form, with the paths of its data files and of its policy as a file in `directory` has them.
+/// Rewrites the data file and policy command paths in a canonical scenario to be relative to `directory`.
 package func withPortablePaths(_ yaml: String, in directory: String) -> String {
   // The last alternative skips all other strings, whose content may look like one of the keys.
   let pattern = /\{file: "([^"\\]*)"|policy: \{command: \["([^\]\\]*)"\]|"(?:[^"\\]|\\.)*+"/
   return yaml.replacing(pattern.matchingSemantics(.unicodeScalar)) { match -> String in
-    if let path = match.1 { return "{file: " + Spelling.quoted(relativePath(String(path), from: directory)) }
+    if let path = match.1 { return "{file: " + CanonicalYAML.quoted(relativePath(String(path), from: directory)) }
     guard let command = match.2 else { return String(match.0) }
-    let words = CommandWords.portable(command.components(separatedBy: "\", \""), in: directory)
-    return "policy: {command: " + Format.command.write(words)
+    let arguments = CommandResolver.portable(command.components(separatedBy: "\", \""), in: directory)
+    return "policy: {command: " + Format.command.write(arguments)
   }
 }
 
-/// The path that leads from a directory to a file. Both may be relative to the working directory.
+/// Returns `path` relative to `directory`. Both arguments may be relative to the working directory.
 package func relativePath(_ path: String, from directory: String) -> String {
   let from = absolutePath(directory, in: "").split(separator: "/")
   let to = absolutePath(path, in: "").split(separator: "/")
@@ -90,13 +91,14 @@ package func relativePath(_ path: String, from directory: String) -> String {
   return parts.isEmpty ? "." : parts.joined(separator: "/")
 }
 
-/// - Parameter directory: what a relative path is relative to; empty for the working directory.
+/// Makes `path` absolute by resolving it against `directory`, or against the working directory if that is empty.
 package func absolutePath(_ path: String, in directory: String) -> String {
   URL(fileURLWithPath: path, relativeTo: URL(fileURLWithPath: directory.isEmpty ? "." : directory)).standardizedFileURL
     .path
 }
 
-/// The absolute path without links. Its end need not exist. Returns nil if it is not known where the path leads.
+/// Returns the absolute path with symlinks resolved, or nil if resolution fails. Trailing components need not
+/// exist.
 package func resolvedPath(_ path: String, in directory: String = "") -> String? {
   guard !path.utf8.contains(0) else { return nil }
   var existing = absolutePath(path, in: directory).pathParts
@@ -111,26 +113,27 @@ package func resolvedPath(_ path: String, in directory: String = "") -> String? 
   return String(validatingCString: resolved).map { "/" + ($0.pathParts + missing).joined(separator: "/") }
 }
 
-/// The absolute path of a container image, or its reference if it is no file.
+/// Returns the absolute path of a local container image, or `text` unchanged if it is an image reference.
 package func imageSource(_ text: String, in directory: String) -> String {
   let isPath =
     [".", "/"].contains(where: text.hasPrefix) || [".tar", ".tar.gz", ".tgz"].contains(where: text.hasSuffix)
   return isPath ? absolutePath(text, in: directory) : text
 }
 
-/// The file or directory of an image on the host; nil for a reference. An OCI layout can have several images: `layout:tag`.
+/// Returns an image's file or directory on the host, or nil for an image reference. Strips the tag from an OCI
+/// `layout:tag`.
 package func imagePath(of source: String) -> String? {
   guard source.utf8.first == UInt8(ascii: "/") else { return nil }
-  return CommandWords.exists(source) ? source : String(source.unicodeScalars.prefix { $0 != ":" })
+  return CommandResolver.exists(source) ? source : String(source.unicodeScalars.prefix { $0 != ":" })
 }
 
 extension String {
-  /// The names in a path. It is split as bytes, because a slash can be a part of a larger character.
+  /// The path's components. The string is split by bytes, because a slash can be part of a grapheme cluster.
   package var pathParts: [String] {
     utf8.split(separator: UInt8(ascii: "/")).map { String(decoding: $0, as: UTF8.self) }
   }
 
-  /// Whether this path is that of the directory, or of something in it.
+  /// Whether this path equals `directory` or is inside it.
   package func isWithin(_ directory: String) -> Bool {
     self == directory || utf8.starts(with: (directory == "/" ? directory : directory + "/").utf8)
   }

@@ -1,9 +1,10 @@
 import FaultlineLanguage
 import Synchronization
 
-/// All that a scenario with untrusted content may do on the host: read these paths. It can start no process outside of the sandbox.
+/// The host access granted to a scenario with untrusted content: it may read the listed paths, and may not start
+/// processes outside the sandbox.
 package struct Privileges: Hashable, Sendable {
-  /// Sorted and without symlinks. None contains another one.
+  /// The readable paths, sorted and with symlinks resolved. No path is inside another.
   package var paths: [String] = []
 
   package func allows(_ path: String) -> Bool {
@@ -11,7 +12,8 @@ package struct Privileges: Hashable, Sendable {
     return paths.contains(where: resolved.isWithin)
   }
 
-  /// After a symlink, the kernel and `resolvedPath` can disagree about `..`.
+  /// Resolves symlinks in `path`. Rejects `..`, which the kernel and `resolvedPath` can interpret differently after
+  /// a symlink.
   fileprivate static func resolve(_ path: String) -> String? {
     path.pathParts.contains("..") ? nil : resolvedPath(path)
   }
@@ -34,16 +36,18 @@ package struct Privileges: Hashable, Sendable {
   }
 }
 
-/// The settings of a program that runs all of its processes in the sandbox. Untrusted input can select no other program.
+/// The settings of a program that runs all of its processes in the sandbox. Untrusted input can select only such
+/// programs.
 package protocol SandboxedSettings {
-  /// nil if the user has written the whole scenario.
+  /// The host access granted to untrusted content; nil if the whole scenario is trusted.
   var privileges: Privileges? { get set }
   var secrets: Secrets { get set }
 }
 
-/// Tracks who may name host paths while one scenario is read.
+/// Tracks which source files may reference host paths while a scenario is parsed.
 ///
-/// Each value knows its source file. A path from a trusted source is a grant. A path from any other source needs a grant.
+/// Each value records its source file. A path in a trusted source grants access; a path in any other source
+/// requires an existing grant.
 package final class TrustBoundary: Sendable {
   private struct State {
     var trustedSources: Set<String> = []
@@ -51,7 +55,7 @@ package final class TrustBoundary: Sendable {
     var isRestricted = false
   }
 
-  /// Outside of `enclose`, nothing is trusted.
+  /// The boundary of the scenario being parsed. Outside `enclose`, nothing is trusted.
   @TaskLocal package static var current = TrustBoundary()
 
   private let state = Mutex(State())
@@ -61,25 +65,25 @@ package final class TrustBoundary: Sendable {
     try $current.withValue(TrustBoundary()) { Result(catching: read) }.get()
   }
 
-  /// nil until `restrict` is called.
+  /// The privileges granted so far; nil until `restrict` is called.
   package var privileges: Privileges? { state.withLock { $0.isRestricted ? $0.granted : nil } }
 
   /// Records that the scenario has untrusted content.
   package func restrict() { state.withLock { $0.isRestricted = true } }
 
   package func trust(source: String) { state.withLock { _ = $0.trustedSources.insert(source) } }
-  package func trusts(_ place: Place) -> Bool { state.withLock { $0.trustedSources.contains(place.file) } }
+  package func trusts(_ location: FileLocation) -> Bool { state.withLock { $0.trustedSources.contains(location.file) } }
 
-  /// Grants or checks a host path that a field names. Returns it without symlinks.
+  /// Grants or checks access to a host path that a field references. Returns the path with symlinks resolved.
   ///
-  /// - Parameter isGrant: overrides the decision by the field's source.
+  /// - Parameter isGrant: whether to grant access; by default, true if the field's source is trusted.
   @discardableResult
   package func authorize(_ path: String, namedBy field: Field, isGrant: Bool? = nil) throws(ScenarioError) -> String
   {
     guard let resolved = Privileges.resolve(path) else {
-      throw field.mismatch(expected: "a path whose links can be followed")
+      throw field.mismatch(expected: "a path whose symlinks can be resolved")
     }
-    if isGrant ?? trusts(field.value.place) { state.withLock { $0.granted.grant(resolved: resolved) } }
+    if isGrant ?? trusts(field.value.location) { state.withLock { $0.granted.grant(resolved: resolved) } }
     let granted = state.withLock { $0.granted }
     guard granted.paths.contains(where: resolved.isWithin) else { throw field.error(granted.denial(of: resolved)) }
     return resolved
@@ -87,16 +91,17 @@ package final class TrustBoundary: Sendable {
 }
 
 extension Field {
-  /// Reads and authorizes a host path that is relative to the field's file. Returns it without symlinks.
+  /// Parses and authorizes a host path relative to the field's file. Returns the path with symlinks resolved.
   package func hostPath(isGrant: Bool? = nil) throws(ScenarioError) -> String {
-    let path = absolutePath(try text("a path"), in: value.place.directory)
+    let path = absolutePath(try text("a path"), in: value.location.directory)
     return try TrustBoundary.current.authorize(path, namedBy: self, isGrant: isGrant)
   }
 
-  /// The path of a file that is read at once. A trusted one keeps the user's spelling for errors, and grants nothing.
+  /// Parses the path of a file that is read immediately. A trusted path is kept as written, for error messages, and
+  /// grants no access.
   package func inputPath(_ expected: String) throws(ScenarioError) -> String {
     let name = try text(expected)
-    guard TrustBoundary.current.trusts(value.place) else { return try hostPath() }
-    return name.hasPrefix("/") ? name : value.place.directory + name
+    guard TrustBoundary.current.trusts(value.location) else { return try hostPath() }
+    return name.hasPrefix("/") ? name : value.location.directory + name
   }
 }

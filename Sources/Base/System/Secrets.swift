@@ -1,11 +1,11 @@
 import FaultlineLanguage
 import Foundation
 
-/// Values from the environment, from env files and from secret files. They must not appear in artifacts.
+/// Secret values from the environment, env files and secret files, which must not appear in artifacts.
 ///
 /// A scenario contains references such as `${env:TOKEN}`, which are replaced only when a process starts.
 package struct Secrets: Hashable, Sendable {
-  /// Where the values are read from. Only this is written to a scenario.
+  /// The locations that secrets are read from. Serialized scenarios contain these instead of the values.
   package struct Sources: Hashable, Sendable {
     package var dotenv: String?
     package var envFiles: [String] = []
@@ -21,15 +21,16 @@ package struct Secrets: Hashable, Sendable {
     }
   }
 
-  /// In bytes. Shorter values, such as ports and `true`, also occur in output by chance.
-  private static let shortestMasked = 6
-  /// In characters. Messages truncate what they quote, so the chunks of a long value are masked too.
+  /// The minimum length of a masked value, in bytes. Shorter values, such as ports and `true`, also occur in output
+  /// by chance.
+  private static let minMaskedLength = 6
+  /// The chunk size in characters. Messages truncate quoted values, so each chunk of a long value is masked too.
   private static let chunkLength = 32
 
   package var sources = Sources()
-  /// By reference.
+  /// The secret values, keyed by reference.
   package private(set) var values: [String: String] = [:]
-  /// The longest first, because one can contain another.
+  /// The strings to mask, longest first because one can contain another.
   private var masks: [String] = []
 
   package init() {}
@@ -40,7 +41,7 @@ package struct Secrets: Hashable, Sendable {
   package mutating func mask(_ value: String) {
     for line in value.split(whereSeparator: \.isNewline) {
       let text = line.trimmingCharacters(in: .whitespaces)
-      guard text.utf8.count >= Self.shortestMasked, !text.utf8.contains(0) else { continue }
+      guard text.utf8.count >= Self.minMaskedLength, !text.utf8.contains(0) else { continue }
       let inJSON = text.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"")
       let characters = Array(text)
       let chunkEnds = stride(from: Self.chunkLength, through: characters.count, by: Self.chunkLength)
@@ -50,7 +51,8 @@ package struct Secrets: Hashable, Sendable {
     masks.sort { ($0.utf8.count, $0) > ($1.utf8.count, $1) }
   }
 
-  /// Replaces the references in a string of a scenario. Nothing in a value becomes a placeholder.
+  /// Replaces the secret references in a scenario string with their values, escaped so that they cannot form
+  /// placeholders.
   package func revealed(in text: String) -> String {
     guard text.utf8.contains(UInt8(ascii: "$")) else { return text }
     return values.sorted(by: <).reduce(text) {
@@ -58,7 +60,7 @@ package struct Secrets: Hashable, Sendable {
     }
   }
 
-  /// Removes the values from the output of a program.
+  /// Replaces secret values in program output with `***`.
   package func masked(_ text: String) -> String {
     masks.reduce(text) { $0.replacingBytes(of: $1, with: "***") }
   }

@@ -2,30 +2,30 @@ import FaultlineNode
 import Foundation
 
 extension Value {
-  /// - Throws: a `DecodingError` if the bytes are not JSON.
-  package init(json bytes: [UInt8]) throws { self = try JSONDecoder().decode(Coded.self, from: Data(bytes)).value }
+  /// Parses JSON. Throws a `DecodingError` if the input is invalid.
+  package init(json bytes: [UInt8]) throws { self = try JSONDecoder().decode(CodableValue.self, from: Data(bytes)).value }
 
-  /// The value as JSON on one line, with the keys of maps in alphabetical order.
+  /// The value as single-line JSON with sorted keys.
   package var jsonBytes: [UInt8] {
     let encoder = JSONEncoder()
     encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-    // Only numbers that are not finite cannot be encoded, and no JSON has them.
-    return (try? encoder.encode(Coded(self))).map { [UInt8]($0) } ?? Array("null".utf8)
+    // Encoding fails only for non-finite numbers, which parsed JSON never contains.
+    return (try? encoder.encode(CodableValue(self))).map { [UInt8]($0) } ?? Array("null".utf8)
   }
 
   package var json: String { String(decoding: jsonBytes, as: UTF8.self) }
 }
 
-private struct Coded: Codable {
+private struct CodableValue: Codable {
   let value: Value
 
   init(_ value: Value) { self.value = value }
 
   init(from decoder: any Decoder) throws {
-    // Most values are maps and texts.
+    // Try maps and strings first, because they are the most common.
     if let members = try? decoder.container(keyedBy: Name.self) {
       var map: [String: Value] = [:]
-      for name in members.allKeys { map[name.stringValue] = try members.decode(Coded.self, forKey: name).value }
+      for name in members.allKeys { map[name.stringValue] = try members.decode(CodableValue.self, forKey: name).value }
       value = .map(map)
       return
     }
@@ -34,7 +34,7 @@ private struct Coded: Codable {
       value = .text(text)
     } else if let integer = try? single.decode(Int64.self) {
       value = .integer(integer)
-    } else if let elements = try? single.decode([Coded].self) {
+    } else if let elements = try? single.decode([CodableValue].self) {
       value = .list(elements.map(\.value))
     } else if single.decodeNil() {
       value = .null
@@ -53,8 +53,8 @@ private struct Coded: Codable {
     case .integer(let integer): try container.encode(integer)
     case .number(let digits): try container.encode(Decimal(string: digits))
     case .text(let text): try container.encode(text)
-    case .list(let elements), .set(let elements): try container.encode(elements.map(Coded.init))
-    case .map(let members): try container.encode(members.mapValues(Coded.init))
+    case .list(let elements), .set(let elements): try container.encode(elements.map(CodableValue.init))
+    case .map(let members): try container.encode(members.mapValues(CodableValue.init))
     }
   }
 

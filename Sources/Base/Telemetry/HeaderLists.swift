@@ -1,11 +1,11 @@
-/// The header `tracestate`, in which vendors pass on their own data. Source: W3C Trace Context level 2, section 3.3.
+/// The `tracestate` header, which carries vendor-specific data. Source: W3C Trace Context level 2, section 3.3.
 public struct TraceState: Hashable, Sendable {
-  /// The members without optional whitespace; empty if there are none.
+  /// The header value without optional whitespace; empty if there are no members.
   public private(set) var header = ""
 
   public init() {}
 
-  /// Returns nil if a member is malformed, if a key occurs twice, or if there are more than 32 members.
+  /// Parses a header. Returns nil if a member is malformed, a key is duplicated, or there are more than 32 members.
   public init?(_ header: String) { self.init([HeaderText(header.utf8)]) }
 
   init?(_ headers: [HeaderText]) {
@@ -23,11 +23,11 @@ public struct TraceState: Hashable, Sendable {
   }
 }
 
-/// The header `baggage`: names and values that an application passes along with its work. Source: W3C Baggage, section 3.
+/// The `baggage` header, which propagates application-defined key-value pairs. Source: W3C Baggage, section 3.
 public struct Baggage: Hashable, Sendable {
   public struct Member: Hashable, Sendable {
     public let key: String
-    /// Without percent-encoding.
+    /// The percent-decoded value.
     public let value: String
     /// The properties that follow the value, each after a semicolon.
     let properties: String
@@ -49,7 +49,7 @@ public struct Baggage: Hashable, Sendable {
 
   public init() {}
 
-  /// Leaves out malformed members, and those beyond the limits.
+  /// Parses headers, skipping members that are malformed or exceed the limits.
   init(_ headers: [HeaderText]) {
     for member in headers.members {
       let parts = member.split(";").map { $0.split("=", atMost: 1).map(\.trimmed) }
@@ -61,7 +61,8 @@ public struct Baggage: Hashable, Sendable {
     }
   }
 
-  /// - Returns: false if the key is no token (RFC 9110, section 5.6.2), or if the header would exceed its limits.
+  /// Appends a member. Returns false if the key is not a token (RFC 9110, section 5.6.2) or the header would exceed
+  /// its limits.
   public mutating func append(_ key: String, _ value: String) -> Bool {
     HeaderText(key.utf8).isToken && append(Member(key: key, value: value, properties: ""))
   }
@@ -75,7 +76,7 @@ public struct Baggage: Hashable, Sendable {
   }
 }
 
-/// The value of a header, or a part of it. The grammars are about bytes, not characters.
+/// All or part of a header value, stored as bytes because the header grammars are defined on bytes.
 typealias HeaderText = ArraySlice<UInt8>
 
 extension [HeaderText] {
@@ -88,7 +89,7 @@ extension HeaderText {
 
   var text: String { String(decoding: self, as: UTF8.self) }
 
-  /// Without spaces and tabs at its ends.
+  /// The value without leading and trailing spaces and tabs.
   var trimmed: HeaderText {
     var rest = drop { $0 == 0x20 || $0 == 0x09 }
     while rest.last == 0x20 || rest.last == 0x09 { rest.removeLast() }
@@ -99,7 +100,7 @@ extension HeaderText {
     split(separator: UInt8(ascii: separator), maxSplits: splits, omittingEmptySubsequences: false)
   }
 
-  /// The value, if this is exactly so many lowercase hexadecimal digits.
+  /// Parses a number of exactly `digits` lowercase hexadecimal digits. Returns nil for any other input.
   func number(digits: Int) -> UInt64? {
     count == digits && consists(of: "0123456789abcdef") ? UInt64(text, radix: 16) : nil
   }
@@ -111,7 +112,8 @@ extension HeaderText {
   fileprivate var isToken: Bool { !isEmpty && isVisible(without: #""(),/:;<=>?@[\]{}"#) }
   fileprivate var isBaggageValue: Bool { isVisible(without: #"",;\"#) }
 
-  /// nil if a percent sign is not followed by two digits. Bytes that are not UTF-8 become U+FFFD.
+  /// The percent-decoded string; nil if a `%` is not followed by two hexadecimal digits. Invalid UTF-8 becomes
+  /// U+FFFD.
   fileprivate var percentDecoded: String? {
     let parts = split("%")
     var bytes = parts[0]

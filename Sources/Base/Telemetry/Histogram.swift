@@ -8,7 +8,7 @@ public struct Histogram: Hashable, Sendable {
     500_000_000, 1_000_000_000, 2_500_000_000, 5_000_000_000, 10_000_000_000, 30_000_000_000, 120_000_000_000,
   ]
 
-  /// A value of the histogram, and the span of the work that took this long.
+  /// An observed duration together with the span that produced it.
   public struct Exemplar: Hashable, Sendable {
     public let value: Nanoseconds
     public let at: Instant
@@ -23,9 +23,9 @@ public struct Histogram: Hashable, Sendable {
 
   /// The number of values in each bucket; the last bucket is for those above all bounds. Not cumulative.
   public private(set) var counts = [Int64](repeating: 0, count: bounds.count + 1)
-  /// The same values in finer buckets, if they were asked for.
+  /// The observations in finer, exponential buckets; nil unless enabled.
   public private(set) var exponential: ExponentialBuckets?
-  /// In nanoseconds. It stops growing at 292 years.
+  /// The sum of all observations in nanoseconds, saturating at 292 years.
   public private(set) var sum: Int64 = 0
   public private(set) var count: Int64 = 0
   /// The largest value with a sampled span since the previous sample.
@@ -37,7 +37,7 @@ public struct Histogram: Hashable, Sendable {
     bounds.firstIndex { value.count <= $0 } ?? bounds.count
   }
 
-  /// - Parameter value: not negative.
+  /// Records a duration, which must not be negative.
   public mutating func observe(_ value: Nanoseconds) {
     counts[Self.bucket(of: value)] += 1
     exponential?.observe(Double(value.count) / 1e9)
@@ -50,8 +50,9 @@ public struct Histogram: Hashable, Sendable {
 ///
 /// Source: OpenTelemetry, Metrics Data Model, "ExponentialHistogram".
 public struct ExponentialBuckets: Hashable, Sendable {
-  /// The default size in OpenTelemetry's SDK. If the values need more buckets, the scale is lowered.
-  public static let mostBuckets = 160
+  /// The maximum number of buckets, matching the OpenTelemetry SDK's default. The scale is lowered if the values
+  /// need more.
+  public static let maxBuckets = 160
 
   public private(set) var scale = 5
   /// The index of the first bucket.
@@ -63,7 +64,7 @@ public struct ExponentialBuckets: Hashable, Sendable {
     guard value > 0 else { return zeros += 1 }
     var index = index(of: value)
     if counts.isEmpty { offset = index }
-    while max(index + 1, offset + counts.count) - min(index, offset) > Self.mostBuckets {
+    while max(index + 1, offset + counts.count) - min(index, offset) > Self.maxBuckets {
       halve()
       index >>= 1
     }
@@ -75,22 +76,29 @@ public struct ExponentialBuckets: Hashable, Sendable {
     counts[index - offset] += 1
   }
 
-  /// Each squaring gives one more bit of the logarithm. The C library's logarithm may differ between machines. The scale
-  /// stays positive, because durations span fewer than 80 powers of two.
+  /// Returns the bucket index of `value`. The logarithm is computed one bit at a time by squaring, because libm's
+  /// result may differ between machines. The scale stays positive, because durations span fewer than 80 powers of
+  /// two.
   private func index(of value: Double) -> Int {
     var index = Int(value.exponent)
     var rest = value.significand
     guard rest > 1 else { return index << scale - 1 }
     for _ in 0..<scale {
-      (index, rest) = (index * 2, rest * rest)
-      if rest >= 2 { (index, rest) = (index + 1, rest / 2) }
+      index *= 2
+      rest *= rest
+      if rest >= 2 {
+          index += 1
+          rest /= 2
+      }
     }
     return index
   }
 
   private mutating func halve() {
     var merged = [Int64](repeating: 0, count: (offset + counts.count - 1) >> 1 - offset >> 1 + 1)
-    for (place, count) in counts.enumerated() { merged[(offset + place) >> 1 - offset >> 1] += count }
-    (scale, offset, counts) = (scale - 1, offset >> 1, merged)
+    for (position, count) in counts.enumerated() { merged[(offset + position) >> 1 - offset >> 1] += count }
+    scale -= 1
+    offset >>= 1
+    counts = merged
   }
 }

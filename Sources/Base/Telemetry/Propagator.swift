@@ -1,16 +1,16 @@
-/// The headers of a message, in order. Names are compared without regard to case.
+/// The headers of a message, in order. Names are case-insensitive.
 public typealias Headers = [(name: String, value: String)]
 
-/// What headers can say about the work that a message belongs to.
+/// The trace context and baggage carried in a message's headers.
 public struct PropagatedContext: Hashable, Sendable {
   public struct Parent: Hashable, Sendable {
     public let trace: TraceID
     public let span: UInt64
-    /// W3C Trace Context level 2: whether the lowest 56 bits of the trace ID are random.
+    /// Whether the lowest 56 bits of the trace ID are random (W3C Trace Context level 2).
     public var isRandom = false
     public var state = TraceState()
 
-    /// Returns nil if an ID is zero.
+    /// Creates a parent reference. Returns nil if either ID is zero.
     public init?(trace: TraceID, span: UInt64) {
       guard trace.high | trace.low != 0, span != 0 else { return nil }
       self.trace = trace
@@ -18,7 +18,7 @@ public struct PropagatedContext: Hashable, Sendable {
     }
   }
 
-  /// The sender's sampling decision. Only B3 can leave it to the receiver, ask for debugging, or send it without IDs.
+  /// The sender's sampling decision. Only B3 supports deferred and debug decisions, or a decision without IDs.
   public enum Decision: Sendable { case deferred, notSampled, sampled, debug }
 
   public var parent: Parent?
@@ -29,7 +29,7 @@ public struct PropagatedContext: Hashable, Sendable {
   public init() {}
 }
 
-/// A format of headers. The raw values are those of `OTEL_PROPAGATORS`.
+/// A context propagation header format. The raw values match `OTEL_PROPAGATORS`.
 ///
 /// Sources: W3C Trace Context level 2, sections 3.2 and 4; W3C Baggage; openzipkin/b3-propagation; OpenTelemetry,
 /// Propagators API, "B3 Requirements".
@@ -41,7 +41,7 @@ public enum Propagator: String, CaseIterable, Sendable {
 }
 
 extension [Propagator] {
-  /// The headers in all of these formats.
+  /// Returns the headers that encode `context` in each propagator's format.
   public func inject(_ context: PropagatedContext) -> Headers {
     flatMap { propagator -> Headers in
       switch propagator {
@@ -53,8 +53,8 @@ extension [Propagator] {
     }.filter { !$0.value.isEmpty }
   }
 
-  /// Reads the headers in each format in turn. A later format replaces what an earlier one found, unless its headers
-  /// are missing or malformed.
+  /// Extracts the context with each propagator in turn. A later propagator overrides an earlier one, unless its
+  /// headers are missing or malformed.
   public func extract(_ headers: Headers) -> PropagatedContext {
     func values(_ name: String) -> [HeaderText] {
       headers.filter { $0.name.lowercased() == name }.map { HeaderText($0.value.utf8).trimmed }
@@ -93,7 +93,8 @@ extension PropagatedContext {
     else { return }
     parent.isRandom = flags & 2 != 0
     parent.state = TraceState(state) ?? TraceState()
-    (self.parent, decision) = (parent, flags & 1 == 0 ? .notSampled : .sampled)
+    self.parent = parent
+    decision = flags & 1 == 0 ? .notSampled : .sampled
   }
 }
 
@@ -123,7 +124,7 @@ extension PropagatedContext {
 
   fileprivate mutating func readB3(_ value: (String) -> HeaderText?) {
     var decision: Decision
-    // Tracers from before the specification send words.
+    // Tracers that predate the specification send "true" or "false".
     switch value("x-b3-sampled")?.text {
     case nil: decision = .deferred
     case "0", "false": decision = .notSampled
@@ -134,7 +135,10 @@ extension PropagatedContext {
     if let other = value("x-b3-parentspanid"), other.number(digits: 16) == nil { return }
     switch (value("x-b3-traceid"), value("x-b3-spanid")) {
     case (let trace?, let span?):
-      if let parent = Parent(trace, span) { (self.parent, self.decision) = (parent, decision) }
+      if let parent = Parent(trace, span) {
+          self.parent = parent
+          self.decision = decision
+      }
     case (nil, nil) where decision != .deferred: self.decision = decision
     default: break
     }
@@ -144,7 +148,7 @@ extension PropagatedContext {
 // MARK: - IDs
 
 extension PropagatedContext.Parent {
-  /// - Parameter trace: 16 or 32 digits.
+  /// Parses a trace ID of 16 or 32 hexadecimal digits and a span ID of 16.
   fileprivate init?(_ trace: HeaderText, _ span: HeaderText) {
     guard let high = trace.count == 16 ? 0 : trace.dropLast(16).number(digits: 16),
       let low = trace.suffix(16).number(digits: 16), let span = span.number(digits: 16)
@@ -156,7 +160,7 @@ extension PropagatedContext.Parent {
 }
 
 extension TraceID {
-  /// 32 lowercase hexadecimal digits.
+  /// The trace ID as 32 lowercase hexadecimal digits.
   public var text: String { high.digits + low.digits }
 }
 

@@ -1,17 +1,17 @@
 import FaultlinePrimitives
 
-/// The metrics of a run. Every series has a value at each time. It is 0 before the series was first used, so that
-/// `rate` and `increase` see the first event too.
+/// The sampled metrics of a run. Every series has a value at each sample time. Values before a series' first use
+/// are 0, so that `rate` and `increase` include the first event.
 public struct SampledMetrics: Hashable, Sendable {
   public struct Series: Hashable, Sendable {
     public let metric: Metric
-    /// nil for the whole cluster.
+    /// The index of the process; nil for a cluster-wide series.
     public let process: Int?
-    /// The values of the metric's labels; nil for the sum of all series beyond the limit.
+    /// The label values; nil for the overflow series, which sums all series beyond the cardinality limit.
     public let labels: [String]?
-    /// Empty for a histogram.
+    /// The counter or gauge value at each sample time; empty for a histogram.
     public var values: [Int64]
-    /// Empty for a counter or a gauge.
+    /// The histogram at each sample time; empty for a counter or a gauge.
     public var histograms: [Histogram]
 
     public init(
@@ -26,13 +26,14 @@ public struct SampledMetrics: Hashable, Sendable {
     }
   }
 
-  /// Ascending whole milliseconds: the multiples of the interval, and the end of the run.
+  /// The sample times in ascending order, in whole milliseconds: each multiple of the interval, and the end of the
+  /// run.
   public var times: [Instant] = []
   public var series: [Series] = []
 
   public init() {}
 
-  /// The series in the order of files: by metric, process and labels.
+  /// The series in export order: by metric, process and labels.
   public var sorted: [Series] {
     series.sorted {
       let left = ($0.metric.rawValue, $0.process ?? -1)

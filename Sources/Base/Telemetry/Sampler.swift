@@ -1,15 +1,16 @@
 import FaultlinePrimitives
 
-/// Decides whether a span is recorded, when it begins. Source: OpenTelemetry, Tracing SDK, "Built-in samplers".
+/// A head sampler, which decides at the start of a span whether to record it. Source: OpenTelemetry, Tracing SDK,
+/// "Built-in samplers".
 public indirect enum Sampler: Hashable, Sendable {
   case alwaysOn
   case alwaysOff
-  /// This share of traces. It depends on the trace ID alone, so that all processes decide alike.
+  /// Samples a fraction of traces. The decision depends only on the trace ID, so all processes agree.
   case ratio(Ratio)
-  /// In each process at most so many thousandths of a span per second, with a burst of one second.
+  /// Rate-limits sampling per process, in thousandths of a span per second, with a one-second burst.
   case rate(UInt64)
   case parentBased(Branches)
-  /// Samplers for spans with these names, and one for all others.
+  /// Selects a sampler by span name, falling back to `others`.
   case byName([Rule], others: Sampler)
 
   /// The samplers for each kind of parent.
@@ -27,17 +28,20 @@ public indirect enum Sampler: Hashable, Sendable {
     public let name: String
     public let sampler: Sampler
 
-    public init(_ name: String, _ sampler: Sampler) { (self.name, self.sampler) = (name, sampler) }
+    public init(_ name: String, _ sampler: Sampler) {
+        self.name = name
+        self.sampler = sampler
+    }
   }
 
-  /// The state of one process's rate limits: for each, the time at which it allows a whole burst again.
+  /// The state of one process's rate limiters: the time at which each token bucket is full again.
   public struct Limits: Sendable {
     fileprivate var fullAt: [UInt64: Instant] = [:]
 
     public init() {}
   }
 
-  /// Whether every span that has a parent is sampled exactly if the parent is.
+  /// Whether child spans always inherit their parent's sampling decision.
   public var followsParent: Bool {
     switch self {
     case .alwaysOn, .alwaysOff, .ratio: true
@@ -50,7 +54,7 @@ public indirect enum Sampler: Hashable, Sendable {
     _ name: StaticText, of trace: TraceID, parent: (isSampled: Bool, isRemote: Bool)?, at now: Instant,
     _ limits: inout Limits
   ) -> Bool {
-    // `path` identifies the branch that was taken, so that each has a limit of its own.
+    // `path` identifies the branch taken, so that each branch has its own rate limiter.
     var sampler = self
     var path = UInt64(1)
     while true {
@@ -84,22 +88,22 @@ public indirect enum Sampler: Hashable, Sendable {
 }
 
 extension Ratio {
-  /// Whether a uniformly random word is in the lowest part of this size.
+  /// Whether `word / 2⁶⁴` is less than this ratio.
   public func includes(_ word: UInt64) -> Bool { word.multipliedFullWidth(by: denominator).high < numerator }
 }
 
-/// Decides which of the recorded traces are kept, when the run has ended.
+/// Decides after the run which recorded traces to keep.
 public struct TailSampler: Hashable, Sendable {
   public var keepsErrors = true
   public var keepsViolations = true
-  /// The share of the longest traces, among those that begin with the same type of span.
+  /// The fraction of slowest traces to keep, per root span type.
   public var slowest = Ratio(1, 100)
-  /// The share of all other traces.
+  /// The fraction of all other traces to keep.
   public var ratio = Ratio(1, 100)
 
   public init() {}
 
-  /// Removes whole traces, and the exemplars that point at them.
+  /// Removes the traces that are not selected, and the exemplars that reference them.
   public func apply(to traces: inout Traces, _ metrics: inout SampledMetrics) {
     let kept = kept(of: traces)
     traces.spans.removeAll { !kept.contains($0.context.trace) }

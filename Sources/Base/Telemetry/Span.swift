@@ -2,7 +2,7 @@ import FaultlinePrimitives
 
 /// A program's own identifier for one of its open spans. Programs never see span IDs; the host assigns them.
 ///
-/// The two numbers, such as a log index and a peer, also become attributes, with the names that the type gives them.
+/// `number` and `detail`, such as a log index and a peer, are also exported as attributes named by the span type.
 public struct SpanKey: Hashable, Sendable {
   public let number: UInt64
   public let detail: UInt32
@@ -24,7 +24,7 @@ public enum SpanStatus: Hashable, Sendable {
   case unset
   case ok
   case error(StaticText)
-  /// The span's process ended, for this reason.
+  /// The span's process terminated for the given reason.
   case exception(StaticText)
 
   /// The reason for an error or an exception.
@@ -41,11 +41,11 @@ public enum AttributeValue: Hashable, Sendable {
   case integer(Int64)
   case text(StaticText)
   case flag(Bool)
-  /// It is written as the name of the host.
+  /// A host, exported by name.
   case host(NodeID)
 }
 
-/// A span that another one refers to.
+/// A reference to a parent or linked span.
 public enum SpanReference: Hashable, Sendable {
   /// The span that came with the input of this step.
   case incoming
@@ -53,17 +53,18 @@ public enum SpanReference: Hashable, Sendable {
   case key(SpanKey)
 }
 
-/// Spans and metrics that a program reports. They are not part of the digest, and are dropped if telemetry is off. No
-/// case holds a reference, so that a span which is not sampled costs little.
+/// A span or metric update that a program reports. Telemetry is not part of the digest and is dropped when
+/// disabled. No case holds a reference, which keeps unsampled spans cheap.
 public enum TelemetryEffect: Hashable, Sendable {
-  /// Without a parent, the span begins a trace. Nothing is recorded if the parent does not exist, or if the key is open.
+  /// Starts a span, or a new trace if `parent` is nil. Ignored if the parent does not exist or the key is already
+  /// open.
   case start(SpanKey, parent: SpanReference? = nil)
   case annotate(SpanKey, StaticText, AttributeValue)
   case link(SpanKey, to: SpanReference)
   case end(SpanKey, SpanStatus)
-  /// Increases a counter.
+  /// Increments a counter.
   case add(SeriesKey, Int64 = 1)
-  /// Adds a value to a histogram. `exemplar` is the span of the work that took this long.
+  /// Records a value in a histogram. `exemplar` is the span that produced the value.
   case observe(SeriesKey, Nanoseconds, exemplar: SpanKey? = nil)
 }
 
@@ -73,12 +74,15 @@ public struct TraceID: Hashable, Sendable {
   public let low: UInt64
 
   @inlinable
-  public init(high: UInt64, low: UInt64) { (self.high, self.low) = (high, low) }
+  public init(high: UInt64, low: UInt64) {
+      self.high = high
+      self.low = low
+  }
 }
 
 /// The identity of a span, which is sent along with a message. Neither of its IDs is zero.
 public struct TraceContext: Hashable, Sendable {
-  /// The optional headers that have reached the span. Their content is that of `TelemetrySettings`.
+  /// The optional headers that were propagated to the span. Their values come from `TelemetrySettings`.
   public struct Extras: OptionSet, Hashable, Sendable {
     public let rawValue: UInt8
     @inlinable public init(rawValue: UInt8) { self.rawValue = rawValue }
@@ -88,17 +92,19 @@ public struct TraceContext: Hashable, Sendable {
 
   public var trace: TraceID
   public var span: UInt64
-  // Two bytes, because every message in flight has room for a context.
+  // Only two bytes, because every in-flight message reserves space for a context.
   @usableFromInline let owner: UInt16
   public var isSampled: Bool
   public var extras: Extras
 
-  /// The index of the process that began the span.
+  /// The index of the process that started the span.
   @inlinable public var process: Int { Int(owner) }
 
   @inlinable
   public init(trace: TraceID, span: UInt64, process: Int, isSampled: Bool = true, extras: Extras = []) {
-    (self.trace, self.span, owner) = (trace, span, UInt16(process))
+    self.trace = trace
+    self.span = span
+    owner = UInt16(process)
     self.isSampled = isSampled
     self.extras = extras
   }
@@ -107,7 +113,7 @@ public struct TraceContext: Hashable, Sendable {
 /// A sampled span. Times are virtual.
 public struct Span: Hashable, Sendable {
   public let context: TraceContext
-  /// 0 for the first span of a trace.
+  /// The parent span's ID; 0 for a root span.
   public let parent: UInt64
   public let start: Instant
   public var end: Instant
@@ -116,17 +122,21 @@ public struct Span: Hashable, Sendable {
 
   @inlinable
   public init(_ key: SpanKey, _ context: TraceContext, parent: UInt64, start: Instant) {
-    (self.key, self.context, self.parent, self.start, end) = (key, context, parent, start, start)
+    self.key = key
+    self.context = context
+    self.parent = parent
+    self.start = start
+    end = start
   }
 }
 
-/// The sampled spans of a run, in the order in which they began.
+/// The sampled spans of a run, in start order.
 public struct Traces: Hashable, Sendable {
-  /// What only some spans have.
+  /// Optional span data, stored separately because only some spans have it.
   public enum Note: Hashable, Sendable {
     case attribute(StaticText, AttributeValue)
     case link(TraceContext)
-    /// Replaces the name of the span's type.
+    /// Overrides the span type's default name.
     case name(StaticText)
     case exception(type: String, message: String)
   }
@@ -151,7 +161,7 @@ public struct Traces: Hashable, Sendable {
 }
 
 extension Instant {
-  /// Nanoseconds since 1970, for programs that need dates. Virtual time begins at 2000-01-01T00:00:00Z. Its ten years
-  /// end in 2010, far below the limit of 63 bits.
+  /// The instant as Unix time in nanoseconds. Virtual time starts at 2000-01-01T00:00:00Z and lasts at most ten
+  /// years, so the value cannot overflow.
   package var unixNanoseconds: Int64 { 946_684_800_000_000_000 + nanoseconds }
 }

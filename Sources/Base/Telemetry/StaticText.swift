@@ -1,19 +1,24 @@
-/// A constant text, usually a literal. It is comparable and cheap to copy.
+/// An immutable string with static lifetime, usually a literal. It is hashable and cheap to copy.
 // Unchecked, because the bytes never change and are never freed.
 public struct StaticText: Hashable, @unchecked Sendable, ExpressibleByStringLiteral, CustomStringConvertible {
   private let start: UnsafePointer<UInt8>
   public let count: Int
 
-  public init(stringLiteral text: StaticString) { (start, count) = (text.utf8Start, text.utf8CodeUnitCount) }
+  public init(stringLiteral text: StaticString) {
+      start = text.utf8Start
+      count = text.utf8CodeUnitCount
+  }
 
-  /// Keeps a copy of `text` in memory for ever. It is for the few names that are only known when the program runs.
+  /// Copies `text` into memory that is never freed. Use this only for the few names that are not known until run
+  /// time.
   public init(keeping text: String) {
     let copy = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: max(1, text.utf8.count))
     _ = copy.initialize(from: text.utf8)
-    (start, count) = (UnsafePointer(copy.baseAddress!), text.utf8.count)
+    start = UnsafePointer(copy.baseAddress!)
+    count = text.utf8.count
   }
 
-  /// The text in UTF-8.
+  /// The string's UTF-8 bytes.
   public var bytes: UnsafeBufferPointer<UInt8> { UnsafeBufferPointer(start: start, count: count) }
   public var description: String { String(decoding: bytes, as: UTF8.self) }
 

@@ -14,17 +14,17 @@ struct AbstractStates {
 
   init(nodes: Int) { self.nodes = nodes }
 
-  /// The hashes of all states so far, ascending.
+  /// The hashes of all states seen so far, in ascending order.
   var hashes: [UInt64] { seen.sorted() }
 
-  /// Runs the simulation event by event, and records the state every `J.lookInterval` events.
+  /// Runs the simulation event by event, and records the state every `J.abstractionInterval` events.
   mutating func run<P, J: ProgramChecker>(
     _ simulation: inout Simulation<P, J>, until end: Instant, budget: UInt64
   ) -> StopReason where J.Watched == P {
     for _ in 0..<budget {
       let stop = J.run(&simulation, until: end, budget: 1)
       if eventsToNext == 0 {
-        eventsToNext = J.lookInterval(nodes: nodes)
+        eventsToNext = J.abstractionInterval(nodes: nodes)
         let programs = (0..<nodes).map { simulation.program($0) }
         let conditions = (0..<nodes).map { simulation.state(ofProcess: $0) }
         note(simulation.checker.abstraction(programs, conditions))

@@ -2,31 +2,32 @@ import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineTelemetry
 
-/// An outage lasts from the first failed or unanswered operation to the next success. Clients only see the moments at which they
-/// ask, so the true outage may be shorter by the time between their last failure and their next request.
+/// Outage detection. An outage lasts from the first failed or unanswered operation to the next success. Clients
+/// observe the service only when they send requests, so the true outage may be shorter by the gap between their
+/// last failure and next request.
 extension ClientMeasures {
   /// The minimum length of an outage. Shorter intervals without a success are normal between two operations.
-  static let shortestOutage = Nanoseconds.milliseconds(100)
+  static let minOutage = Nanoseconds.milliseconds(100)
 
   struct Outage {
     let start: Instant
     let end: Instant
     /// The time before `start` in which no operation was in flight.
     let idleBefore: Nanoseconds
-    /// The time at its end in which no operation was in flight. The service may have been back then.
+    /// The time before `end` in which no operation was in flight. The service may already have recovered by then.
     let idleAfter: Nanoseconds
-    /// Whether no success has ended it.
+    /// Whether the outage was still ongoing at the end of the run.
     var isOpen: Bool
 
     var length: Nanoseconds { end - start }
   }
 
-  /// A pause of the clients, or zero if it is too short to matter.
+  /// Returns the length of a client idle period, or zero if it is negligible.
   static func idle(from start: Instant, to end: Instant) -> Nanoseconds {
-    end - start >= shortestOutage ? end - start : .zero
+    end - start >= minOutage ? end - start : .zero
   }
 
-  /// The classes of these operations: writes, reads, and others in the order in which they occur.
+  /// Returns the operation classes: writes, reads, and then any others in order of first occurrence.
   private func classes(of operations: [Operation]) -> [StaticText] {
     var classes: [StaticText] = ["write", "read"]
     for operation in operations where !classes.contains(operation.operationClass) {
@@ -35,8 +36,7 @@ extension ClientMeasures {
     return classes
   }
 
-  /// The outages of each class of operations, and of reads that a single server answers. Of two that overlap, the longer one
-  /// counts.
+  /// Returns the outages of each operation class and of local reads. If two outages overlap, keeps the longer one.
   func outages(of operations: [Operation]) -> [Outage] {
     let groups =
       [operations.filter(\.isLocal)]
@@ -53,21 +53,22 @@ extension ClientMeasures {
     return kept
   }
 
-  /// An operation stops showing an outage once a later one has succeeded, however long its own answer takes.
+  /// Removes overtaken failures. Once a later operation succeeds, an earlier one no longer indicates an outage,
+  /// however long it takes.
   ///
-  /// - Parameter operations: in the order in which they ended.
-  /// - Returns: the operations without the failures that were overtaken in this way, and for each one the earliest invocation
-  ///   that was still waiting when its predecessor ended.
+  /// - Parameter operations: the operations in completion order.
+  /// - Returns: the remaining operations, and for each one the earliest invocation that was still pending when its
+  ///   predecessor completed.
   private func withoutOvertaken(_ operations: [Operation]) -> (operations: [Operation], calls: [Instant]) {
     var kept: [Operation] = []
     var calls: [Instant] = []
-    /// The successes that were invoked later than all before them.
-    var overtakers: [(place: Int, invoked: Instant)] = []
+    /// The successful operations that were invoked later than all previous successes.
+    var overtakers: [(index: Int, invoked: Instant)] = []
     for operation in operations {
       let first = overtakers.indices.partitioningIndex { overtakers[$0].invoked > operation.invoked }
       let isOvertaken = first < overtakers.count
       if isOvertaken {
-        calls[overtakers[first].place] = min(calls[overtakers[first].place], operation.invoked)
+        calls[overtakers[first].index] = min(calls[overtakers[first].index], operation.invoked)
       } else if operation.isServed {
         overtakers.append((kept.count, operation.invoked))
       }
@@ -75,36 +76,37 @@ extension ClientMeasures {
       kept.append(operation)
       calls.append(isOvertaken ? operation.ended : operation.invoked)
     }
-    for place in calls.indices.dropLast().reversed() { calls[place] = min(calls[place], calls[place + 1]) }
+    for index in calls.indices.dropLast().reversed() { calls[index] = min(calls[index], calls[index + 1]) }
     return (kept, calls)
   }
 
-  /// - Parameter all: in the order in which they ended.
+  /// - Parameter all: the operations of one class, in completion order.
   private func outages(ofOneClass all: [Operation]) -> [Outage] {
     guard let window = scenario.operationWindow else { return [] }
     let (operations, calls) = withoutOvertaken(all)
     var outages: [Outage] = []
     var success = window.lowerBound
-    /// Since the last success: the index of the first operation, and when the last failure became known.
+    /// The index of the first operation since the last success. `failure` is the time of the latest failure since
+    /// then.
     var first = 0
     var failure: Instant?
-    func note(until end: Instant, askedAgainAt call: Instant, isOpen: Bool) {
+    func note(until end: Instant, nextRequestAt call: Instant, isOpen: Bool) {
       let start = max(success, calls[first])
-      guard end - start >= Self.shortestOutage else { return }
+      guard end - start >= Self.minOutage else { return }
       outages.append(
         Outage(
           start: start, end: end, idleBefore: Self.idle(from: success, to: start),
           idleAfter: failure.map { Self.idle(from: $0, to: call) } ?? .zero, isOpen: isOpen))
     }
-    for (place, operation) in operations.enumerated() {
+    for (index, operation) in operations.enumerated() {
       if operation.isServed {
-        note(until: operation.ended, askedAgainAt: calls[place], isOpen: false)
+        note(until: operation.ended, nextRequestAt: calls[index], isOpen: false)
         success = max(success, operation.ended)
-        first = place + 1
+        first = index + 1
         failure = nil
       } else if operation.outcome == nil {
         // This operation and all later ones were in flight when the run ended.
-        note(until: operation.ended, askedAgainAt: calls[place], isOpen: true)
+        note(until: operation.ended, nextRequestAt: calls[index], isOpen: true)
         return outages
       } else {
         failure = operation.ended
@@ -112,7 +114,7 @@ extension ClientMeasures {
     }
     if let failure {
       let last = max(failure, min(end, window.upperBound))
-      note(until: last, askedAgainAt: last, isOpen: true)
+      note(until: last, nextRequestAt: last, isOpen: true)
     }
     return outages
   }
@@ -127,17 +129,17 @@ extension ClientMeasures {
       resolution: idle > .zero ? Double(idle.count) : nil)
   }
 
-  /// The longest time between two operations. A shorter outage may have gone unnoticed.
+  /// Returns the longest idle period between two operations. A shorter outage may go unnoticed.
   private func longestPause(_ operations: [Operation]) -> Nanoseconds {
     zip(operations, operations.dropFirst()).map { Self.idle(from: $0.ended, to: $1.invoked) }.max() ?? .zero
   }
 
-  /// The longest time during a fault in which no operation was in flight, while clients were meant to work.
+  /// Returns the longest period within the workload during which a fault was active and no operation was in flight.
   func longestUnobserved(_ operations: [Operation]) -> Nanoseconds {
     var pauses: [Range<Instant>] = []
     var busyUntil = scenario.operationWindow?.lowerBound ?? .zero
     for operation in operations.sorted(by: { $0.invoked < $1.invoked }) {
-      if operation.invoked - busyUntil >= Self.shortestOutage { pauses.append(busyUntil..<operation.invoked) }
+      if operation.invoked - busyUntil >= Self.minOutage { pauses.append(busyUntil..<operation.invoked) }
       busyUntil = max(busyUntil, operation.ended)
     }
     let overlaps = recording.faults.flatMap(\.occurrences).flatMap { fault in
@@ -148,49 +150,49 @@ extension ClientMeasures {
 
   // MARK: Recovery
 
-  /// How long some operations took to succeed again after the last heal.
-  struct Wait {
-    /// Whether one has succeeded.
-    let isOver: Bool
-    /// The number of those that failed before.
+  /// The time that a group of operations took to succeed again after the last heal.
+  struct RecoveryTime {
+    /// Whether an operation succeeded.
+    let hasRecovered: Bool
+    /// The number of operations that failed before the first success.
     let failures: Int
     let lastError: String?
-    /// The heal; or the first request after it, if no operation has failed.
+    /// The start of the measurement: the heal, or the first request after it if no operation failed.
     let since: Instant
-    /// From `since` to the first success, or else to the last failure.
+    /// The time from `since` to the first success, or to the last failure if there was no success.
     let time: Nanoseconds
-    /// The bounds of the true time from the heal, given the pauses of the clients.
-    let least, most: Nanoseconds
+    /// The lower and upper bounds of the true recovery time, allowing for client idle periods.
+    let lower, upper: Nanoseconds
   }
 
-  /// The moment from which recovery is owed; nil if a fault is still active.
+  /// The time from which recovery is measured; nil if a fault is still active.
   var recoveryStart: Instant? { lastHeal.map { max($0, scenario.operationWindow?.lowerBound ?? .zero) } }
 
-  /// - Parameter asked: operations that ended after the heal, in that order.
-  /// - Returns: nil if none was invoked after the heal.
-  func wait(for asked: [Operation], after heal: Instant) -> Wait? {
-    guard asked.contains(where: { $0.invoked >= heal }) else { return nil }
+  /// - Parameter requests: the operations that completed after the heal, in completion order.
+  /// - Returns: the recovery time; nil if no operation was invoked after the heal.
+  func wait(for requests: [Operation], after heal: Instant) -> RecoveryTime? {
+    guard requests.contains(where: { $0.invoked >= heal }) else { return nil }
     // An operation that was invoked before the heal may also have taken effect before it.
-    let success = asked.firstIndex { $0.isServed && $0.invoked >= heal }
-    let last = success ?? asked.firstIndex { $0.outcome == nil } ?? asked.count - 1
-    let failed = asked[...last].filter { $0.outcome != nil && !$0.isServed }
-    let call = max(heal, asked[last...].map(\.invoked).min() ?? heal)
-    let total = asked[last].ended - heal
+    let success = requests.firstIndex { $0.isServed && $0.invoked >= heal }
+    let last = success ?? requests.firstIndex { $0.outcome == nil } ?? requests.count - 1
+    let failed = requests[...last].filter { $0.outcome != nil && !$0.isServed }
+    let call = max(heal, requests[last...].map(\.invoked).min() ?? heal)
+    let total = requests[last].ended - heal
     guard let failure = failed.last else {
-      // The time until the first request is the clients' own.
-      let time = asked[last].ended - call
-      return Wait(
-        isOver: success != nil, failures: 0, lastError: nil, since: call, time: time, least: time,
-        most: time + Self.idle(from: heal, to: call))
+      // Client idle time before the first request does not count.
+      let time = requests[last].ended - call
+      return RecoveryTime(
+        hasRecovered: success != nil, failures: 0, lastError: nil, since: call, time: time, lower: time,
+        upper: time + Self.idle(from: heal, to: call))
     }
-    let least = total - Self.idle(from: failure.ended, to: call)
-    return Wait(
-      isOver: success != nil, failures: failed.count, lastError: error(of: failure), since: heal,
-      time: success == nil ? least : total, least: least, most: total)
+    let lower = total - Self.idle(from: failure.ended, to: call)
+    return RecoveryTime(
+      hasRecovered: success != nil, failures: failed.count, lastError: error(of: failure), since: heal,
+      time: success == nil ? lower : total, lower: lower, upper: total)
   }
 
-  /// The operations that show whether the group works again. Those of a server or client that never had a success show
-  /// nothing about a recovery.
+  /// Returns the operations that show whether the cluster recovered. Excludes servers and clients that never had a
+  /// successful operation.
   func afterHeal(_ kinds: Scenario.Operations) -> [Operation] {
     guard let heal = recoveryStart else { return [] }
     let all = operations
@@ -200,39 +202,39 @@ extension ClientMeasures {
     }
   }
 
-  /// The waits for each class of operations, as far as clients asked for them.
-  func recovery(of kinds: Scenario.Operations) -> [(name: StaticText, wait: Wait)] {
+  /// Returns the recovery time of each operation class that clients issued after the heal.
+  func recovery(of kinds: Scenario.Operations) -> [(name: StaticText, wait: RecoveryTime)] {
     guard let heal = recoveryStart else { return [] }
     let operations = afterHeal(kinds)
     return classes(of: operations).compactMap { name in
-      let asked = operations.filter { $0.operationClass == name }
-      // The verify phase sends its operations one after another, so the time until one is sent says nothing about the recovery.
-      if isReal, let first = asked.first(where: { $0.invoked >= heal }), first.isServed, !isPlanned(first),
+      let requests = operations.filter { $0.operationClass == name }
+      // The verify phase sends operations sequentially, so the delay before one is sent is not recovery time.
+      if isReal, let first = requests.first(where: { $0.invoked >= heal }), first.isServed, !isPlanned(first),
         operations.contains(where: { $0.isServed && $0.invoked >= heal && $0.ended <= first.invoked })
       {
         return nil
       }
-      return wait(for: asked, after: heal).map { (name, $0) }
+      return wait(for: requests, after: heal).map { (name, $0) }
     }
   }
 
   func recoveryTime(of kinds: Scenario.Operations) -> Figures {
     var waits = hadFaults ? recovery(of: kinds).map(\.wait) : []
-    // A server or a key is asked more rarely than the group, so it counts only if it was certainly slower.
+    // A single server or key gets fewer requests than the cluster, so it counts only if it was definitely slower.
     if let group = waits.map(\.time).max(), let heal = recoveryStart, let audit = ServiceAudit(self) {
-      waits += audit.late(audit.owed(kinds, after: heal), beyond: group).compactMap(\.wait)
+      waits += audit.late(audit.recoveryTargets(kinds, after: heal), beyond: group).compactMap(\.wait)
     }
-    guard let time = waits.map(\.time).max(), let least = waits.map(\.least).max(),
-      let most = waits.map(\.most).max()
+    guard let time = waits.map(\.time).max(), let lower = waits.map(\.lower).max(),
+      let upper = waits.map(\.upper).max()
     else { return Figures(.recoveryTime, []) }
-    guard waits.allSatisfy(\.isOver) else { return Figures(.recoveryTime, [], unfinished: [Double(least.count)]) }
+    guard waits.allSatisfy(\.hasRecovered) else { return Figures(.recoveryTime, [], unfinished: [Double(lower.count)]) }
     return Figures(
-      .recoveryTime, [Double(time.count)], lowest: [Double(least.count)],
-      resolution: most > least ? Double((most - least).count) : nil)
+      .recoveryTime, [Double(time.count)], lowest: [Double(lower.count)],
+      resolution: upper > lower ? Double((upper - lower).count) : nil)
   }
 
-  /// The time from which recovery is measured, if it certainly took longer than `bound`; nil otherwise.
+  /// Returns the start of the recovery measurement if recovery definitely exceeded `bound`; nil otherwise.
   func missed(_ bound: Nanoseconds, of kinds: Scenario.Operations) -> Instant? {
-    recovery(of: kinds).map(\.wait).filter { $0.least > bound }.max { $0.least < $1.least }?.since
+    recovery(of: kinds).map(\.wait).filter { $0.lower > bound }.max { $0.lower < $1.lower }?.since
   }
 }

@@ -5,12 +5,12 @@ import FaultlineTelemetry
 import FaultlineWorkloads
 import FaultlineWorld
 
-/// The measures that every program has: those of clients and of the network.
+/// Computes the client and network measures that are common to all programs.
 package struct ClientMeasures {
   let scenario: Scenario
   let recording: Recording
   let end: Instant
-  /// All operations, in the order in which they ended.
+  /// All operations in completion order.
   let operations: [Operation]
 
   init(scenario: Scenario, recording: Recording, end: Instant) {
@@ -20,7 +20,7 @@ package struct ClientMeasures {
     operations = Self.operations(in: recording.history)
   }
 
-  /// When the last fault ended, or when the core was healed. The start of the run if there was no fault; nil if a fault
+  /// The time at which the last fault ended or the core was healed; zero if there was no fault, and nil if a fault
   /// is still active.
   var lastHeal: Instant? {
     if scenario.heals == .core { return end >= scenario.healAt ? scenario.healAt : nil }
@@ -40,19 +40,20 @@ package struct ClientMeasures {
   /// Whether any fault found a target and was injected.
   var hadFaults: Bool { recording.faults.contains { !$0.occurrences.isEmpty } }
 
-  /// A client operation, from its invocation to its end.
+  /// A client operation, from invocation to completion.
   struct Operation {
     let invoked: Instant
-    /// When its outcome became known, or when the run ended.
+    /// The completion time, or the end of the run if the operation was still in flight.
     let ended: Instant
-    /// nil if it was still in flight when the run ended.
+    /// The operation's outcome; nil if it was still in flight when the run ended.
     let outcome: OutcomeKind?
     let name: StaticText
-    /// Whether a single server answers it from its own state, so that its success does not show that the group works.
+    /// Whether a single server responds from its local state, so that success does not prove that the cluster is
+    /// available.
     let isLocal: Bool
-    /// Whether the service has answered it as it should.
+    /// Whether the service processed the operation. A compare-and-set mismatch or a conflict counts as processed.
     let isServed: Bool
-    /// The indices of its two events in the history.
+    /// The history indices of the invocation and completion events.
     let invocation, completion: Int
 
     var isRead: Bool { name == "get" || name == "read" }
@@ -63,7 +64,7 @@ package struct ClientMeasures {
     private static let writes: [StaticText] = ["put", "write", "delete", "cas", "append", "add"]
   }
 
-  /// An argument or a result of an operation, as text; nil if it has none of this name.
+  /// Returns the named argument or result of an operation as a string; nil if there is none.
   func field(_ name: StaticText, of operation: Operation) -> String? {
     let fields = recording.history[operation.invocation].fields + recording.history[operation.completion].fields
     switch fields.first(where: { $0.name == name })?.value {
@@ -81,26 +82,26 @@ package struct ClientMeasures {
 
   private static func operations(in history: [HistoryEvent]) -> [Operation] {
     // Only used for lookups, never iterated.
-    var open: [UInt64: (at: Instant, isLocal: Bool, place: Int)] = [:]
+    var open: [UInt64: (at: Instant, isLocal: Bool, index: Int)] = [:]
     var operations: [Operation] = []
-    for (place, event) in history.enumerated() {
+    for (index, event) in history.enumerated() {
       switch event.kind {
       case .invoke:
         let isLocal = event.fields.contains { $0.name == "consistency" && Self.localReads.contains($0.value) }
-        open[event.operation] = (event.at, isLocal, place)
+        open[event.operation] = (event.at, isLocal, index)
       case .outcome(let outcome):
         guard let start = open.removeValue(forKey: event.operation) else { continue }
-        // A client with a history of its own reports in this way that the key had another value.
+        // This is how a client that records its own history reports a compare-and-set mismatch.
         let isMismatch = outcome == .fail && event.name == "cas" && event.fields.isEmpty
-        // A server that aborts a transaction because of another one, or that has given a lock to another client, does its work.
+        // A server that aborts a conflicting transaction, or denies a lock held by another client, is available.
         let isConflict =
           outcome == .fail
           && event.fields.contains { $0.name == "error" && $0.value.text?.hasPrefix("conflict") == true }
         operations.append(
           Operation(
-            invoked: start.at, ended: event.at, outcome: event.isCutShort ? nil : outcome, name: event.name,
-            isLocal: start.isLocal, isServed: outcome == .ok || isMismatch || isConflict, invocation: start.place,
-            completion: place))
+            invoked: start.at, ended: event.at, outcome: event.wasPendingAtEnd ? nil : outcome, name: event.name,
+            isLocal: start.isLocal, isServed: outcome == .ok || isMismatch || isConflict, invocation: start.index,
+            completion: index))
       }
     }
     return operations
@@ -122,7 +123,7 @@ package struct ClientMeasures {
     ]
 
     func count(_ measure: Scenario.Measure, _ outcome: OutcomeKind) -> Figures {
-      // Without any operations there is no figure for failures, instead of 0.
+      // Without any operations, the failure counts are omitted instead of reported as 0.
       Figures(
         measure, planned.isEmpty && outcome != .ok ? [] : [Double(planned.count { $0.outcome == outcome })])
     }
@@ -130,16 +131,16 @@ package struct ClientMeasures {
 
   // MARK: Agreement
 
-  /// The time from the last heal until all of `nodes` knew every item that had begun to spread before it.
+  /// Measures the time from the last heal until all of `nodes` had every item that originated before the heal.
   ///
   /// - Parameter spreads: the items that these nodes must receive.
   func agreement(on spreads: [Spread], of nodes: [Int]) -> Figures {
     guard let heal = lastHeal, !nodes.isEmpty else { return Figures(.agreementTime, []) }
-    let owed = spreads.filter { $0.begunAt <= heal }
-    guard owed.allSatisfy({ spread in nodes.allSatisfy { spread.knownAt[$0] != nil } }) else {
+    let requiredSpreads = spreads.filter { $0.begunAt <= heal }
+    guard requiredSpreads.allSatisfy({ spread in nodes.allSatisfy { spread.knownAt[$0] != nil } }) else {
       return Figures(.agreementTime, [], unfinished: [Double((end - heal).count)])
     }
-    let times = owed.map { spread in nodes.reduce(.zero) { max($0, (spread.knownAt[$1] ?? end) - heal) } }
+    let times = requiredSpreads.map { spread in nodes.reduce(.zero) { max($0, (spread.knownAt[$1] ?? end) - heal) } }
     return Figures(.agreementTime, times.max().map { [Double($0.count)] } ?? [])
   }
 }

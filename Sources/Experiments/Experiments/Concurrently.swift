@@ -7,9 +7,9 @@ package func concurrently<Element: Sendable, Result: Sendable>(
 ) -> [Result] {
   guard elements.count > 1 else { return elements.map(work) }
   let results = Mutex([Result?](repeating: nil, count: elements.count))
-  DispatchQueue.concurrentPerform(iterations: elements.count) { place in
-    let result = work(elements[place])
-    results.withLock { $0[place] = result }
+  DispatchQueue.concurrentPerform(iterations: elements.count) { index in
+    let result = work(elements[index])
+    results.withLock { $0[index] = result }
   }
   return results.withLock { $0.compactMap { $0 } }
 }

@@ -11,11 +11,11 @@ extension ExpectationEvaluator {
     let injections = healing?.injections.filter { kinds.contains($0.kind) } ?? []
     if let miss = injections.lazy.compactMap({ self.miss(of: $0, bound) }).first { return found(.violated, miss) }
     let restored = injections.filter { $0.restored != nil }
-    // Each kind needs a fault of its own that could be evaluated. The recovery of another kind proves nothing about it.
+    // Each kind needs at least one evaluated fault, because recovery from one kind proves nothing about another.
     for kind in kinds where !restored.contains(where: { $0.kind == kind }) {
       if let short = injections.first(where: { $0.kind == kind && $0.until - $0.from < bound }) {
         return found(
-          .inconclusive, "the \(kind) ended after \(text(short.until - short.from)), before it had to be healed")
+          .inconclusive, "the \(kind) ended after \(text(short.until - short.from)), before the healing deadline")
       }
       return found(.inconclusive, "there were too few requests for the nodes that '\(kind)' affected")
     }
@@ -24,12 +24,12 @@ extension ExpectationEvaluator {
       return found(
         .inconclusive, "no request failed after \(text(bound)), but the next one came only after \(text(slowest))")
     }
-    let usual = restored.map(\.usualFailures).max() ?? 0
-    let but = usual > 0 ? ", except the \(HumanFormat.percent(100 * usual)) that fail without faults too" : ""
-    return found(.held, "everything was served again after at most \(text(slowest)), within \(text(bound))\(but)")
+    let baseline = restored.map(\.baselineFailureRate).max() ?? 0
+    let caveat = baseline > 0 ? ", except the \(HumanFormat.percent(100 * baseline)) that also fail without faults" : ""
+    return found(.passed, "service was restored after at most \(text(slowest)), within \(text(bound))\(caveat)")
   }
 
-  /// Says how a fault was not healed in time; nil if it was, or may have been.
+  /// Describes how a fault missed its healing deadline; nil if it was or may have been healed in time.
   private func miss(of injection: HealingReport.Injection, _ bound: Nanoseconds) -> String? {
     let whom = injection.hosts.prefix(4).map { clients.recording.processes[$0.index] }.listed
     let what = "the \(injection.kind) of \(whom)\(injection.hosts.count > 4 ? " and others" : "")"
@@ -39,7 +39,7 @@ extension ExpectationEvaluator {
       let share = HumanFormat.percent(100 * degraded)
       return "\(what) was not healed in the \(text(injection.until - injection.from)) that it lasted"
         + (degraded > 0
-          ? ": \(share) of the affected requests were answered without their data or their record" : "")
+          ? ": \(share) of the affected requests got degraded responses (data missing or not recorded)" : "")
     case .restored(let time) where time.lowerBound > bound:
       return "\(what) was healed after \(text(time.upperBound)), expected within \(text(bound))"
     case .unknown(let lastFailure) where lastFailure > bound:

@@ -7,10 +7,10 @@ extension ExpectationEvaluator {
   func recovers(within bound: Nanoseconds, _ kinds: Scenario.Operations) -> Finding {
     guard clients.scenario.operationWindow != nil else { return healthRecovers(within: bound) }
     let findings = [serviceRecovers(within: bound, kinds)] + (health.isEmpty ? [] : [healthRecovers(within: bound)])
-    return findings.first { $0.outcome == .violated } ?? findings.first { $0.outcome != .held } ?? findings[0]
+    return findings.first { $0.outcome == .violated } ?? findings.first { $0.outcome != .passed } ?? findings[0]
   }
 
-  /// In each time without faults, each health check has to pass at least once within the bound.
+  /// Checks that, during fault-free periods, no health check goes longer than `bound` without passing.
   private func healthRecovers(within bound: Nanoseconds) -> Finding {
     var periods = [Range<Instant>]()
     var heal = clients.recording.readyAt
@@ -35,15 +35,16 @@ extension ExpectationEvaluator {
     guard open.isEmpty, !health.isEmpty else {
       let names = open.isEmpty ? "any node" : open.map { clients.recording.processes[$0.process] }.listed
       return Self.recovers(
-        .inconclusive, "not judged: the run ended before the health check of \(names) had passed again")
+        .inconclusive, "not checked: the run ended before the health check of \(names) passed again")
     }
     return Self.recovers(
-      .held,
+      .passed,
       "\(HumanFormat.count(UInt64(health.count), "health check")) passed within \(text(bound)) after \(clients.hadFaults ? "each heal" : healed)"
     )
   }
 
-  /// The group owes reads and writes after the last heal. Real programs also owe them for each server and key.
+  /// Checks that the cluster serves reads and writes after the last heal. For real programs, also checks each
+  /// server and key.
   private func serviceRecovers(within bound: Nanoseconds, _ kinds: Scenario.Operations) -> Finding {
     guard let heal = clients.recoveryStart else {
       return Self.recovers(.inconclusive, "a fault was still active when the run ended")
@@ -52,7 +53,7 @@ extension ExpectationEvaluator {
     guard let audit = ServiceAudit(clients) else { return whole }
     let finding = partsRecover(audit, within: bound, kinds, after: heal, whole)
     guard finding.outcome == .violated, let reason = audit.notServing else { return finding }
-    return Self.recovers(.inconclusive, "not judged: \(reason)")
+    return Self.recovers(.inconclusive, "not checked: \(reason)")
   }
 
   private static func recovers(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
@@ -64,31 +65,31 @@ extension ExpectationEvaluator {
   {
     let waits = clients.recovery(of: kinds)
     let noOperation = "no operation" + (kinds == .all ? "" : " (\(kinds.rawValue))")
-    func subject(_ name: StaticText) -> String { waits.contains(where: \.wait.isOver) ? "no \(name)" : noOperation }
-    if let (name, wait) = waits.filter({ $0.wait.least > bound }).max(by: { $0.wait.time < $1.wait.time }) {
+    func subject(_ name: StaticText) -> String { waits.contains(where: \.wait.hasRecovered) ? "no \(name)" : noOperation }
+    if let (name, wait) = waits.filter({ $0.wait.lower > bound }).max(by: { $0.wait.time < $1.wait.time }) {
       let detail =
-        wait.isOver
+        wait.hasRecovered
         ? "\(words(wait, after: heal)), expected within \(text(bound))"
         : "\(subject(name)) succeeded in the \(words(wait, after: heal))" + lastError(of: wait)
       guard let stall else { return Self.recovers(.violated, detail) }
-      return Self.recovers(stall.isExcused ? .inconclusive : .violated, "\(detail): \(stall.sentence)")
+      return Self.recovers(stall.isUnavoidable ? .inconclusive : .violated, "\(detail): \(stall.sentence)")
     }
-    if let (name, wait) = waits.first(where: { !$0.wait.isOver }) {
+    if let (name, wait) = waits.first(where: { !$0.wait.hasRecovered }) {
       return Self.recovers(
         .inconclusive,
-        "not judged: \(subject(name)) succeeded, but clients tried for only \(words(wait, after: heal))"
+        "not checked: \(subject(name)) succeeded, but clients tried for only \(words(wait, after: heal))"
       )
     }
-    if let wait = waits.map(\.wait).first(where: { $0.most > bound }) {
+    if let wait = waits.map(\.wait).first(where: { $0.upper > bound }) {
       return Self.recovers(
         .inconclusive,
-        "not judged: it took between \(text(wait.least)) and \(text(wait.most)) after \(healed), and clients asked too "
-          + "rarely to tell whether that was within \(text(bound))")
+        "not checked: it took between \(text(wait.lower)) and \(text(wait.upper)) after \(healed), and requests were too "
+          + "infrequent to tell whether that was within \(text(bound))")
     }
     guard let slowest = waits.map(\.wait).max(by: { $0.time < $1.time }) else {
-      return Self.recovers(.inconclusive, "\(noOperation) that needs the group was invoked after \(healed)")
+      return Self.recovers(.inconclusive, "\(noOperation) other than a local read was invoked after \(healed)")
     }
-    return Self.recovers(.held, "\(words(slowest, after: heal)), within \(text(bound))")
+    return Self.recovers(.passed, "\(words(slowest, after: heal)), within \(text(bound))")
   }
 
   private func partsRecover(
@@ -96,53 +97,53 @@ extension ExpectationEvaluator {
     _ whole: Finding
   ) -> Finding {
     guard whole.outcome != .violated else { return whole }
-    let owed = audit.owed(kinds, after: heal)
-    let late = audit.late(owed, beyond: bound)
+    let targets = audit.recoveryTargets(kinds, after: heal)
+    let late = audit.late(targets, beyond: bound)
     if let part = late.first, let wait = part.wait {
       let others = late.count { $0.isServer == part.isServer } - 1
-      let more = others > 0 ? " (and \(others) more like it)" : ""
+      let more = others > 0 ? " (and \(others) similar)" : ""
       let detail =
-        wait.isOver
+        wait.hasRecovered
         ? "the first operation \(part.words)\(more) succeeded \(words(wait, after: heal)), expected within \(text(bound))"
         : "no operation \(part.words)\(more) succeeded in the \(words(wait, after: heal))"
       return Self.recovers(.violated, detail + lastError(of: wait))
     }
-    // A relapse counts even if it ends while the system settles.
+    // A recurring outage counts even if it ends during the settle phase.
     let untilSettled = Array(clients.operations.prefix { clients.isPlanned($0) || !$0.isServed })
-    let lapses = audit.lapses(kinds) + (ServiceAudit(clients, untilSettled)?.lapses(kinds) ?? [])
-    if let lapse = lapses.first(where: { $0.hasServed && $0.length > bound }) {
-      return Self.recovers(.violated, lapse.sentence)
+    let failureStreaks = audit.failureStreaks(kinds) + (ServiceAudit(clients, untilSettled)?.failureStreaks(kinds) ?? [])
+    if let streak = failureStreaks.first(where: { $0.hasServed && $0.length > bound }) {
+      return Self.recovers(.violated, streak.sentence)
     }
-    guard whole.outcome == .held else { return whole }
-    for part in owed where part.isServer {
-      guard let wait = part.wait, wait.isOver, wait.failures > 0, wait.most > bound else { continue }
+    guard whole.outcome == .passed else { return whole }
+    for part in targets where part.isServer {
+      guard let wait = part.wait, wait.hasRecovered, wait.failures > 0, wait.upper > bound else { continue }
       return Self.recovers(
         .inconclusive,
-        "not judged: operations \(part.words) succeeded again between \(text(wait.least)) and \(text(wait.most)) after "
-          + "\(healed), and clients asked too rarely to tell whether that was within \(text(bound))")
+        "not checked: operations \(part.words) succeeded again between \(text(wait.lower)) and \(text(wait.upper)) after "
+          + "\(healed), and requests were too infrequent to tell whether that was within \(text(bound))")
     }
-    let open = owed.filter { $0.wait?.isOver != true }
-    // With many keys, it is normal that some are not asked again, or fail once while a server starts.
-    if let part = open.first(where: { $0.isServer || $0.wait?.failures ?? 0 >= ServiceAudit.fewFailures }) {
+    let open = targets.filter { $0.wait?.hasRecovered != true }
+    // With many keys, it is normal that some get no further request, or fail once while a server starts.
+    if let part = open.first(where: { $0.isServer || $0.wait?.failures ?? 0 >= ServiceAudit.minSignificantFailures }) {
       let detail =
         part.wait.map { "succeeded, but clients tried for only \(words($0, after: heal))" + lastError(of: $0) }
         ?? "was invoked after \(healed)"
-      return Self.recovers(.inconclusive, "not judged: no operation \(part.words) \(detail)")
+      return Self.recovers(.inconclusive, "not checked: no operation \(part.words) \(detail)")
     }
     guard !open.isEmpty else { return whole }
-    return Self.recovers(.held, whole.detail + "; not judged: some keys, which clients did not ask often enough")
+    return Self.recovers(.passed, whole.detail + "; not checked: some keys that got too few requests")
   }
 
-  /// `2.10 s after the last heal`
-  private func words(_ wait: ClientMeasures.Wait, after heal: Instant) -> String {
+  /// Formats a recovery time, such as `2.10 s after the last heal`.
+  private func words(_ wait: ClientMeasures.RecoveryTime, after heal: Instant) -> String {
     guard wait.since == heal else {
       return "\(text(wait.time)) after the first request, which came \(text(wait.since - heal)) after \(healed)"
     }
-    let precision = wait.least < wait.time ? " (at least \(text(wait.least)) at this rate of operations)" : ""
+    let precision = wait.lower < wait.time ? " (at least \(text(wait.lower)) at this rate of operations)" : ""
     return "\(text(wait.time)) after \(healed)\(precision)"
   }
 
-  private func lastError(of wait: ClientMeasures.Wait) -> String {
+  private func lastError(of wait: ClientMeasures.RecoveryTime) -> String {
     guard clients.scenario.cluster.program.kind.usesRealProcesses, let error = wait.lastError else { return "" }
     return "; the last error was: \(error)"
   }

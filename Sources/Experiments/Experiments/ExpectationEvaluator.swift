@@ -9,28 +9,28 @@ import FaultlineWorld
 /// Evaluates a scenario's expectations for a finished run.
 struct ExpectationEvaluator {
   let clients: ClientMeasures
-  /// nil if the program repairs no faults.
+  /// The self-healing report; nil if the program does not repair faults.
   let healing: HealingReport?
   let violations: [Violation]
-  /// Whether a limit of Faultline has kept a process from going on.
-  let hasMetLimit: Bool
+  /// Whether a Faultline limit stopped a process.
+  let hitLimit: Bool
   let figures: [Figures]
-  /// The items that had to spread to all nodes, and those of them that `liveNodes` must have received.
+  /// The items that must propagate to all nodes. `requiredSpreads` is the subset that `liveNodes` must have received.
   let spreads: [Spread]
-  let owed: [Spread]
-  let words: SpreadWords
-  /// The nodes that must have received them: those that are up at the end, and in the healed core if there is one.
+  let requiredSpreads: [Spread]
+  let words: SpreadTerms
+  /// The nodes that are up at the end, restricted to the healed core if there is one.
   let liveNodes: [Int]
-  /// The nodes that were healed while the others stayed as they were; nil if all nodes heal.
+  /// The nodes that were healed while the others remained faulty; nil if all nodes heal.
   let core: [Int]?
   /// Why the cluster made no progress; set only if the clients' recovery took too long.
   let stall: Stall?
   let marks: [MarkCount]
-  let judgment: HistoryJudgment
-  private var history: History { judgment.history }
-  /// nil if the scenario does not expect linearizability.
+  let evaluation: HistoryEvaluation
+  private var history: History { evaluation.history }
+  /// The result of the linearizability check; nil if the scenario does not expect linearizability.
   let linearizability: Linearizability.Verdict?
-  /// nil for simulated programs.
+  /// The report on real processes; nil for simulated programs.
   let processes: ProcessReport?
   var health: [HealthRecord] { processes?.health ?? [] }
 
@@ -43,9 +43,9 @@ struct ExpectationEvaluator {
   /// inconclusive.
   func findings(stoppedAt end: Instant) -> [Finding] {
     clients.scenario.expectations.map { expectation in
-      if case .safety = expectation, !hasMetLimit || !violations.isEmpty { return safety }
+      if case .safety = expectation, !hitLimit || !violations.isEmpty { return safety }
       return Finding(
-        name: expectation.name, outcome: .inconclusive, detail: "not judged: the run ended at \(text(end - .zero))")
+        name: expectation.name, outcome: .inconclusive, detail: "not checked: the run ended at \(text(end - .zero))")
     }
   }
 
@@ -57,7 +57,7 @@ struct ExpectationEvaluator {
     case .monotonicReads: session(.monotonicReads)
     case .monotonicWrites: session(.monotonicWrites)
     case .committedReads: session(.committedReads)
-    case .isolation(let demand): judgment.finding(on: demand)
+    case .isolation(let demand): evaluation.finding(on: demand)
     case .equalReplicas:
       Finding(
         expectation.name,
@@ -73,24 +73,24 @@ struct ExpectationEvaluator {
     }
   }
 
-  /// A single run only reports how many of the events it has met. The expectation is evaluated over many runs
-  /// (`Sometimes`).
+  /// Reports how many of the expected events occurred in this run. `Sometimes` evaluates the expectation over many
+  /// runs.
   private func sometimes(_ awaited: [Scenario.Mark]) -> Finding {
     let met = awaited.count { mark in marks.contains { $0.name == mark.name && $0.count > 0 } }
     return Finding(
-      name: "sometimes", outcome: .held,
+      name: "sometimes", outcome: .passed,
       detail:
         "\(met) of \(awaited.count) events happened in this run; a verdict needs at least "
-        + "\(HumanFormat.count(UInt64(Sometimes.enough))) seeds"
+        + "\(HumanFormat.count(UInt64(Sometimes.minSeeds))) seeds"
     )
   }
 
   private var safety: Finding {
     guard let first = violations.first else {
-      let checked = judgment.remark.isEmpty ? "" : "; \(judgment.remark)"
-      return Finding(name: "safety", outcome: .held, detail: "no invariant was broken\(checked)")
+      let checked = evaluation.remark.isEmpty ? "" : "; \(evaluation.remark)"
+      return Finding(name: "safety", outcome: .passed, detail: "no invariant was violated\(checked)")
     }
-    return Finding(name: "safety", outcome: .violated, detail: "\(first.invariant) was broken")
+    return Finding(name: "safety", outcome: .violated, detail: "\(first.invariant) was violated")
   }
 
   private var linearizable: Finding {
@@ -100,31 +100,31 @@ struct ExpectationEvaluator {
     switch linearizability {
     case .linearizable?:
       let left = history.operations.count {
-        $0.function == .read && $0.outcome == .ok && $0.promise != .linearizable
+        $0.function == .read && $0.outcome == .ok && $0.consistency != .linearizable
       }
       guard Linearizability.canFail(history) else {
         return found(
           .inconclusive,
           !Linearizability.isWritten(history)
-            ? "not checked: nothing was written, and every read of an empty store returns the same"
+            ? "not checked: nothing was written, so all reads saw an empty store"
             : left > 0
-              ? "not checked: all \(HumanFormat.count(UInt64(left), "read")) used a mode that does not promise "
+              ? "not checked: all \(HumanFormat.count(UInt64(left), "read")) used a mode that does not guarantee "
                 + "current values, such as `stale`"
               : "not checked: no read succeeded, and writes alone are always linearizable")
       }
-      let but =
+      let caveat =
         left > 0 ? "; not checked: \(HumanFormat.count(UInt64(left), "read")) in weaker modes such as `stale`" : ""
-      return found(.held, "the history is linearizable\(but)")
+      return found(.passed, "the history is linearizable\(caveat)")
     case .violated(let explanation)?: return found(.violated, explanation.sentence)
     case .unexplained(let call)?: return found(.violated, call.unexplained)
-    case .inconclusive?, nil: return found(.inconclusive, "the linearizability check used up its budget")
+    case .inconclusive?, nil: return found(.inconclusive, "the linearizability check exhausted its budget")
     }
   }
 
   private func eventually(_ check: EventualCheck) -> Finding {
     let (outcome, detail): (Finding.Outcome, String) =
       switch processes?.settling?.commands[check] {
-      case .passed(let time): (.held, "the command succeeded after \(text(time))")
+      case .passed(let time): (.passed, "the command succeeded after \(text(time))")
       case .failed(let reason): (.violated, "no success within \(text(check.within)): \(reason)")
       case .couldNotRun(let reason): (.inconclusive, "not checked: \(reason)")
       case nil: (.inconclusive, "not checked: the run ended before the settle phase")
@@ -135,19 +135,19 @@ struct ExpectationEvaluator {
   private func session(_ guarantee: SessionGuarantee) -> Finding {
     let name = guarantee.rawValue.map { $0 == "-" ? "_" : $0 }
     switch guarantee.check(history) {
-    case .held: return Finding(name: String(name), outcome: .held, detail: "every client could rely on it")
+    case .passed: return Finding(name: String(name), outcome: .passed, detail: "satisfied for every client")
     case .violated(let sentence): return Finding(name: String(name), outcome: .violated, detail: sentence)
     case .unchecked:
       let reads = history.operations.filter { $0.function == .read && $0.outcome == .ok }
       let reason =
         reads.isEmpty
         ? "no read succeeded"
-        : reads.allSatisfy { $0.promise == .stale }
+        : reads.allSatisfy { $0.consistency == .stale }
           ? "all reads were stale reads, which this guarantee does not cover"
           : guarantee == .committedReads
             && history.operations.contains { $0.function == .append || $0.function == .add }
-            ? "this guarantee is about single values, and the workload writes lists or sets"
-            : reads.contains { $0.index > 0 } ? guarantee.need : "no answer has a log index"
+            ? "this guarantee applies to single values, and the workload writes lists or sets"
+            : reads.contains { $0.index > 0 } ? guarantee.uncheckedReason : "no response has a log index"
       return Finding(name: String(name), outcome: .inconclusive, detail: "not checked: \(reason)")
     }
   }
@@ -161,23 +161,23 @@ struct ExpectationEvaluator {
     guard let heal = clients.lastHeal else {
       return found(.inconclusive, "a fault was still active when the run ended")
     }
-    guard heal < clients.end else { return found(.inconclusive, "not judged: the last fault ended with the run") }
-    guard !liveNodes.isEmpty else { return found(.inconclusive, "not judged: no node was up when the run ended") }
+    guard heal < clients.end else { return found(.inconclusive, "not checked: the last fault ended with the run") }
+    guard !liveNodes.isEmpty else { return found(.inconclusive, "not checked: no node was up when the run ended") }
     guard !spreads.isEmpty else {
-      return words.nothing.map { found(.held, $0) } ?? found(.inconclusive, "there was no \(words.item) to spread")
+      return words.nothing.map { found(.passed, $0) } ?? found(.inconclusive, "there was no \(words.item) to spread")
     }
     if let lost = figures.first(where: { $0.measure == words.lost })?.value(.max), lost > 0 {
-      let gone = "lost: no node has \(lost == 1 ? "it" : "them") any more"
+      let gone = "lost: no node has \(lost == 1 ? "it" : "them") anymore"
       return found(
         .violated,
         "\(HumanFormat.count(UInt64(lost), "acknowledged \(words.item)")) \(lost == 1 ? "is" : "are") \(gone)")
     }
     var slowest = Nanoseconds.zero
     var undecided = 0
-    for spread in owed {
+    for spread in requiredSpreads {
       for node in liveNodes {
         let reached = spread.knownAt[node]
-        // A node can also restart without a fault, as after a failed write, and then has to learn again.
+        // A node can also restart without a fault, such as after a failed write, and must then relearn the item.
         let start = clients.recording.lastStarts[node]
         let from = max(heal, spread.begunAt, reached ?? .never < start ? .zero : start)
         let time = (reached ?? clients.end) - from
@@ -201,7 +201,7 @@ struct ExpectationEvaluator {
     guard undecided == 0 else {
       return found(.inconclusive, "the run ended while some \(words.item)s were still spreading")
     }
-    return found(.held, "every live node knew \(words.everything) within \(text(slowest))")
+    return found(.passed, "every live node knew \(words.everything) within \(text(slowest))")
   }
 
   private func measure(_ bound: Scenario.MeasureBound) -> Finding {
@@ -212,52 +212,52 @@ struct ExpectationEvaluator {
       Finding(name: name, outcome: outcome, detail: detail)
     }
     let observed = figures.first { $0.measure == bound.measure }
-    let isKept = observed?.range(bound.statistic).map { $0.upperBound <= limit } ?? true
-    if bound.measure == .unavailability, bound.direction == .atMost, isKept, let pause = unobserved(beyond: bound) {
+    let isWithinLimit = observed?.range(bound.statistic).map { $0.upperBound <= limit } ?? true
+    if bound.measure == .unavailability, bound.direction == .atMost, isWithinLimit, let pause = unobserved(beyond: bound) {
       return found(
         .inconclusive,
-        "not judged: clients paused for \(text(pause)) during a fault, expected at most \(bound.text(limit))")
+        "not checked: clients paused for \(text(pause)) during a fault, expected at most \(bound.text(limit))")
     }
     guard let observed, let range = observed.range(bound.statistic) else {
-      // The service was used and had no outage of at least `shortestOutage`, so a limit of at least that length was
-      // kept.
-      let shortest = ClientMeasures.shortestOutage
+      // The service was used and had no outage of `minOutage` or longer, so any limit of at least that length
+      // is satisfied.
+      let shortest = ClientMeasures.minOutage
       if bound.measure == .unavailability, bound.direction == .atMost, limit >= Double(shortest.count),
         figures.contains(where: { $0.measure == .availability && $0.count > 0 })
       {
         let seen =
           observed?.resolution.map { "no outage was seen, and clients paused for up to \(bound.text($0))" }
           ?? "always below \(text(shortest))"
-        return found(.held, "\(seen), expected at most \(bound.text(limit))")
+        return found(.passed, "\(seen), expected at most \(bound.text(limit))")
       }
       return found(.inconclusive, "nothing was observed")
     }
     let least = range.lowerBound
     let greatest = range.upperBound
-    let isMost = bound.direction == .atMost
+    let isUpperBound = bound.direction == .atMost
     var outcome: Finding.Outcome =
-      if isMost ? greatest <= limit : least >= limit { .held } else if isMost ? least > limit : greatest < limit {
+      if isUpperBound ? greatest <= limit : least >= limit { .passed } else if isUpperBound ? least > limit : greatest < limit {
         .violated
       } else { .inconclusive }
     let statistic = bound.measure.unit == .duration ? "\(bound.statistic.rawValue) " : ""
     let shown = observed.unfinished.isEmpty ? greatest : least
     let value = HumanFormat.figure(shown, unit: bound.measure.unit.rawValue, besides: limit)
-    var so = ""
+    var qualifier = ""
     if !observed.unfinished.isEmpty, least < greatest {
       let left = HumanFormat.count(UInt64(observed.unfinished.count))
-      so = " or more (\(left) of \(observed.count + observed.unfinished.count) had not ended when the run did)"
+      qualifier = " or more (\(left) of \(observed.count + observed.unfinished.count) were unfinished at the end of the run)"
     } else if least < greatest {
-      so = " (at least \(bound.text(least)) at this rate of operations)"
+      qualifier = " (at least \(bound.text(least)) at this rate of operations)"
     }
-    if bound.measure == .unavailability, isMost, outcome == .held, hasOpenOutage(of: bound.operations) {
+    if bound.measure == .unavailability, isUpperBound, outcome == .passed, hasOpenOutage(of: bound.operations) {
       outcome = .inconclusive
-      so = " or more (the last outage had not ended when the clients stopped)"
+      qualifier = " or more (the last outage had not ended when the clients stopped)"
     }
     return found(
-      outcome, "\(statistic)\(value)\(so), expected \(isMost ? "at most" : "at least") \(bound.text(limit))")
+      outcome, "\(statistic)\(value)\(qualifier), expected \(isUpperBound ? "at most" : "at least") \(bound.text(limit))")
   }
 
-  /// A pause of real clients in which an outage beyond the bound would have gone unnoticed; nil if there is none.
+  /// Returns an idle period of real clients that could hide an outage longer than the bound; nil if there is none.
   private func unobserved(beyond bound: Scenario.MeasureBound) -> Nanoseconds? {
     guard clients.scenario.cluster.program.kind.usesRealProcesses else { return nil }
     let pause = clients.longestUnobserved(

@@ -6,14 +6,14 @@ import FaultlineScenarios
 /// Identifies a failure across seeds and smaller scenarios: which invariant or expectation was violated, the role of
 /// the process involved, and the shape of the message. Node numbers, other numbers and times do not matter.
 package struct FailureFingerprint: Hashable, Sendable, CustomStringConvertible {
-  /// `log-matching · follower · n# and n# differ at #`.
+  /// The fingerprint as a string, such as `log-matching · follower · n# and n# differ at #`.
   package let description: String
 
   /// - Parameters:
-  ///   - promise: the name of the violated invariant or expectation.
-  ///   - role: the role of the process on which it was seen; empty if it belongs to no process.
-  package init(promise: String, role: String, detail: String) {
-    let parts = [promise, role, Self.shape(of: detail)]
+  ///   - check: the name of the violated invariant or expectation.
+  ///   - role: the role of the violating process; empty if the failure is not specific to a process.
+  package init(check: String, role: String, detail: String) {
+    let parts = [check, role, Self.shape(of: detail)]
     description = parts.filter { !$0.isEmpty }.joined(separator: " · ")
   }
 
@@ -32,11 +32,11 @@ package struct FailureFingerprint: Hashable, Sendable, CustomStringConvertible {
       var wasDigit = false
       for character in word {
         let isDigit = character.isASCII && character.isNumber
-        // The decimal point and the separators of thousands belong to the number.
-        let goesOn = wasDigit && (character == "." || character == ",")
+        // Decimal points and thousands separators are part of the number.
+        let continuesNumber = wasDigit && (character == "." || character == ",")
         if isDigit, !wasDigit { shape += "#" }
-        if !isDigit, !goesOn { shape.append(character) }
-        wasDigit = isDigit || goesOn
+        if !isDigit, !continuesNumber { shape.append(character) }
+        wasDigit = isDigit || continuesNumber
       }
     }
     return shape
@@ -47,36 +47,36 @@ extension RunResult {
   /// The fingerprint of the first violation; nil if the run did not fail.
   package var fingerprint: FailureFingerprint? {
     if let first = violations.first {
-      // The sentences of workloads have values and counts that change with each operation that is left out.
+      // Workload messages contain values and counts that change whenever an operation is removed.
       return FailureFingerprint(
-        promise: first.invariant.description, role: violatorRole, detail: proof == nil ? first.detail : "")
+        check: first.invariant.description, role: violatorRole, detail: proof == nil ? first.detail : "")
     }
-    if stop == .stall { return FailureFingerprint(promise: "stall", role: "", detail: "") }
-    guard let missed = findings.first(where: { $0.outcome == .violated }) else { return nil }
-    if let explanation, missed.name == "linearizable" {
-      return FailureFingerprint(promise: missed.name, role: "", detail: explanation.culprit.shape)
+    if stop == .stall { return FailureFingerprint(check: "stall", role: "", detail: "") }
+    guard let violated = findings.first(where: { $0.outcome == .violated }) else { return nil }
+    if let explanation, violated.name == "linearizable" {
+      return FailureFingerprint(check: violated.name, role: "", detail: explanation.culprit.shape)
     }
-    if let proof, missed.detail.hasPrefix(proof.name) {
-      return FailureFingerprint(promise: missed.name, role: proof.name, detail: "")
+    if let proof, violated.detail.hasPrefix(proof.name) {
+      return FailureFingerprint(check: violated.name, role: proof.name, detail: "")
     }
-    // A system that also fails without faults has another bug.
-    if DefaultCheck(rawValue: missed.name) != nil || missed.name == "eventually" {
+    // A failure that also occurs without faults is a different bug.
+    if DefaultCheck(rawValue: violated.name) != nil || violated.name == "eventually" {
       let hadFaults = recording.faults.contains { !$0.occurrences.isEmpty }
-      return FailureFingerprint(promise: missed.name, role: "", detail: hadFaults ? "" : "without a fault")
+      return FailureFingerprint(check: violated.name, role: "", detail: hadFaults ? "" : "without a fault")
     }
-    // By how much a limit was exceeded does not identify the failure.
+    // The amount by which a limit was exceeded does not identify the failure.
     return FailureFingerprint(
-      promise: missed.name, role: "", detail: missed.name == "recovers" ? recoveryShape(missed) : "")
+      check: violated.name, role: "", detail: violated.name == "recovers" ? recoveryShape(violated) : "")
   }
 
-  /// Whether any operation succeeded after the heal, whether clients sent any request in time (without requests there
-  /// are no responses), and whether there was any fault to recover from.
-  private func recoveryShape(_ missed: Finding) -> String {
+  /// Classifies a recovery failure by whether any operation succeeded after the heal, whether clients sent a
+  /// request before the deadline, and whether any fault was injected.
+  private func recoveryShape(_ violated: Finding) -> String {
     let clients = ClientMeasures(scenario: scenario, recording: recording, end: end)
     guard let heal = clients.lastHeal, let (bound, _) = scenario.recovery else { return "" }
     let last: Instant = heal + bound
-    let isAsked = clients.operations.contains { heal <= $0.invoked && $0.invoked <= last }
-    return (missed.detail.hasPrefix("no ") ? "never" : "late") + (isAsked ? "" : ", no request in time")
+    let hadRequest = clients.operations.contains { heal <= $0.invoked && $0.invoked <= last }
+    return (violated.detail.hasPrefix("no ") ? "never" : "late") + (hadRequest ? "" : ", no request in time")
       + (clients.hadFaults ? "" : ", without a fault")
   }
 }

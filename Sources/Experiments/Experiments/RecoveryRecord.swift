@@ -2,18 +2,18 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
 
-/// How real programs came back from their faults, for reports and diagnoses.
+/// A record of how real programs recovered from faults, for reports and diagnoses.
 package struct RecoveryRecord: Hashable, Sendable {
   /// The automatic restarts.
   package let exits: [ProcessExit]
   package let failovers: Int
-  /// The nodes whose command has finished.
+  /// The nodes whose command finished.
   let finished: [Int]
-  /// Whether the run completed all phases, and everything came back.
+  /// Whether the run completed all phases and the whole system recovered.
   let isComplete: Bool
   let hasDamagedNodes: Bool
   let waits: [String]
-  /// What the settle and verify phases did; nil unless the record is complete.
+  /// A summary of the settle and verify phases; nil unless `isComplete`.
   let sentence: String?
 
   init(_ report: ProcessReport) {
@@ -28,7 +28,7 @@ package struct RecoveryRecord: Hashable, Sendable {
 
   private static func describe(_ report: SettleReport) -> String {
     let time = report.settlingTime
-    var parts = [time == .zero ? "settled at once" : "settled in \(HumanFormat.duration(time.count))"]
+    var parts = [time == .zero ? "settled immediately" : "settled in \(HumanFormat.duration(time.count))"]
     if report.finalReads > 0 { parts.append(HumanFormat.count(UInt64(report.finalReads), "final read")) }
     if report.replacedClients > 0 {
       parts.append(
@@ -50,7 +50,8 @@ package struct RecoveryRecord: Hashable, Sendable {
 }
 
 extension RunResult {
-  /// Whether the run is inconclusive, and has not shown that the system came back. A campaign with such a run cannot pass.
+  /// Whether the run is inconclusive and did not show that the system recovered. A campaign with such a run cannot
+  /// pass.
   package var mayHideFailure: Bool {
     guard verdict == .inconclusive, let recovery, !recovery.hasDamagedNodes else { return false }
     let lacksService = findings.contains { finding in

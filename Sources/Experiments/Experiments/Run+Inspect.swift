@@ -4,11 +4,11 @@ import FaultlineScenarios
 import FaultlineWorld
 
 extension Run {
-  /// A moment of a run.
+  /// A position in a run, given as a time or an event count.
   package enum Moment: Hashable, Sendable {
-    /// After all events up to and including this time.
+    /// The position after all events up to and including this time.
     case time(Instant)
-    /// After this number of events.
+    /// The position after this number of events.
     case event(UInt64)
 
     /// Parses a time such as `12.5s`, or an event number such as `4711` or `#4711`.
@@ -26,57 +26,58 @@ extension Run {
 
   /// The state of the cluster at a moment, or at the end of the run if that comes first.
   ///
-  /// - Parameter goesOn: called from time to time; returns false to stop the run.
-  /// - Throws: `Interrupted` if `goesOn` returned false.
+  /// - Parameter shouldContinue: called periodically; returns false to stop the run.
+  /// - Throws: `Interrupted` if `shouldContinue` returned false.
   package func inspect(
-    at moment: Moment, while goesOn: @escaping () -> Bool = { true }
+    at moment: Moment, while shouldContinue: @escaping () -> Bool = { true }
   ) throws(Interrupted) -> Inspection {
-    let look = Look(moment: moment, goesOn: goesOn)
-    guard let inspection = scenario.simulate(seed: seed, for: look) else { throw Interrupted() }
+    let visitor = InspectionVisitor(moment: moment, shouldContinue: shouldContinue)
+    guard let inspection = scenario.simulate(seed: seed, for: visitor) else { throw Interrupted() }
     return inspection
   }
 
-  private struct Look: SimulationVisitor {
+  private struct InspectionVisitor: SimulationVisitor {
     let moment: Moment
-    let goesOn: () -> Bool
+    let shouldContinue: () -> Bool
 
     func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> Inspection? where J.Watched == P {
-      simulation.run(to: moment, while: goesOn).map { _ in simulation.inspection() }
+      simulation.run(to: moment, while: shouldContinue).map { _ in simulation.inspection() }
     }
   }
 
-  /// A repeated run of real programs that stands still at a moment.
-  package struct Halt {
+  /// A replay of real programs that is paused between two events.
+  package struct PausedRun {
     package let machines: any MachineAccess
     package let now: () -> Instant
     package let isUp: (_ process: Int) -> Bool
-    /// Lets a host take a step at the present moment.
+    /// Makes a host take a step at the current time.
     package let wake: (_ process: Int) -> Void
-    /// Performs the next event, also after the end of the run. Returns false if nothing happens for a year.
+    /// Runs the next event, even past the end of the run. Returns false if no event is due within a year of virtual
+    /// time.
     package let step: () -> Bool
   }
 
-  /// Repeats a run of real programs up to a moment, or to its end if that comes first.
+  /// Replays a run of real programs up to `moment`, or to its end if that comes first, and calls `body`.
   ///
   /// - Parameters:
   ///   - prepare: called before the first event.
-  ///   - body: must not keep its argument.
-  /// - Throws: `Interrupted` if `goesOn` returned false, and the errors of `body`.
+  ///   - body: receives the paused run, which must not escape the call.
+  /// - Throws: `Interrupted` if `shouldContinue` returned false, and the errors of `body`.
   /// - Precondition: the nodes are real processes.
   package func halt(
-    at moment: Moment, while goesOn: @escaping () -> Bool,
+    at moment: Moment, while shouldContinue: @escaping () -> Bool,
     prepare: @escaping (any MachineAccess) -> Void = { _ in },
-    _ body: @escaping (Halt) throws -> Void
+    _ body: @escaping (PausedRun) throws -> Void
   ) throws {
-    try scenario.simulate(seed: seed, for: Halting(moment: moment, goesOn: goesOn, prepare: prepare, body: body))
+    try scenario.simulate(seed: seed, for: PauseVisitor(moment: moment, shouldContinue: shouldContinue, prepare: prepare, body: body))
       .get()
   }
 
-  private struct Halting: SimulationVisitor {
+  private struct PauseVisitor: SimulationVisitor {
     let moment: Moment
-    let goesOn: () -> Bool
+    let shouldContinue: () -> Bool
     let prepare: (any MachineAccess) -> Void
-    let body: (Halt) throws -> Void
+    let body: (PausedRun) throws -> Void
 
     func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> Result<Void, any Error>
     where J.Watched == P {
@@ -84,9 +85,9 @@ extension Run {
         preconditionFailure("only real programs have machines")
       }
       prepare(machines)
-      guard simulation.run(to: moment, while: goesOn) != nil else { return .failure(Interrupted()) }
+      guard simulation.run(to: moment, while: shouldContinue) != nil else { return .failure(Interrupted()) }
       var halted = simulation
-      let halt = Halt(
+      let halt = PausedRun(
         machines: machines, now: { halted.now }, isUp: { halted.isUp($0) }, wake: { halted.wake($0) },
         step: { J.run(&halted, until: halted.now + .seconds(365 * 86_400), budget: 1) != .reached })
       return Result { try body(halt) }
@@ -95,10 +96,10 @@ extension Run {
 }
 
 extension Simulation where J: ProgramChecker {
-  fileprivate mutating func run(to moment: Run.Moment, while goesOn: () -> Bool) -> StopReason? {
+  fileprivate mutating func run(to moment: Run.Moment, while shouldContinue: () -> Bool) -> StopReason? {
     switch moment {
-    case .time(let time): run(until: time, while: goesOn)
-    case .event(let number): run(until: .never, budget: number, while: goesOn)
+    case .time(let time): run(until: time, while: shouldContinue)
+    case .event(let number): run(until: .never, budget: number, while: shouldContinue)
     }
   }
 }

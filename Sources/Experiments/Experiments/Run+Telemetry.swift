@@ -7,38 +7,39 @@ import FaultlineTelemetry
 import FaultlineWorld
 
 extension Scenario {
-  /// Whole seconds, for 300 samples of five nodes. Larger clusters have fewer, so that their files stay small enough.
-  package var usualSamplingInterval: Nanoseconds {
+  /// The default metrics interval in whole seconds. Yields about 300 samples for five nodes, and fewer for larger
+  /// clusters to limit file size.
+  package var defaultSamplingInterval: Nanoseconds {
     let samples = Int64(max(10, 1_500 / max(5, cluster.nodes.count)))
     return .seconds(max(1, (duration / samples).count / 1_000_000_000))
   }
 }
 
 extension TelemetryPlan {
-  /// The telemetry that a scenario asks for.
+  /// Creates the telemetry plan that a scenario specifies.
   package init(_ scenario: Scenario, spans: Bool = true, metrics: Bool = true) {
-    self.init(spans: spans, sampling: metrics ? scenario.telemetry.interval ?? scenario.usualSamplingInterval : nil)
+    self.init(spans: spans, sampling: metrics ? scenario.telemetry.interval ?? scenario.defaultSamplingInterval : nil)
     settings = scenario.telemetry
     guard spans else { return }
-    // A trace keeps its ID if the run is repeated with another sampler.
+    // Trace IDs must stay the same if the run is replayed with a different sampler.
     var digest = Digest()
     digest.fold(bytes: Array(ScenarioWriter.yaml(scenario.changed { $0.telemetry = TelemetrySettings() }).utf8))
     identity = digest.words.low
   }
 }
 
-/// The spans and metrics that no process could report, because they need the faults or the verdict.
+/// Adds the spans and metrics that depend on the faults or the verdict, which no process can report.
 extension RunResult {
   private struct Failure {
     let name: String
     let detail: String
     let at: Instant
     let process: Int?
-    /// The numbers of the operations that show it.
+    /// The numbers of the operations that demonstrate the failure.
     var operations: [UInt64] = []
   }
 
-  private static let mostLinks = 8
+  private static let maxLinks = 8
 
   mutating func completeTelemetry(_ plan: TelemetryPlan, _ healing: HealingReport?) {
     if plan.sampling != nil {
@@ -85,7 +86,7 @@ extension RunResult {
     span.status = .error("violated")
     recording.traces.spans.append(span)
     recording.traces.add(.exception(type: failure.name, message: failure.detail), to: context)
-    for other in involved.suffix(Self.mostLinks) { recording.traces.add(.link(other.context), to: context) }
+    for other in involved.suffix(Self.maxLinks) { recording.traces.add(.link(other.context), to: context) }
   }
 
   // MARK: Metrics
@@ -97,14 +98,14 @@ extension RunResult {
       for occurrence in faults.flatMap(\.occurrences) {
         let first = times.indices.partitioningIndex { times[$0] >= occurrence.from }
         let last = times.indices.partitioningIndex { times[$0] >= occurrence.until ?? end }
-        for place in first..<min(last + 1, times.count) { values[place] = 1 }
+        for index in first..<min(last + 1, times.count) { values[index] = 1 }
       }
       recording.metrics.series.append(.init(.faultActive, labels: [name], values: values))
     }
   }
 
   private mutating func addViolationCounts() {
-    // One series exists in every run, so that a rule finds it.
+    // Always emit at least one series, so that alerting rules have data to match.
     let byName = failures.isEmpty ? ["none": []] : Dictionary(grouping: failures, by: \.name)
     for (name, failures) in byName.sorted(by: { $0.key < $1.key }) {
       let values = recording.metrics.times.map { time in Int64(failures.count { $0.at <= time }) }

@@ -6,7 +6,7 @@ extension Run {
   /// Runs the scenario from its first event to its end and records a trace of all events. This is several times slower
   /// than a normal run.
   ///
-  /// - Parameter progress: called from time to time; returns false to stop the run.
+  /// - Parameter progress: called periodically; returns false to stop the run.
   /// - Returns: nil if the run was stopped.
   package func trace(
     progress: @escaping (Progress) -> Bool = { _ in true }
@@ -23,7 +23,7 @@ extension Run {
     func visit<P, J: ProgramChecker>(_ simulation: inout Simulation<P, J>) -> (trace: EventTrace, end: Checkpoint)?
     where J.Watched == P {
       while true {
-        let left = min(simulation.eventsBetweenLooks, budget - simulation.events)
+        let left = min(simulation.eventsBetweenChecks, budget - simulation.events)
         let stop = J.run(&simulation, until: simulation.end, budget: left)
         let checkpoint = Checkpoint(events: simulation.events, at: simulation.now, digest: simulation.digest)
         guard progress(Progress(checkpoint)) else { return nil }

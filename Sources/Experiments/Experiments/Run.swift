@@ -20,25 +20,26 @@ package struct Run: Sendable {
   package let coverage: Bool
   package var requiredFaults = RequiredFaults.all
 
-  /// The faults that have to take effect for a run to pass.
+  /// The faults that must take effect for a run to pass.
   package enum RequiredFaults: Sendable {
-    /// A person has chosen them.
+    /// All faults are required, because the user specified them.
     case all
-    /// The last one is a crash point, which may keep the scenario's own faults from having an effect.
+    /// Only the last fault, a crash point, is required. It may prevent the scenario's own faults from taking
+    /// effect.
     case last
-    /// They are random, so an action may fail and a trigger need not be reached.
+    /// No fault is required. The faults are random, so an action may fail or a trigger may never be reached.
     case none
   }
 
-  /// Two billion events take hours of real time, so ordinary runs do not reach this limit.
-  package static let standardBudget: UInt64 = 2_000_000_000
+  /// The default event limit. Two billion events take hours of real time, so ordinary runs do not reach it.
+  package static let defaultBudget: UInt64 = 2_000_000_000
 
-  /// The maximum number of events for which a page is drawn without being requested. For longer runs it takes seconds
-  /// and hundreds of megabytes.
-  package static let mostDrawnEvents: UInt64 = 1_500_000
+  /// The maximum number of events for which an HTML report is rendered by default. Rendering longer runs takes
+  /// seconds and hundreds of megabytes.
+  package static let maxRenderedEvents: UInt64 = 1_500_000
 
   package init(
-    _ scenario: Scenario, seed: UInt64? = nil, telemetry: TelemetryPlan? = nil, budget: UInt64 = Run.standardBudget,
+    _ scenario: Scenario, seed: UInt64? = nil, telemetry: TelemetryPlan? = nil, budget: UInt64 = Run.defaultBudget,
     digests: Bool = true, coverage: Bool = false
   ) {
     self.scenario = Self.prepared(scenario)
@@ -49,7 +50,7 @@ package struct Run: Sendable {
     self.coverage = coverage
   }
 
-  /// The last workload with the weights of its keys, because a sweep runs one scenario with many seeds.
+  /// Caches the last prepared workload with its key weights, because a sweep runs one scenario with many seeds.
   private static let lastWorkload = Mutex<AnyWorkload?>(nil)
 
   private static func prepared(_ scenario: Scenario) -> Scenario {
@@ -67,34 +68,38 @@ package struct Run: Sendable {
     /// The digest of everything up to now.
     package let digest: Digest
 
-    init(_ checkpoint: Checkpoint) { (now, events, digest) = (checkpoint.at, checkpoint.events, checkpoint.digest) }
+    init(_ checkpoint: Checkpoint) {
+      now = checkpoint.at
+      events = checkpoint.events
+      digest = checkpoint.digest
+    }
   }
 
   package typealias Interrupted = FaultlineScenarios.Interrupted
 
   /// - Parameters:
-  ///   - isDrawn: whether a page may be drawn. Real processes then record its trace in this pass, because they are slow
-  ///     and have side effects. Simulated programs are run again if the page is needed.
+  ///   - rendersReport: whether an HTML report may be rendered. Real processes then record the trace in this pass,
+  ///     because they are slow and have side effects. Simulated programs are rerun if the report is needed.
   ///   - progress: called at least every `Tape.slice` events and at the end; returns false to stop the run.
   ///   - log: receives the event log as it grows; nil if it is not needed.
-  ///   - output: receives the lines that real processes write, as they do.
+  ///   - output: receives the output lines of real processes as they are written.
   /// - Throws: `Interrupted` if `progress` returned false.
   package func perform(
-    isDrawn: Bool = false, progress: @escaping (Progress) -> Bool = { _ in true },
+    rendersReport: Bool = false, progress: @escaping (Progress) -> Bool = { _ in true },
     log: (([LogEntry]) -> Void)? = nil, output: (([ProcessOutput.Line]) -> Void)? = nil
   ) throws(Interrupted) -> RunResult {
-    let traces = isDrawn && scenario.cluster.program.kind.usesRealProcesses
+    let traces = rendersReport && scenario.cluster.program.kind.usesRealProcesses
     let recording: EventRecording = log == nil ? (traces ? .trace : .nothing) : (traces ? .logAndTrace : .log)
-    let performance = Performance(run: self, traces: traces, log: log, output: output, progress: progress)
+    let visitor = RunVisitor(run: self, traces: traces, log: log, output: output, progress: progress)
     guard
       let result = scenario.simulate(
-        seed: seed, telemetry, digests: digests, eventRecording: recording, for: performance)
+        seed: seed, telemetry, digests: digests, eventRecording: recording, for: visitor)
     else { throw Interrupted() }
     return result
   }
 
   /// Runs a simulation from its first event to its result. The outcome is nil if the caller stopped it.
-  private struct Performance: SimulationVisitor {
+  private struct RunVisitor: SimulationVisitor {
     let run: Run
     let traces: Bool
     let log: (([LogEntry]) -> Void)?
@@ -106,7 +111,7 @@ package struct Run: Sendable {
       var states = AbstractStates(nodes: run.scenario.cluster.nodes.count)
       var passedLines = 0
       while true {
-        let left = min(simulation.eventsBetweenLooks, run.budget - simulation.events)
+        let left = min(simulation.eventsBetweenChecks, run.budget - simulation.events)
         let end = simulation.end
         let stop =
           run.coverage
@@ -121,7 +126,7 @@ package struct Run: Sendable {
           log(simulation.takeLog() + written)
         }
         guard progress(Progress(checkpoint)) else { return nil }
-        let hasTrace = traces && simulation.events <= Run.mostDrawnEvents
+        let hasTrace = traces && simulation.events <= Run.maxRenderedEvents
         if traces, !hasTrace { simulation.dropTrace() }
         if stop == .reached, simulation.now < simulation.end { continue }
         guard stop != .budget || simulation.events >= run.budget else { continue }
@@ -134,35 +139,35 @@ package struct Run: Sendable {
     }
   }
 
-  /// Runs a simulation from its current state to its end. Returns nil if `goesOn` stopped it.
+  /// Runs a simulation from its current state to its end. Returns nil if `shouldContinue` stopped it.
   package func finish<P, J: ProgramChecker>(
-    _ simulation: inout Simulation<P, J>, while goesOn: @escaping () -> Bool
+    _ simulation: inout Simulation<P, J>, while shouldContinue: @escaping () -> Bool
   ) -> RunResult? where J.Watched == P {
     let left = budget - min(budget, simulation.events)
-    guard let stop = simulation.run(until: .never, budget: left, while: goesOn) else {
+    guard let stop = simulation.run(until: .never, budget: left, while: shouldContinue) else {
       return nil
     }
-    return result(simulation, stop, checkpoints: [], while: goesOn)
+    return result(simulation, stop, checkpoints: [], while: shouldContinue)
   }
 
-  /// Judges what real processes have done.
+  /// Evaluates a recorded run of real processes.
   ///
   /// - Parameter more: findings about the real cluster itself.
-  package func judge<P, J: ProgramChecker>(_ recorded: RecordedSimulation<P, J>, adding more: [Finding])
+  package func evaluate<P, J: ProgramChecker>(_ recorded: RecordedSimulation<P, J>, adding more: [Finding])
     -> RunResult?
   {
-    var result = result(recorded.simulation, .reached, checkpoints: [], isRepeatable: false) { true }
+    var result = result(recorded.simulation, .reached, checkpoints: [], isReplayable: false) { true }
     result?.findings += more
     return result
   }
 
-  /// - Parameter goesOn: called from time to time; if it returns false, the result is nil.
+  /// - Parameter shouldContinue: called periodically; if it returns false, the result is nil.
   private func result<P, J: ProgramChecker>(
     _ simulation: Simulation<P, J>, _ stop: StopReason, checkpoints: [Checkpoint], states: [UInt64] = [],
-    isRepeatable: Bool = true, while goesOn: @escaping () -> Bool
+    isReplayable: Bool = true, while shouldContinue: @escaping () -> Bool
   ) -> RunResult? where J.Watched == P {
     var recording = simulation.recording()
-    // Judges compare the times of the run with those of the scenario.
+    // Checkers compare run times with scenario times, so shift the scenario by the startup delay.
     let scenario = scenario.delayed(by: recording.readyAt - .zero)
     var checker = simulation.checker
     checker.finish(at: simulation.now)
@@ -172,32 +177,32 @@ package struct Run: Sendable {
     let clients = ClientMeasures(scenario: scenario, recording: recording, end: simulation.now)
     let live = liveNodes(of: simulation)
     let spreads = checker.spreads
-    let owed = spreads.filter { J.isOwed($0, to: live, core: simulation.healedCore) }
+    let requiredSpreads = spreads.filter { J.mustPropagate($0, to: live, core: simulation.healedCore) }
     var figures =
       checker.figures(live: live, recording.history, until: simulation.now)
       + (scenario.operationWindow == nil ? [] : clients.clientFigures())
     figures.append(Figures(.messagesSent, [Double(recording.messages.sent)]))
     figures.append(Figures(.bytesSent, [Double(recording.messages.bytesSent)]))
-    if clients.hadFaults { figures.append(clients.agreement(on: owed, of: live)) }
+    if clients.hadFaults { figures.append(clients.agreement(on: requiredSpreads, of: live)) }
     let healing: HealingReport?
     do {
-      healing = try checker.healing(in: scenario, seed: seed, recording, until: simulation.now, while: goesOn)
+      healing = try checker.healing(in: scenario, seed: seed, recording, until: simulation.now, while: shouldContinue)
     } catch {
       return nil
     }
     figures += healing?.figures ?? []
     let companion = simulation.companion as? any MeasuredCompanion
     figures += companion?.figures(until: simulation.now) ?? []
-    let judgment = HistoryJudgment(
-      scenario, recording, besides: processes?.watchingReads ?? [], settling: processes?.settling,
+    let evaluation = HistoryEvaluation(
+      scenario, recording, besides: processes?.monitoringReads ?? [], settling: processes?.settling,
       until: simulation.now)
-    let liveness = LivenessJudgment(self, clients, processes, interrupted: simulation.interruptedActions)
+    let liveness = LivenessEvaluator(self, clients, processes, interrupted: simulation.interruptedActions)
     let observed = simulation.violations(
-      besides: (checker.violations + judgment.violations).sorted { $0.at < $1.at })
-    let (violations, excused) = liveness.excuse(observed)
+      besides: (checker.violations + evaluation.violations).sorted { $0.at < $1.at })
+    let (violations, downgraded) = liveness.downgrade(observed)
     var linearizability: Linearizability.Verdict?
     if let budget = scenario.searchBudget, let model = scenario.workload?.operations.base.model {
-      linearizability = Linearizability(model, budget: budget).check(judgment.history)
+      linearizability = Linearizability(model, budget: budget).check(evaluation.history)
     }
     let programs = scenario.cluster.nodes.indices.map { simulation.program($0) }
     let own = checker.marks(programs, recording.history)
@@ -207,51 +212,51 @@ package struct Run: Sendable {
     marks += processes?.properties ?? []
     var stall: Stall?
     // Real processes are run only once.
-    if isComplete, isRepeatable, processes == nil, let (bound, operations) = scenario.recovery,
+    if isComplete, isReplayable, processes == nil, let (bound, operations) = scenario.recovery,
       let since = clients.missed(bound, of: operations)
     {
-      guard case .read(let found) = self.stall(from: since, to: since + bound, while: goesOn) else { return nil }
+      guard case .read(let found) = self.stall(from: since, to: since + bound, while: shouldContinue) else { return nil }
       stall = found
     }
     let evaluator = ExpectationEvaluator(
       clients: clients, healing: healing, violations: violations,
-      hasMetLimit: processes?.limit != nil || excused != nil,
+      hitLimit: processes?.limit != nil || downgraded != nil,
       figures: figures,
-      spreads: spreads, owed: owed, words: J.spreadWords,
-      liveNodes: live, core: simulation.healedCore, stall: stall, marks: marks, judgment: judgment,
+      spreads: spreads, requiredSpreads: requiredSpreads, words: J.spreadTerms,
+      liveNodes: live, core: simulation.healedCore, stall: stall, marks: marks, evaluation: evaluation,
       linearizability: linearizability, processes: processes)
     var explanation: LinearizabilityExplanation?
     if case .violated(let found)? = linearizability { explanation = found }
-    let unread = clients.doubts(aboutFinalReadsAt: simulation.plan.workload?.value.finalReads ?? [])
-    let failed = requiredFaults == .none ? [] : recording.failedActions + (processes?.missedPlaces ?? [])
-    // Probes have tried every server, so a hunt need not care which of them the clients reached between its faults.
+    let unread = clients.inconclusiveReasons(aboutFinalReadsAt: simulation.plan.workload?.value.finalReads ?? [])
+    let failed = requiredFaults == .none ? [] : recording.failedActions + (processes?.unreachedTriggers ?? [])
+    // Probes cover every server, so in a hunt it is irrelevant which servers the clients reached between faults.
     let isProbed = scenario.workload?.isGenerated == true && requiredFaults != .all
     let isAudited = !isProbed && !scenario.settle.skipped.contains(.serviceRecovers)
-    let unserved = isAudited ? ServiceAudit(clients)?.doubts ?? [] : []
-    var doubts = isComplete ? failed + (processes?.doubts ?? []) + unserved + unread : []
-    guard let defaults = try? liveness.findings(while: goesOn) else { return nil }
-    if defaults.contains(where: { $0.outcome == .violated }) { doubts = [] }
-    // The other doubts tell why the workload could show nothing.
-    if isComplete, doubts.isEmpty, defaults.isEmpty { doubts = judgment.doubts }
-    var proof = violations.first?.invariant == judgment.violations.first?.invariant ? judgment.proof : nil
-    proof?.remark = judgment.anomalies
-    let shortcomings =
-      (processes?.limit ?? excused).map { [$0] }
-      ?? doubts.map { Finding(name: Finding.service, outcome: .inconclusive, detail: $0) } + defaults
+    let unserved = isAudited ? ServiceAudit(clients)?.inconclusiveReasons ?? [] : []
+    var inconclusiveReasons = isComplete ? failed + (processes?.inconclusiveReasons ?? []) + unserved + unread : []
+    guard let defaults = try? liveness.findings(while: shouldContinue) else { return nil }
+    if defaults.contains(where: { $0.outcome == .violated }) { inconclusiveReasons = [] }
+    // Any other reason already explains why the workload check was inconclusive.
+    if isComplete, inconclusiveReasons.isEmpty, defaults.isEmpty { inconclusiveReasons = evaluation.inconclusiveReasons }
+    var proof = violations.first?.invariant == evaluation.violations.first?.invariant ? evaluation.proof : nil
+    proof?.remark = evaluation.anomalies
+    let extraFindings =
+      (processes?.limit ?? downgraded).map { [$0] }
+      ?? inconclusiveReasons.map { Finding(name: Finding.service, outcome: .inconclusive, detail: $0) } + defaults
     let expected =
-      isComplete ? evaluator.findings().map(liveness.excuse) : evaluator.findings(stoppedAt: simulation.now)
+      isComplete ? evaluator.findings().map(liveness.downgrade) : evaluator.findings(stoppedAt: simulation.now)
     var result = RunResult(
       scenario: self.scenario, seed: seed, digest: simulation.digest, stop: stop, end: simulation.now,
       events: simulation.events, recording: recording, violations: violations,
-      findings: expected + shortcomings,
+      findings: expected + extraFindings,
       explanation: explanation, proof: proof, figures: figures, incidents: healing?.incidents ?? [], marks: marks,
-      states: states, violatorRole: role(ofFirstViolatorIn: simulation), notRepeatable: processes?.notRepeatable,
+      states: states, violatorRole: role(ofFirstViolatorIn: simulation), nondeterminismReason: processes?.nondeterminismReason,
       startedFiles: processes?.startedFiles, approximations: processes?.approximations ?? [],
-      crashPoints: processes?.crashPoints ?? [], sightings: processes?.sightings ?? [],
+      crashPoints: processes?.crashPoints ?? [], observations: processes?.observations ?? [],
       files: processes?.files ?? [], capture: processes?.capture ?? [], checkpoints: checkpoints,
       requiredFaults: requiredFaults, recovery: processes.map(RecoveryRecord.init))
     if let remark = companion?.remark ?? processes?.remark,
-      let first = result.findings.firstIndex(where: { $0.outcome != .held })
+      let first = result.findings.firstIndex(where: { $0.outcome != .passed })
     {
       result.findings[first].detail += " (\(remark))"
     }
@@ -265,7 +270,7 @@ package struct Run: Sendable {
     return nodes.filter { simulation.isUp($0) }
   }
 
-  /// The tags of the process with the first violation, as they are when the run ends.
+  /// Returns the final tags of the process that caused the first violation.
   private func role<P, J>(ofFirstViolatorIn simulation: Simulation<P, J>) -> String {
     guard let process = simulation.checker.violations.first?.process else { return "" }
     let status = simulation.program(process).status
@@ -275,14 +280,14 @@ package struct Run: Sendable {
 }
 
 extension Scenario {
-  /// The scenario for a run of which only the digest is needed. Judging a run can take longer than the run does. Real programs keep
-  /// their expectations, which decide what the verify phase does.
-  package var unjudged: Scenario {
+  /// The scenario without expectations, for runs that only need a digest, because checking can take longer than the
+  /// run itself. Real programs keep their expectations, which control the verify phase.
+  package var withoutChecks: Scenario {
     cluster.program.kind.usesRealProcesses ? self : changed { $0.expectations = [] }
   }
 }
 
-/// The trace of a run, if it was recorded while the run went. Watching changes no run, so all traces count as equal.
+/// An event trace recorded during a run. Tracing does not affect a run, so all values compare equal.
 package struct RecordedTrace: Hashable, Sendable {
   package let events: EventTrace
 
@@ -301,42 +306,42 @@ package struct RunResult: Hashable, Sendable {
   package internal(set) var recording: Recording
   /// The violations that the checker found.
   package let violations: [Violation]
-  /// One for each expectation, followed by the limit that real processes have met, or by the doubts about their service. If
-  /// the run stopped early, all expectations except safety are inconclusive.
+  /// One finding per expectation, followed by any limit that real processes hit or any reasons for an inconclusive
+  /// result. If the run stopped early, all expectations except safety are inconclusive.
   package var findings: [Finding]
   /// Why the history is not linearizable; nil if it is, or if that was not checked.
   package let explanation: LinearizabilityExplanation?
-  /// What shows the first violation of the workload or of an expectation about transactions; nil if there is none.
+  /// The proof of the first workload or isolation violation; nil if there is none.
   package let proof: Proof?
   package let figures: [Figures]
   /// The incidents that control loops reported; empty without control loops.
   package let incidents: [RunSummary.Incident]
-  /// How often each rare event happened that the program can have, those of the program first.
+  /// The count of each possible rare event, with program-specific events first.
   package let marks: [MarkCount]
   /// The abstract states that the run reached, ascending; empty unless they were requested.
   package let states: [UInt64]
   /// The tags of the process that first violated an invariant; empty if none did.
   package let violatorRole: String
-  /// Why a repetition may differ; nil if it cannot.
-  package let notRepeatable: String?
-  /// The real paths that may name an executable file or a script of the run; nil without real processes.
+  /// The reason why the run may be nondeterministic; nil if it is deterministic.
+  package let nondeterminismReason: String?
+  /// Host paths that may refer to executables or scripts that the run started; nil without real processes.
   package let startedFiles: Set<String>?
   package let approximations: [Approximation]
   package let crashPoints: [CrashPoint]
-  package let sightings: [Sighting]
+  package let observations: [ProcessObservation]
   package let files: [ProgramFile]
   /// The packets of real programs as a pcap file; empty unless they were requested.
   package let capture: [UInt8]
   /// Intermediate states of the run, for comparison with a replay.
   package let checkpoints: [Checkpoint]
   let requiredFaults: Run.RequiredFaults
-  /// nil without real processes.
+  /// The record of how real processes recovered; nil for simulated programs.
   package let recovery: RecoveryRecord?
-  /// The lost data without which the run passes, as a clause; nil unless `diagnosed` has found any.
+  /// A clause that describes the data loss that caused the failure; nil unless `diagnosed` found one.
   package internal(set) var losses: String?
   package internal(set) var recordedTrace: RecordedTrace?
 
-  /// The verdict, for every command.
+  /// The verdict of the run, as used by all commands.
   package var verdict: Verdict {
     if !violations.isEmpty || stop == .stall || findings.contains(where: { $0.outcome == .violated }) {
       return .violation
@@ -347,12 +352,12 @@ package struct RunResult: Hashable, Sendable {
     return .pass
   }
 
-  /// When the first violation or wrong answer was seen; nil if that is not known.
+  /// The time of the first violation or incorrect response; nil if unknown.
   package var failedAt: Instant? {
     violations.first?.at ?? (explanation?.culprit.end ?? proof?.end).map(Instant.init(nanoseconds:))
   }
 
-  /// Whether the run proves nothing: a timed fault had no effect or was limited by the disk budget, a fixed choice was
+  /// Whether the run proves nothing: a timed fault had no effect or was limited by the disk budget, a pinned choice was
   /// never needed, or no operation of the workload succeeded.
   package var isVacuous: Bool {
     let hasSuccess = recording.history.contains { $0.kind == .outcome(.ok) }
@@ -362,7 +367,7 @@ package struct RunResult: Hashable, Sendable {
     case .last: return recording.faults.last?.hadEffect != true
     case .all:
       let isIdle = recording.history.isEmpty && scenario.operationWindow != nil
-      return isIdle || recording.faults.contains(where: \.provesNothing) || !recording.unmadeChoices.isEmpty
+      return isIdle || recording.faults.contains(where: \.wasIneffective) || !recording.unreachedChoices.isEmpty
     }
   }
 }

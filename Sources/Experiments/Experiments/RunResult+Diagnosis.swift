@@ -7,30 +7,30 @@ import FaultlineWorld
 import Glibc
 
 extension RunResult {
-  /// The result with the tested causes of its violation. For real programs, this takes further runs, so only results that a person
-  /// reads are diagnosed. The verdict and the digest do not change.
+  /// Returns the result annotated with the verified causes of its violation. This takes extra runs for real
+  /// programs, so only results shown to the user are diagnosed. The verdict and the digest do not change.
   ///
-  /// - Throws: `Interrupted` if `goesOn` returned false.
-  package func diagnosed(while goesOn: @escaping () -> Bool = { !Interruption.isRequested }) throws(Interrupted)
+  /// - Throws: `Interrupted` if `shouldContinue` returned false.
+  package func diagnosed(while shouldContinue: @escaping () -> Bool = { !Interruption.isRequested }) throws(Interrupted)
     -> RunResult
   {
-    guard verdict == .violation, let recovery, notRepeatable == nil else { return self }
+    guard verdict == .violation, let recovery, nondeterminismReason == nil else { return self }
     var result = self
-    var search = LossSearch(self, while: goesOn)
+    var search = LossSearch(self, while: shouldContinue)
     result.losses = try search.cause()
     var clauses = [result.losses].compactMap(\.self)
     let first = findings.firstIndex { $0.outcome == .violated }
     if violations.isEmpty, let first, findings[first].isAboutLiveness {
-      clauses += recovery.waits.prefix(Self.mostWaits)
-      let baseline = try scenario.baseline(seed: seed, while: goesOn)
+      clauses += recovery.waits.prefix(Self.maxWaits)
+      let baseline = try scenario.baseline(seed: seed, while: shouldContinue)
       clauses += baseline.map { NewErrors(in: self, comparedWith: $0).clauses } ?? []
     }
-    guard !clauses.isEmpty, let place = first ?? findings.indices.first else { return result }
-    result.findings[place].detail += " (\(clauses.joined(separator: "; ")))"
+    guard !clauses.isEmpty, let index = first ?? findings.indices.first else { return result }
+    result.findings[index].detail += " (\(clauses.joined(separator: "; ")))"
     return result
   }
 
-  private static let mostWaits = 2
+  private static let maxWaits = 2
 }
 
 extension Finding {
@@ -39,22 +39,22 @@ extension Finding {
   }
 }
 
-/// Finds the lost data that a failure needs, by repeating the run with fewer losses.
+/// Finds the data loss that causes a failure by rerunning with fewer losses.
 private struct LossSearch {
-  private static let mostRuns = 16
-  private static let mostNamedLosses = 3
+  private static let maxRuns = 16
+  private static let maxNamedLosses = 3
 
   /// The failing run with the fewest losses so far.
   private var best: RunResult
-  private let goesOn: () -> Bool
+  private let shouldContinue: () -> Bool
   private var runs = 0
 
-  init(_ result: RunResult, while goesOn: @escaping () -> Bool) {
+  init(_ result: RunResult, while shouldContinue: @escaping () -> Bool) {
     best = result
-    self.goesOn = goesOn
+    self.shouldContinue = shouldContinue
   }
 
-  /// The last loss of each file before the failure, the latest first.
+  /// The last loss in each file before the failure, most recent first.
   private var losses: [(subject: String, sentence: String, at: Instant)] {
     let failure = best.failedAt ?? best.end
     let faults = best.recording.faults.flatMap(\.occurrences).filter { $0.from <= failure }.sorted {
@@ -67,27 +67,27 @@ private struct LossSearch {
     return all.filter { seen.insert($0.subject).inserted }
   }
 
-  /// A clause about the losses; nil unless the run passes without them.
+  /// Returns a clause that describes the losses that cause the failure; nil unless the run passes without them.
   mutating func cause() throws(Interrupted) -> String? {
     guard !losses.isEmpty, try run(losing: []).verdict == .pass else { return nil }
     try minimize()
     let needed = losses
     guard let last = needed.first else { return nil }
-    let hidden = needed.count - Self.mostNamedLosses
-    return "after the power loss at \(HumanFormat.moment(last.at.nanoseconds)), by the rules of "
+    let hidden = needed.count - Self.maxNamedLosses
+    return "after the power loss at \(HumanFormat.moment(last.at.nanoseconds)), with the semantics of "
       + "\(best.scenario.fileSystem.rawValue), "
-      + needed.prefix(Self.mostNamedLosses).map(\.sentence).joined(separator: "; ")
+      + needed.prefix(Self.maxNamedLosses).map(\.sentence).joined(separator: "; ")
       + (hidden > 0 ? "; and \(hidden) more" : "") + "; the run passes if nothing is lost"
   }
 
-  /// Removes ever smaller groups of losses, as delta debugging does (Zeller and Hildebrandt, 2002).
+  /// Minimizes the set of losses by delta debugging (Zeller and Hildebrandt, 2002).
   private mutating func minimize() throws(Interrupted) {
     var subjects = losses.map(\.subject)
     var size = subjects.count
     while size > 1 {
       size = (min(size, subjects.count) + 1) / 2
       var start = 0
-      while start < subjects.count, runs < Self.mostRuns {
+      while start < subjects.count, runs < Self.maxRuns {
         let rest = Array(subjects[..<start] + subjects.dropFirst(start + size))
         if !rest.isEmpty, case let result = try run(losing: rest), result.violatedCheck == best.violatedCheck {
           best = result
@@ -103,7 +103,7 @@ private struct LossSearch {
     runs += 1
     var run = Run(best.scenario.changed { $0.allowedLosses = Set(subjects) }, seed: best.seed, telemetry: .off)
     run.requiredFaults = .none
-    return try run.perform(progress: { [goesOn] _ in goesOn() })
+    return try run.perform(progress: { [shouldContinue] _ in shouldContinue() })
   }
 }
 
@@ -115,11 +115,11 @@ extension RunResult {
 
 /// The error lines of a run that its baseline does not have. Lines that differ only in their numbers count as equal.
 private struct NewErrors {
-  private static let signs = [
+  private static let errorKeywords = [
     "err", "exception", "fail", "fatal", "panic", "cannot", "unable", "refused", "timed out", "warn",
   ]
-  private static let mostLines = 3
-  private static let longestLine = 200
+  private static let maxLines = 3
+  private static let maxLineLength = 200
 
   let clauses: [String]
 
@@ -129,30 +129,31 @@ private struct NewErrors {
     let new = groups.filter { !known.contains($0.key) }.values.sorted {
       ($0[0].at, $0[0].text) < ($1[0].at, $1[0].text)
     }
-    // An exception often is the cause, the most frequent error is the symptom, and the last one is nearest to the hang.
+    // An exception is often the cause, the most frequent error is the symptom, and the last one is closest to the
+    // hang.
     let exception = new.firstIndex { $0[0].text.contains(/^[\w.$]*(Error|Exception)\b|^panic/) }
     let frequent = new.indices.max { new[$0].count < new[$1].count }
     var seen: Set<Int> = []
     let chosen = ([exception, frequent].compactMap(\.self) + new.indices.reversed()).filter {
       seen.insert($0).inserted
     }
-    clauses = chosen.prefix(Self.mostLines).enumerated().map { position, index in
+    clauses = chosen.prefix(Self.maxLines).enumerated().map { position, index in
       let line = new[index][0]
       let count = new[index].count
       return (position == 0 ? "only with faults, " : "")
-        + "\(run.recording.processes[line.process]) wrote “\(line.text.prefix(Self.longestLine))”"
+        + "\(run.recording.processes[line.process]) wrote “\(line.text.prefix(Self.maxLineLength))”"
         + (count > 1 ? " \(HumanFormat.count(UInt64(count), "time"))" : "")
     }
   }
 
   private static func errors(in run: RunResult) -> [ProcessOutput.Line] {
-    // The verdict already has the last error of a client, except for a test.
+    // The verdict already includes the last client error, unless the client runs tests.
     let runsTests = run.recording.history.first?.name == "test"
     return run.recording.output.lines.filter { line in
-      let isRemarkOfFaultline = line.text.hasPrefix("(") && line.text.hasSuffix(")")
-      guard !isRemarkOfFaultline, runsTests || line.process < run.scenario.cluster.nodes.count else { return false }
+      let isFaultlineMessage = line.text.hasPrefix("(") && line.text.hasSuffix(")")
+      guard !isFaultlineMessage, runsTests || line.process < run.scenario.cluster.nodes.count else { return false }
       let text = line.text.lowercased()
-      return signs.contains { strstr(text, $0) != nil }
+      return errorKeywords.contains { strstr(text, $0) != nil }
     }
   }
 }

@@ -5,9 +5,9 @@ import FaultlineScenarios
 
 extension RunResult {
   /// - Parameters:
-  ///   - version: the version of the program.
+  ///   - version: the Faultline version.
   ///   - wall: how long the run took in real time.
-  ///   - replay: the command that repeats the run.
+  ///   - replay: the command that reproduces the run.
   package func summary(version: String = "", wall: Nanoseconds = .zero, replay: String = "") -> RunSummary {
     var summary = RunSummary(seed: seed, verdict: verdict)
     summary.scenario = scenario.name
@@ -19,7 +19,7 @@ extension RunResult {
     summary.events = events
     summary.messages = .init(recording.messages)
     summary.operations = .init(recording.history)
-    summary.expectations = findings + shortcomings
+    summary.expectations = findings + extraFindings
     summary.violations = violations.map {
       .init(
         invariant: "\($0.invariant)", atNS: $0.at.nanoseconds, node: recording.processes[$0.process],
@@ -29,7 +29,7 @@ extension RunResult {
       summary.violations.append(
         .init(
           invariant: "stall", atNS: end.nanoseconds, node: nil,
-          detail: "more events happened at one moment of virtual time than are allowed"))
+          detail: "too many events occurred at a single instant of virtual time"))
     }
     summary.faults = recording.faults
     summary.incidents = incidents
@@ -37,7 +37,7 @@ extension RunResult {
       var measure = Measure(
         name: figures.measure.name, unit: figures.measure.unit.rawValue, count: UInt64(figures.count),
         values: Statistic.allCases.map { $0.value(of: figures.values) })
-      // An error below a tenth of the figure would only distract.
+      // Omit a measurement error below 10 % of the value.
       measure.resolution = figures.resolution.flatMap { $0 * 10 >= measure[.max] ? $0 : nil }
       return measure
     }
@@ -46,7 +46,7 @@ extension RunResult {
     if scenario.operationWindow != nil {
       summary.service = ServiceSlice.over(recording, duration: recording.readyAt - .zero + scenario.duration)
     }
-    summary.notRepeatable = notRepeatable
+    summary.nondeterminismReason = nondeterminismReason
     summary.approximations = approximations
     summary.verification = recovery?.sentence
     summary.restarts = recovery?.restarts(names: recording.processes) ?? []
@@ -54,10 +54,10 @@ extension RunResult {
     return summary
   }
 
-  /// What makes the run inconclusive although no expectation of the scenario names it.
-  private var shortcomings: [Finding] {
+  /// Inconclusive findings that are not tied to any expectation of the scenario.
+  private var extraFindings: [Finding] {
     let choices = ScenarioWriter.choices(scenario)
-    var found = recording.unmadeChoices.map {
+    var found = recording.unreachedChoices.map {
       Finding(name: "choices", outcome: .inconclusive, detail: "the pinned choice \(choices[$0]) was never made")
     }
     if stop == .budget {

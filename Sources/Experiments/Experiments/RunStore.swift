@@ -2,7 +2,7 @@ import FaultlineCompression
 import FaultlineSystem
 import Foundation
 
-/// Stores the files of each run in `<root>/<scenario>/<seed>-<digest8>/`, either completely or not at all.
+/// Atomically stores the files of each run in `<root>/<scenario>/<seed>-<digest8>/`.
 package struct RunStore: Sendable {
   package let root: String
 
@@ -39,7 +39,7 @@ package struct RunStore: Sendable {
   /// Checks that runs can be stored, before hours are spent on them. Creates the root if it is missing.
   package func prepare() throws(WriteError) {
     try makeDirectory(root)
-    guard access(root, W_OK | X_OK) == 0 else { throw failure(root, "cannot write there") }
+    guard access(root, W_OK | X_OK) == 0 else { throw failure(root, "the directory is not writable") }
   }
 
   package func directory(scenario: String, seed: UInt64, digest: String) -> String {
@@ -63,24 +63,24 @@ package struct RunStore: Sendable {
   package func write(
     _ files: [File], scenario: String, seed: UInt64, digest: String
   ) throws(WriteError) -> String {
-    let place = directory(scenario: scenario, seed: seed, digest: digest)
+    let destination = directory(scenario: scenario, seed: seed, digest: digest)
     let hidden = "\(root)/\(scenario)/.\(seed)-\(digest.prefix(8))"
     let partial = "\(hidden).\(getpid()).partial"
     let old = "\(hidden).old"
     try makeDirectory("\(root)/\(scenario)")
     try? FileManager.default.removeItem(atPath: partial)
     // A process that was killed while it replaced a run may have left the earlier run under this name.
-    if !FileManager.default.fileExists(atPath: place) { _ = rename(old, place) }
+    if !FileManager.default.fileExists(atPath: destination) { _ = rename(old, destination) }
     do {
       try makeDirectory(partial)
       for file in files { try write(file, into: partial) }
-      try keepOthers(from: place, in: partial, files)
-      try replace(place, with: partial, old: old)
+      try keepOthers(from: destination, in: partial, files)
+      try replace(destination, with: partial, old: old)
     } catch {
       try? FileManager.default.removeItem(atPath: partial)
       throw error
     }
-    return place
+    return destination
   }
 
   private func write(_ file: File, into directory: String) throws(WriteError) {
@@ -94,33 +94,33 @@ package struct RunStore: Sendable {
 
   /// Links files that do not belong to the run, such as the user's notes or the scenario that `shrink` wrote, into the
   /// new directory. The earlier directory stays complete until the new one replaces it.
-  private func keepOthers(from place: String, in partial: String, _ files: [File]) throws(WriteError) {
+  private func keepOthers(from destination: String, in partial: String, _ files: [File]) throws(WriteError) {
     let manager = FileManager.default
     // A symbolic link in place of the run's directory is replaced and not followed.
-    guard (try? manager.attributesOfItem(atPath: place))?[.type] as? FileAttributeType == .typeDirectory else {
+    guard (try? manager.attributesOfItem(atPath: destination))?[.type] as? FileAttributeType == .typeDirectory else {
       return
     }
     let names: [String]
-    do { names = try manager.contentsOfDirectory(atPath: place) } catch {
-      throw failure(place, "cannot read the directory")
+    do { names = try manager.contentsOfDirectory(atPath: destination) } catch {
+      throw failure(destination, "cannot read the directory")
     }
     for name in names where !Self.isOwn(name) && !files.contains(where: { $0.name == name }) {
-      let from = "\(place)/\(name)"
+      let from = "\(destination)/\(name)"
       let to = "\(partial)/\(name)"
       do { try manager.linkItem(atPath: from, toPath: to) } catch {
         // Not every file system supports hard links.
         try? manager.removeItem(atPath: to)
-        do { try manager.copyItem(atPath: from, toPath: to) } catch { throw failure(from, "cannot keep the file") }
+        do { try manager.copyItem(atPath: from, toPath: to) } catch { throw failure(from, "cannot preserve the file") }
       }
     }
   }
 
-  private func replace(_ place: String, with partial: String, old: String) throws(WriteError) {
+  private func replace(_ destination: String, with partial: String, old: String) throws(WriteError) {
     try? FileManager.default.removeItem(atPath: old)
-    let existed = rename(place, old) == 0
-    guard rename(partial, place) == 0 else {
-      let error = failure(place, "cannot put the run in its place")
-      if existed { _ = rename(old, place) }
+    let existed = rename(destination, old) == 0
+    guard rename(partial, destination) == 0 else {
+      let error = failure(destination, "cannot rename the temporary run directory")
+      if existed { _ = rename(old, destination) }
       throw error
     }
     if existed { try? FileManager.default.removeItem(atPath: old) }
@@ -130,7 +130,7 @@ package struct RunStore: Sendable {
     do {
       try ConfinedPath(path).createDirectory()
     } catch {
-      throw WriteError(path: path, reason: "cannot make the directory: \(error)")
+      throw WriteError(path: path, reason: "cannot create the directory: \(error)")
     }
   }
 

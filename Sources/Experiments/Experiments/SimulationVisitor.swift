@@ -1,16 +1,16 @@
 import FaultlineScenarios
 import FaultlineWorld
 
-/// Work to be done with a simulation, whatever its program.
+/// An operation on a simulation that is generic over the program type.
 protocol SimulationVisitor {
   associatedtype Outcome
   func visit<P, C: ProgramChecker>(_ simulation: inout Simulation<P, C>) -> Outcome where C.Watched == P
 }
 
 extension Scenario {
-  /// Builds the simulation of a scenario, whatever its program, and passes it to `visitor`.
+  /// Builds the simulation for the scenario's program and passes it to `visitor`.
   ///
-  /// - Parameter eventRecording: what is recorded of each event.
+  /// - Parameter eventRecording: the level of detail at which events are recorded.
   func simulate<Visitor: SimulationVisitor>(
     seed: UInt64, _ telemetry: TelemetryPlan = .off, digests: Bool = true,
     eventRecording: EventRecording = .nothing, for visitor: Visitor

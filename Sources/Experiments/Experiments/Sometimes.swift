@@ -5,13 +5,13 @@ import FaultlineScenarios
 /// run. If an event never happens, the scenario did not test what it was written for, and the result is inconclusive.
 package struct Sometimes: Sendable {
   /// The number of seeds that a verdict needs. With fewer, a rare event may be missing by chance.
-  package static let enough = 1_000
+  package static let minSeeds = 1_000
 
   private let awaited: [Scenario.Mark]
   private var met: Set<String> = []
   package private(set) var runs = 0
 
-  package init(_ scenario: Scenario) { awaited = scenario.awaitedMarks }
+  package init(_ scenario: Scenario) { awaited = scenario.expectedMarks }
 
   /// - Parameter marks: the names of the events that happened in a run.
   package mutating func add(_ marks: some Sequence<String>) {
@@ -22,9 +22,9 @@ package struct Sometimes: Sendable {
   /// The events that did not happen in any run, in the order of the scenario.
   package var missing: [String] { awaited.map(\.name).filter { !met.contains($0) } }
 
-  /// nil if there were too few runs, or if the scenario does not expect any such event.
+  /// The verdict over all runs; nil if there were too few runs or the scenario expects no rare events.
   package var verdict: Verdict? {
-    guard !awaited.isEmpty, runs >= Self.enough else { return nil }
+    guard !awaited.isEmpty, runs >= Self.minSeeds else { return nil }
     return missing.isEmpty ? .pass : .inconclusive
   }
 }

@@ -8,9 +8,9 @@ package struct Checkpoint: Hashable, Sendable {
   package let digest: Digest
 }
 
-/// What is needed to check that a replay is identical to the original run: the seed, the fixed choices (both are in the
-/// scenario), and checkpoints. Every random choice affects an event or a step of a process, and the digests in the
-/// checkpoints cover both.
+/// The data needed to verify that a replay matches the original run: the seed and pinned choices (both in the
+/// scenario), and checkpoints. Every random choice affects an event or a process step, and the checkpoint digests
+/// cover both.
 package struct Tape: Hashable, Sendable {
   /// The number of events between two points at which a run can be compared, stopped or observed. It is small enough to
   /// react quickly to an interruption, even if single events are slow.
@@ -19,15 +19,15 @@ package struct Tape: Hashable, Sendable {
   package let version: String
   package let scenario: String
   package let seed: UInt64
-  /// A hash of the scenario's text and the seed. If it differs, this is another run.
+  /// A hash of the scenario text and the seed, which identifies the run.
   package let fingerprint: String
   package let checkpoints: [Checkpoint]
   package let end: Checkpoint
 }
 
-/// Keeps at most `most` checkpoints. Their distance grows with the run, so that the tape stays small.
+/// Records at most `maxCheckpoints` checkpoints. Their spacing grows with the run to keep the tape small.
 struct TapeRecorder {
-  static let most = 512
+  static let maxCheckpoints = 512
 
   private(set) var checkpoints: [Checkpoint] = []
   private var spacing = Tape.slice
@@ -35,16 +35,16 @@ struct TapeRecorder {
   mutating func record(_ checkpoint: Checkpoint) {
     guard checkpoint.events % spacing == 0 else { return }
     checkpoints.append(checkpoint)
-    guard checkpoints.count > Self.most else { return }
+    guard checkpoints.count > Self.maxCheckpoints else { return }
     spacing *= 2
     checkpoints.removeAll { $0.events % spacing != 0 }
   }
 }
 
 /// Compares a run with a tape while it is running.
-package struct TapeFollower: Sendable {
-  /// Where a replay deviated from the tape.
-  package struct Drift: Hashable, Sendable {
+package struct TapeVerifier: Sendable {
+  /// The interval in which a replay diverged from the tape.
+  package struct TapeDivergence: Hashable, Sendable {
     /// The last checkpoint that matched; nil if there is none.
     package let after: Checkpoint?
     /// The first checkpoint that did not match.
@@ -54,18 +54,18 @@ package struct TapeFollower: Sendable {
 
   private let tape: Tape
   private var next = 0
-  package private(set) var drift: Drift?
+  package private(set) var drift: TapeDivergence?
 
   package init(_ tape: Tape) { self.tape = tape }
 
-  /// Returns false if the run has deviated from the tape.
+  /// Returns false if the run diverged from the tape.
   package mutating func follows(_ progress: Run.Progress) -> Bool {
     guard next < tape.checkpoints.count, tape.checkpoints[next].events <= progress.events else { return true }
     let expected = tape.checkpoints[next]
     let isSame =
       expected.events == progress.events && expected.at == progress.now && expected.digest == progress.digest
     guard isSame else {
-      drift = Drift(after: next > 0 ? tape.checkpoints[next - 1] : nil, by: expected, found: progress.digest)
+      drift = TapeDivergence(after: next > 0 ? tape.checkpoints[next - 1] : nil, by: expected, found: progress.digest)
       return false
     }
     next += 1
@@ -78,7 +78,7 @@ package struct TapeFollower: Sendable {
     if result.digest == tape.end.digest, result.events == tape.end.events, next == tape.checkpoints.count {
       return true
     }
-    drift = Drift(after: next > 0 ? tape.checkpoints[next - 1] : nil, by: tape.end, found: result.digest)
+    drift = TapeDivergence(after: next > 0 ? tape.checkpoints[next - 1] : nil, by: tape.end, found: result.digest)
     return false
   }
 }

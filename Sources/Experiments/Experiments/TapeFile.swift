@@ -4,13 +4,13 @@ import FaultlineScenarioLanguage
 import FaultlineScenarios
 import Foundation
 
-/// `tape.jsonl`: a header line that describes the run, then one line for each fixed choice, one for each checkpoint,
-/// and one for the end.
+/// Reads and writes `tape.jsonl`: a header line, one line per pinned choice, one line per checkpoint, and an end
+/// line.
 package enum TapeFile {
   package static let name = "tape.jsonl"
   private static let format = 1
 
-  /// - Parameter choices: the fixed choices, each in the syntax of a scenario's `choices`.
+  /// - Parameter choices: the pinned choices, each in the syntax of a scenario's `choices`.
   package static func lines(_ tape: Tape, choices: [String]) -> [UInt8] {
     var text =
       "{\"tape\":\(format),\"version\":\(quoted(tape.version)),\"scenario\":\(quoted(tape.scenario)),"
@@ -71,18 +71,18 @@ package enum TapeFile {
     for (number, text) in bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).enumerated()
     {
       guard !text.isEmpty else { continue }
-      let place = Place(file: file, line: number + 1)
+      let place = FileLocation(file: file, line: number + 1)
       func damaged(_ expected: String) -> ScenarioError {
-        ScenarioError(at: place, "the tape is damaged here; expected \(expected)")
+        ScenarioError(at: place, "the tape is corrupt; expected \(expected)")
       }
-      guard end == nil else { throw damaged("nothing behind its end") }
+      guard end == nil else { throw damaged("no data after the end line") }
       guard let line = try? JSONDecoder().decode(Line.self, from: Data(text)) else {
         throw damaged("a JSON object")
       }
       if header == nil {
         guard let tape = line.tape, line.version != nil, line.scenario != nil, line.seed != nil,
           line.fingerprint != nil
-        else { throw damaged("its first line, with tape, version, scenario, seed and fingerprint") }
+        else { throw damaged("a header line with tape, version, scenario, seed and fingerprint") }
         guard tape == format else {
           throw ScenarioError(at: place, "found a tape of format \(tape); expected format \(format)")
         }
@@ -101,10 +101,10 @@ package enum TapeFile {
     }
     guard let header, let version = header.version, let scenario = header.scenario, let seed = header.seed,
       let fingerprint = header.fingerprint
-    else { throw ScenarioError(at: Place(file: file), "the file is empty; expected a tape") }
+    else { throw ScenarioError(at: FileLocation(file: file), "the file is empty; expected a tape") }
     guard let end else {
       throw ScenarioError(
-        at: Place(file: file), "the tape has no end: it was cut off; expected a last line with \"end\":true")
+        at: FileLocation(file: file), "the tape is truncated; expected a last line with \"end\":true")
     }
     let tape = Tape(
       version: version, scenario: scenario, seed: seed, fingerprint: fingerprint, checkpoints: checkpoints, end: end
@@ -114,7 +114,7 @@ package enum TapeFile {
 }
 
 extension RunResult {
-  /// - Parameter version: the version of the program that did the run.
+  /// - Parameter version: the Faultline version that performed the run.
   package func tape(version: String) -> Tape {
     Tape(
       version: version, scenario: scenario.name, seed: seed, fingerprint: scenario.fingerprint(seed: seed),

@@ -2,7 +2,7 @@ import FaultlineExperiments
 import FaultlineSystem
 import Foundation
 
-/// Why an export or a rehearsal could not be completed.
+/// An error from a telemetry export or an alert rehearsal.
 package enum ObservabilityError: Error, CustomStringConvertible {
   case badInput(String)
   case missingTool(String)
@@ -15,26 +15,28 @@ package enum ObservabilityError: Error, CustomStringConvertible {
   }
 }
 
-/// A program on the PATH.
+/// An external executable found on the PATH.
 struct ExternalTool: Sendable {
   private let path: String
   let isInterrupted: @Sendable () -> Bool
 
-  /// - Parameter advice: says why the program is needed and where it is found, for the error if it is missing.
-  init(_ name: String, advice: String, isInterrupted: @escaping @Sendable () -> Bool) throws {
+  /// Looks up an executable on the PATH.
+  ///
+  /// - Parameter installHint: an installation hint, included in the error if the executable is missing.
+  init(_ name: String, installHint: String, isInterrupted: @escaping @Sendable () -> Bool) throws {
     let paths = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":").map { "\($0)/\(name)" }
     guard let path = paths.first(where: FileManager.default.isExecutableFile) else {
-      throw ObservabilityError.missingTool("\(name) is not on the PATH; \(advice)")
+      throw ObservabilityError.missingTool("\(name) is not on the PATH; \(installHint)")
     }
     self.path = path
     self.isInterrupted = isInterrupted
   }
 
-  /// Runs the program with files in a private temporary directory, and returns all that it has printed.
+  /// Writes `files` to a private temporary directory and runs the executable.
   ///
-  /// - Returns: also the content of the file `result`, if the program has written one in the directory.
-  /// - Parameter arguments: is given the path of the directory.
-  /// - Throws: `Run.Interrupted`, after it has ended the program.
+  /// - Parameter arguments: builds the command-line arguments from the directory's path.
+  /// - Returns: the exit status, the output, and the contents of the file `result` if the tool created it.
+  /// - Throws: `Run.Interrupted` on interruption, after terminating the process.
   func run(files: [String: [UInt8]], _ arguments: (String) -> [String]) throws -> (
     status: Int32?, output: String, result: [UInt8]
   ) {

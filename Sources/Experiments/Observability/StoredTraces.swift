@@ -4,7 +4,7 @@ import FaultlineReports
 import FaultlineTelemetry
 import Foundation
 
-/// The traces in a run's directory, for reading in a terminal.
+/// The traces stored in a run directory, loaded for searching and terminal display.
 package struct StoredTraces {
   private struct Attribute: Decodable {
     struct Value: Decodable {
@@ -14,7 +14,7 @@ package struct StoredTraces {
     }
 
     let key: String
-    /// The spans of servers may lack it, or have a list.
+    /// The attribute's value. In spans exported by servers, it may be missing or a list.
     let value: Value?
     var text: String {
       value?.stringValue ?? value?.intValue ?? value?.boolValue?.description ?? value?.doubleValue?.description
@@ -22,8 +22,8 @@ package struct StoredTraces {
     }
   }
 
-  /// A resource or an event.
-  private struct Described: Decodable { let attributes: [Attribute]? }
+  /// The attributes of an OTLP resource or event.
+  private struct AttributeContainer: Decodable { let attributes: [Attribute]? }
 
   private struct StoredSpan: Decodable {
     struct Link: Decodable { let traceId: String }
@@ -33,7 +33,7 @@ package struct StoredTraces {
     let parentSpanId: String?
     let attributes: [Attribute]?
     let links: [Link]?
-    let events: [Described]?
+    let events: [AttributeContainer]?
     let status: Status?
     var process: String?
 
@@ -50,23 +50,23 @@ package struct StoredTraces {
   private struct Line: Decodable {
     struct Scope: Decodable { let spans: [StoredSpan] }
     struct Resource: Decodable {
-      let resource: Described
+      let resource: AttributeContainer
       let scopeSpans: [Scope]
     }
 
     let resourceSpans: [Resource]
   }
 
-  /// In the order in which they began.
+  /// All spans, sorted by start time.
   private var spans: [StoredSpan] = []
   package var isEmpty: Bool { spans.isEmpty }
 
   package init(of directory: String) throws {
-    let (path, bytes) = try RunDirectory.file(OTLPTrace.name, of: directory)
+    let (path, bytes) = try StoredRun.file(OTLPTrace.name, of: directory)
     for (number, bytes) in bytes.split(separator: UInt8(ascii: "\n")).enumerated() {
       guard let line = try? JSONDecoder().decode(Line.self, from: Data(bytes)) else {
         throw ObservabilityError.badInput(
-          "\(path):\(number + 1): the line is damaged; expected OTLP/JSON as a run writes it")
+          "\(path):\(number + 1): the line is malformed; expected OTLP/JSON as written by a run")
       }
       for each in line.resourceSpans {
         for var span in each.scopeSpans.flatMap(\.spans) {
@@ -80,13 +80,13 @@ package struct StoredTraces {
 
   // MARK: Finding traces
 
-  /// The IDs of the violations' traces, each followed by those that it links to.
+  /// The trace ID of each violation, followed by the IDs of the traces it links to.
   package var violations: [String] {
     let name = SpanType.violation.definition.name.description
     return Self.unique(spans.filter { $0.name == name }.flatMap { [$0.traceId] + ($0.links ?? []).map(\.traceId) })
   }
 
-  /// The IDs of the traces with a span that meets all given conditions, that with the longest such span first.
+  /// Returns the IDs of traces with a span that matches all given filters, ordered by longest matching span first.
   package func find(id: String?, attributes: [String], name: String?, errors: Bool) -> [String] {
     let found = spans.filter { span in
       span.traceId.hasPrefix(id ?? "") && span.name == name ?? span.name && (!errors || span.status?.message != nil)
@@ -102,7 +102,7 @@ package struct StoredTraces {
 
   // MARK: Text
 
-  /// A line for each span, below its parent.
+  /// Renders a trace as an indented tree with one line per span.
   package func text(of trace: String) -> String {
     let own = spans.filter { $0.traceId == trace }
     let ids = Set(own.map(\.spanId))

@@ -1,12 +1,12 @@
 import FaultlineReports
 import Foundation
 
-/// A table whose columns are aligned on the left.
+/// A text table with left-aligned columns.
 struct TextTable {
   private let rows: [[String]]
 
   init(_ header: [String], _ rows: [[String]]) {
-    self.rows = [header] + rows.map { $0.map { TerminalText.harmless($0) } }
+    self.rows = [header] + rows.map { $0.map { TerminalText.sanitized($0) } }
   }
 
   var text: String {

@@ -1,36 +1,35 @@
 import FaultlineReports
 import FaultlineWorld
 
-/// What the lane of each process shows over time. The static drawing, the interactive one and the text all show these
-/// pieces.
+/// The timeline lane of each process, as a list of segments. Shared by the static, interactive and text renderings.
 struct Lanes {
-  /// A part of a lane, from one moment to another.
-  struct Piece {
-    /// In nanoseconds of virtual time, like `until`.
+  /// A time interval of a lane.
+  struct Segment {
+    /// The start time. Like `until`, it is in nanoseconds of virtual time.
     let from: Int64
     fileprivate(set) var until: Int64
-    /// Its classes in the style sheet, such as `leader term-3`.
+    /// The segment's CSS classes, such as `leader term-3`.
     let kind: String
-    /// What it shows at its beginning and at its end.
+    /// The label at the start of the segment; `last` is the label at its end.
     fileprivate let first: String
     fileprivate var last: String
 
-    var label: String { first == last ? first : "\(first) at first, \(last) at last" }
+    var label: String { first == last ? first : "from \(first) to \(last)" }
   }
 
-  /// The pieces of a lane, ordered by time.
+  /// The segments of one process's lane, ordered by time.
   struct Lane {
     /// The condition and the role of the process.
-    fileprivate(set) var role: [Piece] = []
-    /// While its clock is wrong by a millisecond or more.
-    fileprivate(set) var clock: [Piece] = []
-    /// While its disk holds writes that are not synced.
-    fileprivate(set) var disk: [Piece] = []
-    /// The lines that it wrote, if it is a real process. Lines that are close in time share a piece.
-    fileprivate(set) var output: [Piece] = []
+    fileprivate(set) var role: [Segment] = []
+    /// The intervals in which the process's clock is off by at least a millisecond.
+    fileprivate(set) var clock: [Segment] = []
+    /// The intervals in which the process's disk has unsynced writes.
+    fileprivate(set) var disk: [Segment] = []
+    /// The output of a real process. Lines that are close in time share a segment.
+    fileprivate(set) var output: [Segment] = []
   }
 
-  /// By process; empty lanes if there is no trace.
+  /// The lanes, indexed by process. Without a trace, they contain only output.
   let all: [Lane]
   /// The processes whose lanes are drawn: all except clients that are up all the time.
   let rows: [Int]
@@ -60,7 +59,7 @@ struct Lanes {
       let label =
         shown.joined(separator: "\n") + (lines.count > shown.count ? "\nand \(lines.count - shown.count) more" : "")
       all[lines[0].process].output.append(
-        Piece(
+        Segment(
           from: at, until: at + 1, kind: highlighted.isEmpty ? "output" : "output highlighted", first: label,
           last: label))
     }
@@ -69,7 +68,7 @@ struct Lanes {
     rows = all.indices.filter { $0 < nodes || all[$0].role.contains { $0.kind != "up" } }
   }
 
-  /// `paused · leader · term 5`
+  /// Returns the CSS classes and label for a process state, such as `paused · leader · term 5`.
   private static func role(_ scene: [String: String]) -> (kind: String, label: String) {
     let condition = scene["condition"] ?? "down"
     guard condition != "down" else { return ("down", "down") }
@@ -92,12 +91,12 @@ struct Lanes {
   }
 }
 
-extension [Lanes.Piece] {
-  /// Ends the last piece unless it goes on, and begins a new one.
+extension [Lanes.Segment] {
+  /// Extends the last segment if it is unchanged; otherwise ends it and starts a new one.
   ///
   /// - Parameters:
   ///   - new: nil if there is nothing to show from now on.
-  ///   - merges: whether a piece goes on if only its label changes.
+  ///   - merges: whether to extend a segment when only its label changes.
   fileprivate mutating func change(
     to new: (kind: String, label: String)?, at now: Int64, until end: Int64, merges: Bool = false
   ) {
@@ -110,7 +109,7 @@ extension [Lanes.Piece] {
       self[count - 1].until = end
       self[count - 1].last = new.label
     } else {
-      append(Lanes.Piece(from: now, until: end, kind: new.kind, first: new.label, last: new.label))
+      append(Lanes.Segment(from: now, until: end, kind: new.kind, first: new.label, last: new.label))
     }
   }
 }

@@ -20,31 +20,31 @@ package struct LanesDrawing {
     self.lanes = lanes
   }
 
-  /// - Parameter alone: whether to include the style sheet that a page would provide.
-  package func svg(alone: Bool) -> String { markup(alone: alone).text }
+  /// Renders the SVG. If `standalone` is true, embeds the style sheet that the HTML report would provide.
+  package func svg(standalone: Bool) -> String { markup(standalone: standalone).text }
 
-  func markup(alone: Bool) -> Markup {
+  func markup(standalone: Bool) -> Markup {
     let bottom = top + Double(lanes.rows.count) * row
     var svg = SVGText(
       width: width, height: bottom + 30, title: "The run \(record.summary.scenario), seed \(record.summary.seed)",
-      style: alone ? PageFrame.style : "")
+      style: standalone ? PageFrame.style : "")
     drawFaults(&svg)
-    for (place, process) in lanes.rows.enumerated() {
+    for (index, process) in lanes.rows.enumerated() {
       let name = record.processes[process]
       let lane = lanes.all[process]
-      let y = top + Double(place) * row
+      let y = top + Double(index) * row
       svg.text(name, "label", x: 4, y: y + 17)
       svg.line("base", from: (left, y + row - 0.5), to: (width - 14, y + row - 0.5))
-      for piece in lane.role { draw(piece, name, y, &svg) }
-      for piece in lane.clock {
+      for segment in lane.role { draw(segment, name, y, &svg) }
+      for segment in lane.clock {
         svg.line(
-          piece.kind, from: (x(piece.from), y + 2.5), to: (max(x(piece.from) + 2, x(piece.until)), y + 2.5),
-          title: "the clock of \(name): \(piece.label)")
+          segment.kind, from: (x(segment.from), y + 2.5), to: (max(x(segment.from) + 2, x(segment.until)), y + 2.5),
+          title: "the clock of \(name): \(segment.label)")
       }
-      for piece in lane.output {
+      for segment in lane.output {
         svg.line(
-          piece.kind, from: (x(piece.from), y + 3), to: (x(piece.from), y + row - 4),
-          title: "output of \(name): \(piece.label)")
+          segment.kind, from: (x(segment.from), y + 3), to: (x(segment.from), y + row - 4),
+          title: "output of \(name): \(segment.label)")
       }
       if !lane.disk.isEmpty { draw(disk: lane.disk, name, y + row - 3, &svg) }
     }
@@ -60,41 +60,41 @@ package struct LanesDrawing {
 
   private func drawFaults(_ svg: inout SVGText) {
     var named: Set<Int> = []
-    for strike in record.strikes {
-      let from = x(strike.from)
-      let until = max(from + 2, x(strike.until ?? Int64(end)))
-      for (lane, process) in lanes.rows.enumerated() where strike.hosts.contains(process) {
+    for interval in record.faultIntervals {
+      let from = x(interval.from)
+      let until = max(from + 2, x(interval.until ?? Int64(end)))
+      for (lane, process) in lanes.rows.enumerated() where interval.hosts.contains(process) {
         svg.rect(
-          "fault", x: from, y: top + Double(lane) * row, width: until - from, height: row - 1, title: strike.words)
+          "fault", x: from, y: top + Double(lane) * row, width: until - from, height: row - 1, title: interval.action)
       }
-      if strike.fault < 12, named.insert(strike.fault).inserted {
-        let name = record.faults[strike.fault].name
-        let y = top - 6 - Double(strike.fault % 3) * 12
+      if interval.fault < 12, named.insert(interval.fault).inserted {
+        let name = record.faults[interval.fault].name
+        let y = top - 6 - Double(interval.fault % 3) * 12
         svg.text("↯ \(name)", "fault-name", x: from + 3, y: y)
       }
     }
   }
 
-  private func draw(_ piece: Lanes.Piece, _ name: String, _ y: Double, _ svg: inout SVGText) {
-    let from = x(piece.from)
-    let until = x(piece.until)
+  private func draw(_ segment: Lanes.Segment, _ name: String, _ y: Double, _ svg: inout SVGText) {
+    let from = x(segment.from)
+    let until = x(segment.until)
     guard until - from >= 0.5 else { return }
     svg.rect(
-      "lane \(piece.kind)", x: from, y: y + 3, width: until - from, height: row - 7,
-      title: "\(name): \(piece.label)")
+      "lane \(segment.kind)", x: from, y: y + 3, width: until - from, height: row - 7,
+      title: "\(name): \(segment.label)")
     let room = Int((until - from - 8) / 6.4)
-    guard room > 2, !piece.label.isEmpty else { return }
-    let label = piece.label.count > room ? piece.label.prefix(max(1, room - 1)) + "…" : piece.label[...]
-    svg.text(String(label), "in-lane \(piece.kind)", x: from + 5, y: y + 17)
+    guard room > 2, !segment.label.isEmpty else { return }
+    let label = segment.label.count > room ? segment.label.prefix(max(1, room - 1)) + "…" : segment.label[...]
+    svg.text(String(label), "in-lane \(segment.kind)", x: from + 5, y: y + 17)
   }
 
-  /// Draws how much of the time the disk held writes that were not synced, in steps of a quarter.
-  private func draw(disk pieces: [Lanes.Piece], _ name: String, _ y: Double, _ svg: inout SVGText) {
+  /// Draws the fraction of time during which the disk had unsynced writes, in steps of 25 %.
+  private func draw(disk segments: [Lanes.Segment], _ name: String, _ y: Double, _ svg: inout SVGText) {
     var shares = [Double](repeating: 0, count: 365)
     let size = (width - left - 14) / Double(shares.count)
-    for piece in pieces {
-      let from = (x(piece.from) - left) / size
-      let until = (x(piece.until) - left) / size
+    for segment in segments {
+      let from = (x(segment.from) - left) / size
+      let until = (x(segment.until) - left) / size
       for part in shares.indices.dropFirst(Int(from)).prefix(while: { Double($0) < until }) {
         shares[part] += min(until, Double(part + 1)) - max(from, Double(part))
       }
@@ -107,7 +107,7 @@ package struct LanesDrawing {
         let share = shares[part..<next].reduce(0, +) / Double(next - part)
         svg.line(
           "disk level-\(level)", from: (left + Double(part) * size, y), to: (left + Double(next) * size, y),
-          title: "\(name) has writes not synced yet, \(HumanFormat.percent(share * 100)) of the time")
+          title: "\(name) has unsynced writes \(HumanFormat.percent(share * 100)) of the time")
       }
       part = next
     }

@@ -5,8 +5,7 @@ extension Markup {
   package enum Cell {
     case text(String)
     case drawing(Markup)
-    /// A virtual time in nanoseconds. It is a button that moves the page to this time, and to the given process if
-    /// there is one.
+    /// A virtual time in nanoseconds, rendered as a button that navigates to that time and optionally to a process.
     case moment(Int64, of: String? = nil)
     /// Several times, each with a description. Only the first 12 are listed; the others are counted.
     case moments([(at: Int64, text: String)])
@@ -16,13 +15,13 @@ extension Markup {
     case lines([String])
   }
 
-  /// - Parameter numbers: the indices of the columns that contain numbers.
-  package mutating func table(heads: [String] = [], numbers: Set<Int> = [], rows: [[Cell]]) {
+  /// Appends a table. `numbers` holds the indices of the numeric columns.
+  package mutating func table(headers: [String] = [], numbers: Set<Int> = [], rows: [[Cell]]) {
     func kind(_ column: Int) -> Markup { numbers.contains(column) ? " class=\"n\"" : "" }
     self += "<div class=\"scroll\"><table>"
-    if heads.contains(where: { !$0.isEmpty }) {
+    if headers.contains(where: { !$0.isEmpty }) {
       self += "<thead><tr>"
-      for (column, head) in heads.enumerated() { self += "<th\(kind(column))>\(head)</th>" }
+      for (column, head) in headers.enumerated() { self += "<th\(kind(column))>\(head)</th>" }
       self += "</tr></thead>"
     }
     self += "<tbody>\n"
@@ -43,8 +42,8 @@ extension Markup {
       return "<button type=\"button\" data-goto=\"\(at)\"\(name)>\(HumanFormat.moment(at))</button>"
     case .moments(let all):
       var html: Markup = ""
-      for (place, each) in all.prefix(12).enumerated() {
-        html += "\(place > 0 ? "; " : "")\(content(of: .moment(each.at)))\(each.text)"
+      for (index, each) in all.prefix(12).enumerated() {
+        html += "\(index > 0 ? "; " : "")\(content(of: .moment(each.at)))\(each.text)"
       }
       if all.count > 12 { html += "; and \(all.count - 12) more" }
       return html

@@ -14,7 +14,7 @@ package struct Markup: ExpressibleByStringInterpolation {
 
     package mutating func appendInterpolation(_ markup: Markup) { text += markup.text }
 
-    /// A coordinate, with at most one decimal.
+    /// Interpolates a coordinate with at most one decimal place.
     package mutating func appendInterpolation(_ coordinate: Double) {
       let tenths = Int64((coordinate * 10).rounded())
       let sign = tenths < 0 ? "-" : ""
@@ -28,7 +28,7 @@ package struct Markup: ExpressibleByStringInterpolation {
 
   package init(stringInterpolation: StringInterpolation) { text = stringInterpolation.text }
 
-  /// A file from the directory `Page`. These files are part of the program, so their content is trusted.
+  /// Wraps an embedded resource from the `Page` directory. Resources are trusted, so nothing is escaped.
   package init(resource: UnsafePointer<CChar>) { text = String(cString: resource) }
 
   package static func += (left: inout Markup, right: Markup) { left.text += right.text }
@@ -69,7 +69,8 @@ package struct Markup: ExpressibleByStringInterpolation {
     return text
   }
 
-  /// 0xC2 is the first byte of U+0080 to U+009F, and 0xEF that of U+FFFE and U+FFFF.
+  /// Returns true if the byte may start a character that needs escaping. 0xC2 starts U+0080 to U+009F, and 0xEF
+  /// starts U+FFFE and U+FFFF.
   private static func mayNeedEscape(_ byte: UInt8) -> Bool {
     switch byte {
     case 0..<0x20, 0x7F, 0xC2, 0xEF, UInt8(ascii: "&"), UInt8(ascii: "<"), UInt8(ascii: ">"), UInt8(ascii: "\""),

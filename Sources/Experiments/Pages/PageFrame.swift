@@ -1,14 +1,14 @@
 import CFaultlinePage
 
-/// The common frame of all pages. Each page is a single, self-contained file.
+/// The HTML skeleton shared by all reports. Each report is a single, self-contained file.
 package enum PageFrame {
-  /// The style sheet, for drawings outside a page.
+  /// The report style sheet, for embedding in standalone SVG files.
   package static var style: String { styleSheet.text }
   private static let styleSheet = Markup(resource: faultline_page_style)
 
-  /// - Parameter words: what the page is about, for the line above its verdict.
+  /// Renders a complete HTML document, with `headerItems` on the line above the verdict.
   package static func page(
-    _ title: String, _ words: [String], _ content: (inout Markup) -> Void, after: (inout Markup) -> Void = { _ in }
+    _ title: String, _ headerItems: [String], _ content: (inout Markup) -> Void, after: (inout Markup) -> Void = { _ in }
   ) -> [UInt8] {
     var html: Markup = "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n"
     html += "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n"
@@ -16,7 +16,7 @@ package enum PageFrame {
     html += "<link rel=\"icon\" href=\"data:,\">\n<style>\n\(styleSheet)</style>\n</head>\n<body>\n<main>\n"
     html.element("header") { html in
       html.element("b", "Faultline")
-      for word in words { html.element("span", word) }
+      for item in headerItems { html.element("span", item) }
     }
     content(&html)
     html += "</main>\n"
@@ -25,7 +25,7 @@ package enum PageFrame {
     return Array(html.text.utf8)
   }
 
-  /// - Parameter kind: `pass`, `violation` or `inconclusive`, which determines the color and the mark.
+  /// Appends the verdict section. `kind` (`pass`, `violation` or `inconclusive`) selects the color and symbol.
   package static func verdict(
     _ html: inout Markup, _ kind: String, _ headline: String, _ content: (inout Markup) -> Void = { _ in }
   ) {

@@ -1,20 +1,22 @@
 import FaultlineHistories
 
-/// The operations that show an anomaly, each as a bar from its call to its end, with an arrow for each edge of their cycle.
+/// Renders the operations that prove an anomaly as bars from invocation to completion, with an arrow for each edge
+/// of their dependency cycle.
 package struct ProofDrawing {
-  private static let mostRows = 40
+  private static let maxRows = 40
   private static let width = 960.0
   private static let left = 70.0
   private static let right = 90.0
   private static let rowHeight = 64.0
 
   private let proof: Proof
-  /// All calls and ends in their order. The drawing keeps this order, and not the durations, which can differ by a factor of thousands.
+  /// The sorted invocation and completion times. They are spaced evenly, because durations vary by orders of
+  /// magnitude.
   private let moments: [Int64]
 
   package init(_ proof: Proof) {
     self.proof = proof
-    moments = Set(proof.operations.prefix(Self.mostRows).flatMap { [$0.call, $0.end ?? .max] }).sorted()
+    moments = Set(proof.operations.prefix(Self.maxRows).flatMap { [$0.call, $0.end ?? .max] }).sorted()
   }
 
   package func write(into html: inout Markup) {
@@ -25,7 +27,7 @@ package struct ProofDrawing {
       html.note("Time goes to the right, and is not to scale. A pale bar has no known end.")
       html.table(rows: proof.operations.map { [.text($0.label), .text($0.text)] })
       if !proof.edges.isEmpty {
-        html.element("h4", proof.cycleWords)
+        html.element("h4", proof.cycleHeading)
         html.table(
           rows: proof.edges.map {
             [
@@ -39,14 +41,14 @@ package struct ProofDrawing {
   }
 
   private func x(_ moment: Int64) -> Double {
-    let place = Double(moments.firstIndex(of: moment) ?? 0) / Double(max(1, moments.count - 1))
-    return Self.left + place * (Self.width - Self.left - Self.right)
+    let position = Double(moments.firstIndex(of: moment) ?? 0) / Double(max(1, moments.count - 1))
+    return Self.left + position * (Self.width - Self.left - Self.right)
   }
 
   private func y(_ row: Int) -> Double { 30 + Double(row) * Self.rowHeight }
 
   private var drawing: Markup {
-    let rows = proof.operations.prefix(Self.mostRows)
+    let rows = proof.operations.prefix(Self.maxRows)
     var svg = SVGText(width: Self.width, height: y(rows.count) - 30, title: proof.name, style: "")
     for (row, line) in rows.enumerated() {
       let start = x(line.call)

@@ -5,7 +5,7 @@ import FaultlineReports
 import FaultlineWorld
 import Foundation
 
-/// `report.html`: a run on one self-contained page. The same run always gives the same bytes.
+/// Renders `report.html`, the self-contained HTML report of a run. The output is deterministic.
 package struct RunPage {
   private let record: RunRecord
   private let story: RunStory
@@ -22,18 +22,18 @@ package struct RunPage {
   }
 
   package var bytes: [UInt8] {
-    let words = [
+    let headerItems = [
       summary.scenario, "seed \(summary.seed)",
       "\(HumanFormat.duration(summary.virtualNS)) of \(summary.live == nil ? "virtual" : "real") time",
       HumanFormat.count(summary.events, "event"), "version \(summary.version)", "digest \(summary.digest)",
     ]
     return PageFrame.page(
-      "\(summary.scenario), seed \(summary.seed)", words,
+      "\(summary.scenario), seed \(summary.seed)", headerItems,
       { html in
         verdict(&html)
-        lacking(&html)
+        omissions(&html)
         // If something went wrong, the messages around that time come before the timeline of the whole run.
-        // In a mesh, which nodes serve says more than any message.
+        // For a mesh, the node states are more informative than individual messages.
         let isMesh = record.trace?.names.contains("adverts") == true
         let isFailure = summary.verdict != .pass && !isMesh
         if record.explanation != nil { order(&html) }
@@ -54,18 +54,18 @@ package struct RunPage {
       })
   }
 
-  // MARK: Parts
+  // MARK: Sections
 
   private func verdict(_ html: inout Markup) {
     PageFrame.verdict(&html, summary.verdict.rawValue, story.headline) { html in
       if !summary.description.isEmpty { html.note("The scenario: \(summary.description)") }
-      for sentence in story.why { html.element("p", sentence) }
+      for sentence in story.explanations { html.element("p", sentence) }
       if let live = summary.live { html.element("p", "This was a live run in real time: \(live).") }
-      let course = story.course
-      if !course.isEmpty {
-        html.element("h4", "How it came to this")
+      let keyEvents = story.keyEvents
+      if !keyEvents.isEmpty {
+        html.element("h4", "Events leading to the failure")
         html.element("div id=\"course\"") { html in
-          html.table(rows: course.map { [.moment($0.at, of: story.subject(of: $0)), .text($0.text)] })
+          html.table(rows: keyEvents.map { [.moment($0.at, of: story.subject(of: $0)), .text($0.text)] })
         }
       }
       if let smallest = record.smallest {
@@ -73,18 +73,18 @@ package struct RunPage {
         html.element("pre", smallest)
       }
       if !summary.replay.isEmpty {
-        html.element("span class=\"quiet\"", "To see it again:")
+        html.element("span class=\"quiet\"", "To reproduce:")
         html.element("code class=\"command\"", summary.replay)
       }
     }
   }
 
-  private func lacking(_ html: inout Markup) {
+  private func omissions(_ html: inout Markup) {
     html += "<section class=\"lacking\" id=\"broken\" hidden></section>\n"
-    guard !record.lacking.isEmpty else { return }
+    guard !record.omissions.isEmpty else { return }
     html.element("section class=\"lacking\" id=\"lacking\"") { html in
-      html.element("h2", "What is not shown")
-      for sentence in record.lacking { html.element("p", sentence) }
+      html.element("h2", "Missing data")
+      for sentence in record.omissions { html.element("p", sentence) }
     }
   }
 
@@ -110,12 +110,12 @@ package struct RunPage {
 
   private func timeline(_ html: inout Markup) {
     html.element("section") { html in
-      html.element("h2", "The run")
+      html.element("h2", "Timeline")
       Self.tools(&html, for: "timeline")
       html += """
         <div class="picture" id="timeline" tabindex="0" role="application" \
         aria-label="Timeline: arrow keys pan and choose a process, plus and minus zoom, Home shows all">\
-        \(LanesDrawing(record, lanes).markup(alone: false))</div>
+        \(LanesDrawing(record, lanes).markup(standalone: false))</div>
         \(Self.lanesLegend(record.trace?.names ?? [], hasOutput: !record.output.lines.isEmpty))
         """
     }
@@ -123,52 +123,52 @@ package struct RunPage {
 
   private func topology(_ html: inout Markup) {
     html.element("section") { html in
-      html.element("h2", "The topology")
+      html.element("h2", "Topology")
       html += """
         <div class="bar-of-tools"><label>at <input type="range" id="topology-time" min="0" max="1000" \
-        aria-label="the moment that is shown"></label><output id="topology-moment"></output></div>\
+        aria-label="displayed time"></label><output id="topology-moment"></output></div>\
         <div class="picture" id="topology"></div>\
-        <div class="legend"><span>Nodes have the colours of their lanes. A hollow node is out of service or a spare, \
-        and a dark one is down.</span><span>A red link has lost messages within a second of this moment.</span></div>
+        <div class="legend"><span>Nodes have the colors of their lanes. A hollow node is out of service or a spare, \
+        and a dark one is down.</span><span>A red link lost messages within a second of this time.</span></div>
         """
     }
   }
 
   private func messages(_ html: inout Markup) {
     html.element("section") { html in
-      html.element("h2", "Message by message")
+      html.element("h2", "Message diagram")
       Self.tools(&html, for: "spacetime")
       html += """
-        <div class="bar-of-tools"><label><input type="checkbox" id="show-clients"> clients too</label>\
+        <div class="bar-of-tools"><label><input type="checkbox" id="show-clients"> show clients</label>\
         <label>only <input type="text" id="rows" size="12" placeholder="n1, n4" aria-label="only these processes"></label>\
         <label>operation <input type="number" id="operation" min="0" style="width:90px" \
-        aria-label="light the path of this operation"></label></div>\
+        aria-label="highlight the path of this operation"></label></div>\
         <div class="kinds" id="kinds" role="group" aria-label="kinds of messages"></div>\
         <div class="pair"><div><div class="picture" id="spacetime" tabindex="0" role="application" \
         aria-label="Messages: arrow keys pan and choose a process, plus and minus zoom, n and p go from message to message">\
-        \(SpacetimeDrawing(record, window: story.focus).markup(alone: false))</div>
+        \(SpacetimeDrawing(record, window: story.focus).markup(standalone: false))</div>
         \(Self.messagesLegend)</div>\
-        <div class="look" id="look" aria-live="polite"><p class="quiet">Choose a process at a moment to see its state there, \
-        or a message to see all that led to it and came of it.</p></div></div>
+        <div class="look" id="look" aria-live="polite"><p class="quiet">Select a process and time to see its state, \
+        or a message to see its causes and effects.</p></div></div>
         """
     }
   }
 
-  /// The most lines of one process that the page has.
-  private static let mostLines = 1_000
+  /// The maximum number of output lines shown per process.
+  private static let maxLines = 1_000
 
   private func output(_ html: inout Markup) {
     guard !record.output.lines.isEmpty else { return }
     html.element("section id=\"output\"") { html in
-      html.element("h2", "What the processes wrote")
+      html.element("h2", "Process output")
       for (process, lines) in record.output.lines.grouped(by: \.process).sorted(by: { $0.key < $1.key }) {
         let name = record.processes[process]
         let before = lines.count { $0.at.nanoseconds <= story.moment ?? 0 }
-        let shown = lines.prefix(max(Self.mostLines, before + Self.mostLines / 4)).suffix(Self.mostLines)
+        let shown = lines.prefix(max(Self.maxLines, before + Self.maxLines / 4)).suffix(Self.maxLines)
         html.element("details") { html in
           html.element("summary", "\(name): \(HumanFormat.count(UInt64(lines.count), "line"))")
           if shown.count < lines.count {
-            html.note("\(shown.count) lines are shown. The file \(OutputLog.name) has all.")
+            html.note("\(shown.count) lines are shown. See \(OutputLog.name) for the full output.")
           }
           html.table(rows: shown.map { [.moment($0.at.nanoseconds, of: name), .text($0.text)] })
         }
@@ -182,9 +182,9 @@ package struct RunPage {
       html.element("h2", "Why the history is not linearizable")
       html += """
         <div class="picture" id="order"></div><p class="quiet"><span id="order-note"></span> Bars: operations of \
-        \(explanation.key.isEmpty ? "the object" : "key \(explanation.key)") with their clients, from call to answer: those that \
-        prove it. The line is a linearization of the others before the wrong answer; each takes effect where the line \
-        meets its bar. Choose a bar to see its way through the cluster.</p>
+        \(explanation.key.isEmpty ? "the object" : "key \(explanation.key)") that prove the violation, from request to \
+        response. The line is a linearization up to the wrong response; each takes effect where the line \
+        meets its bar. Select a bar to see its path through the cluster.</p>
         """
     }
   }
@@ -193,7 +193,7 @@ package struct RunPage {
     html += "<div class=\"bar-of-tools\">"
     for (what, label) in [
       ("in", "Zoom in"), ("out", "Zoom out"), ("left", "←"), ("right", "→"), ("all", "Whole run"),
-      ("focus", "What matters"), ("fault", "Next fault"),
+      ("focus", "Key events"), ("fault", "Next fault"),
     ] {
       let name: Markup = label == "←" ? " aria-label=\"earlier\"" : label == "→" ? " aria-label=\"later\"" : ""
       html += "<button type=\"button\" data-do=\"\(what)\" data-of=\"\(id)\"\(name)>\(label)</button>"
@@ -203,36 +203,36 @@ package struct RunPage {
 
   // MARK: Static parts
 
-  /// - Parameter names: the names of the state variables that processes have in the trace.
+  /// Returns the timeline legend for a trace with the given state variable names.
   private static func lanesLegend(_ names: [String], hasOutput: Bool) -> Markup {
-    let roles: Markup = "Lanes are coloured by term: <b>strong</b> leads, pale follows, dashed stands for election."
+    let roles: Markup = "Lanes are colored by term: <b>strong</b> for a leader, pale for a follower, dashed for a candidate."
     let modes: Markup =
       "Lanes show the loop's mode: pale healthy, pink degraded, red critical, green recovering, hollow out of service."
     let lanes: Markup =
       names.contains("role") && names.contains("term") ? roles : names.contains("mode") ? modes : ""
     let output: Markup =
       hasOutput
-      ? "<span><svg width=\"10\" height=\"14\"><path class=\"output\" d=\"M5 0v14\"/></svg>it wrote a line: point at the mark to read it</span>"
+      ? "<span><svg width=\"10\" height=\"14\"><path class=\"output\" d=\"M5 0v14\"/></svg>output: hover to read</span>"
       : ""
     return """
-      <div class="legend"><span>\(lanes)</span><span>Dark: down. Dark grey: paused.</span><span>↯ amber: a fault, on the lanes that it touches.</span>
-      <span><svg width="30" height="10"><path class="clock" d="M0 5h28"/></svg>its clock is ahead</span>
+      <div class="legend"><span>\(lanes)</span><span>Dark: down. Dark gray: paused.</span><span>↯ amber: a fault, on the affected lanes.</span>
+      <span><svg width="30" height="10"><path class="clock" d="M0 5h28"/></svg>clock ahead</span>
       <span><svg width="30" height="10"><path class="clock behind" d="M0 5h28"/></svg>behind</span>
-      <span><svg width="30" height="10"><path class="disk level-1" d="M0 5h14"/><path class="disk level-4" d="M14 5h14"/></svg>its disk holds writes not synced yet: seldom, all the time</span>\(output)
-      <span><svg width="30" height="10"><path class="availability" d="M0 5h28"/></svg>how many of the operations succeeded</span>
-      <span>Red line: a violation.</span><span>Blue frame: what is shown message by message.</span>
+      <span><svg width="30" height="10"><path class="disk level-1" d="M0 5h14"/><path class="disk level-4" d="M14 5h14"/></svg>unsynced writes: rarely, always</span>\(output)
+      <span><svg width="30" height="10"><path class="availability" d="M0 5h28"/></svg>operation success rate</span>
+      <span>Red line: a violation.</span><span>Blue frame: the window of the message diagram.</span>
       <span>Drag or use the arrow keys to pan; Ctrl and the wheel, pinch, or + and − to zoom; ] for the next fault.</span></div>
       """
   }
 
   private static let messagesLegend: Markup = """
-    <div class="legend"><span>Time goes to the right. A stroke is a message, from where it left to where it arrived.</span>
+    <div class="legend"><span>Time goes to the right. Each arrow is a message from sender to receiver.</span>
     <span><svg width="30" height="10"><path class="stroke lost" d="M0 5h24"/><path class="cross" d="M22 2l6 6m0 -6l-6 6"/></svg>lost</span>
     <span><svg width="30" height="10"><path class="stroke held" d="M0 5h28"/></svg>held back</span>
-    <span><svg width="30" height="10"><path class="stroke affected" d="M0 5h28"/></svg>under a fault</span>
-    <span><svg width="30" height="10"><path class="stroke copy" d="M0 5h28"/></svg>a copy</span>
-    <span><svg width="30" height="10"><path class="stroke lit" d="M0 5h28"/></svg>on the path that is lit</span>
-    <span><svg width="30" height="10"><rect class="sync" y="3" width="26" height="4"/></svg>a write on its way to the disk, dotted where the run ended first</span>
+    <span><svg width="30" height="10"><path class="stroke affected" d="M0 5h28"/></svg>affected by a fault</span>
+    <span><svg width="30" height="10"><path class="stroke copy" d="M0 5h28"/></svg>duplicate</span>
+    <span><svg width="30" height="10"><path class="stroke lit" d="M0 5h28"/></svg>on the highlighted path</span>
+    <span><svg width="30" height="10"><rect class="sync" y="3" width="26" height="4"/></svg>disk sync, dotted if unfinished</span>
     <span>n and p go from message to message.</span></div>
     """
 

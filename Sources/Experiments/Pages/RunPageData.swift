@@ -2,18 +2,17 @@ import FaultlineReports
 import FaultlineWorld
 import Foundation
 
-/// The data that a run's page is drawn from: a header in JSON, followed by columns of numbers, which are varints.
+/// Serializes the data embedded in a run's HTML report: a JSON header followed by columns of varints.
 ///
-/// A column has one of these forms: `v` (plain numbers below 2³²) or `d` (the difference from the previous row, in
-/// zigzag encoding). The numbers in a column of text have the form `t`: the difference from the number at the same
-/// position in the last text with the same template. Layout: the header's length as a varint, the header, and the
-/// columns in the order of the header.
+/// Each column has one of three encodings: `v` (plain numbers below 2³²), `d` (zigzag deltas from the previous
+/// row), or `t` (the numbers in a string column, as deltas from the same position in the previous string with the
+/// same template). Layout: the header length as a varint, the header, then the columns in header order.
 struct RunPageData {
   private let record: RunRecord
   private let story: RunStory
   private let lanes: Lanes
-  private var texts = TraceTexts()
-  /// The name, the form, the number of values and the size in bytes of each column.
+  private var texts = TraceStrings()
+  /// The name, the encoding, the number of values and the size in bytes of each column.
   private var columns: [[Any]] = []
   private var content: [UInt8] = []
 
@@ -47,17 +46,17 @@ struct RunPageData {
     plain("event", trace.events.lazy.map(\.kind.rawValue))
     // The process, message and cause of an arrival are stored with the message that ended in this event.
     let events = trace.events
-    let isArrival = events.indices.map { place in
-      let event = events[place]
-      return event.kind == .message && event.detail > 0 && Int(messages[Int(event.detail) - 1].endIn) == place + 1
+    let isArrival = events.indices.map { index in
+      let event = events[index]
+      return event.kind == .message && event.detail > 0 && Int(messages[Int(event.detail) - 1].endIn) == index + 1
     }
     plain("process", events.indices.lazy.map { isArrival[$0] ? 0 : events[$0].process + 1 })
     plain("detail", events.indices.lazy.map { isArrival[$0] ? 0 : events[$0].detail })
     // Causes are stored as distances, which are mostly small.
     plain(
       "cause",
-      events.indices.lazy.map { place -> Int in
-        isArrival[place] || events[place].cause == 0 ? 0 : place + 2 - Int(events[place].cause)
+      events.indices.lazy.map { index -> Int in
+        isArrival[index] || events[index].cause == 0 ? 0 : index + 2 - Int(events[index].cause)
       })
     deltas("sentIn", messages.lazy.map(\.sentIn))
     plain("took", messages.lazy.map { $0.endIn == 0 ? 0 : $0.endIn - $0.sentIn + 1 })
@@ -66,7 +65,7 @@ struct RunPageData {
     plain("kind", messages.lazy.map(\.kind))
     plain("fate", messages.lazy.map(Self.fate))
     plain("fault", messages.lazy.map { $0.fault + 1 })
-    text("words", trace.words)
+    text("words", trace.summaries)
     deltas("changeIn", changes.lazy.map(\.event))
     plain("changeOf", changes.lazy.map(\.process))
     plain("changeName", changes.lazy.map(\.name))
@@ -74,15 +73,15 @@ struct RunPageData {
     deltas("openSyncIn", trace.openSyncs.lazy.map(\.event))
     plain("openSyncOf", trace.openSyncs.lazy.map(\.process))
     deltas("opNumber", operations.lazy.map(\.number))
-    deltas("askedIn", operations.lazy.map(\.askedIn))
-    plain("answered", operations.lazy.map { $0.answeredIn == 0 ? 0 : $0.answeredIn - $0.askedIn + 1 })
+    deltas("askedIn", operations.lazy.map(\.invokedIn))
+    plain("answered", operations.lazy.map { $0.completedIn == 0 ? 0 : $0.completedIn - $0.invokedIn + 1 })
   }
 
   /// The outcome of a message, plus 32 if it is a copy, plus 64 if it was held back.
   private static func fate(of message: EventTrace.Message) -> UInt8 {
     let outcome: UInt8 =
       switch message.outcome {
-      case .underWay: 0
+      case .inFlight: 0
       case .delivered: 1
       case .waited: 2
       case .lost(let reason): 3 + UInt8(reason.rawValue)
@@ -91,26 +90,26 @@ struct RunPageData {
   }
 
   private mutating func addLanes() {
-    let pieces = lanes.all.enumerated().flatMap { process, lane in
+    let segments = lanes.all.enumerated().flatMap { process, lane in
       [("role", lane.role), ("clock", lane.clock), ("disk", lane.disk), ("output", lane.output)].flatMap {
-        strip, pieces in
-        pieces.map { (process: process, strip: strip, piece: $0) }
+        strip, segments in
+        segments.map { (process: process, strip: strip, segment: $0) }
       }
     }
     let tick = tick
-    plain("laneOf", pieces.map { $0.process })
-    text("strip", pieces.map { $0.strip })
-    deltas("pieceFrom", pieces.map { $0.piece.from / tick })
-    deltas("pieceUntil", pieces.map { $0.piece.until / tick })
-    text("pieceKind", pieces.map { $0.piece.kind })
-    text("pieceLabel", pieces.map { $0.piece.label })
+    plain("laneOf", segments.map { $0.process })
+    text("strip", segments.map { $0.strip })
+    deltas("pieceFrom", segments.map { $0.segment.from / tick })
+    deltas("pieceUntil", segments.map { $0.segment.until / tick })
+    text("pieceKind", segments.map { $0.segment.kind })
+    text("pieceLabel", segments.map { $0.segment.label })
   }
 
   private mutating func addOperations() {
-    let places = Dictionary(record.processes.enumerated().map { ($1, $0) }) { first, _ in first }
+    let positions = Dictionary(record.processes.enumerated().map { ($1, $0) }) { first, _ in first }
     let operations = record.operations
     deltas("number", operations.lazy.map(\.number))
-    plain("client", operations.lazy.map { places[$0.process] ?? 0 })
+    plain("client", operations.lazy.map { positions[$0.process] ?? 0 })
     deltas("call", operations.lazy.map(\.call))
     deltas("length", operations.lazy.map { max(0, ($0.end ?? $0.call - 1) - $0.call + 1) })
     plain("outcome", operations.lazy.map(\.outcome.rawValue))
@@ -132,15 +131,15 @@ struct RunPageData {
   }
 
   private mutating func text(_ name: String, _ values: [String]) {
-    var column = TraceTexts.Column()
+    var column = TraceStrings.Column()
     for value in values { texts.append(value, to: &column) }
     text(name, column)
   }
 
-  private mutating func text(_ name: String, _ column: TraceTexts.Column) {
+  private mutating func text(_ name: String, _ column: TraceStrings.Column) {
     plain(name, column.templates)
     var last = texts.templates.map { template in
-      [Int64](repeating: 0, count: template.utf8.count { $0 == TraceTexts.number || $0 == TraceTexts.hash })
+      [Int64](repeating: 0, count: template.utf8.count { $0 == TraceStrings.number || $0 == TraceStrings.hash })
     }
     var numbers = column.numbers.makeIterator()
     var deltas: [UInt64] = []
@@ -190,17 +189,17 @@ struct RunPageData {
       "nodes": trace?.nodes ?? record.processes.count, "processes": record.processes, "rows": lanes.rows,
       "kinds": trace?.kinds ?? [], "names": trace?.names ?? [], "templates": texts.templates,
       "reasons": DropReason.allCases.map(\.name.description), "focus": [focus.lowerBound, focus.upperBound],
-      // What the page shows first: the state of this process at this moment.
+      // The initial selection: the state of this process at this time.
       "subject": story.subject, "moment": story.moment ?? -1, "columns": columns,
     ]
-    header["faults"] = record.faults.enumerated().map { place, fault in
-      let strikes = record.strikes.filter { $0.fault == place }.map { strike -> [String: Any] in
+    header["faults"] = record.faults.enumerated().map { index, fault in
+      let faultIntervals = record.faultIntervals.filter { $0.fault == index }.map { interval -> [String: Any] in
         [
-          "from": strike.from, "until": strike.until ?? summary.virtualNS, "what": strike.words,
-          "hosts": strike.hosts,
+          "from": interval.from, "until": interval.until ?? summary.virtualNS, "what": interval.action,
+          "hosts": interval.hosts,
         ]
       }
-      return ["name": fault.name, "words": fault.inWords, "strikes": strikes] as [String: Any]
+      return ["name": fault.name, "words": fault.inWords, "strikes": faultIntervals] as [String: Any]
     }
     header["alerts"] = record.alerts?.map {
       ["name": $0.name, "instance": $0.instance ?? "", "from": $0.from, "until": $0.until] as [String: Any]
@@ -214,7 +213,7 @@ struct RunPageData {
         "around": explanation.around.map(Self.line),
       ]
     }
-    // The values above can all be written as JSON. Sorted keys make equal pages equal byte for byte.
+    // All values above are valid JSON. Sorted keys make the output deterministic.
     return Array(try! JSONSerialization.data(withJSONObject: header, options: .sortedKeys))
   }
 

@@ -3,73 +3,74 @@ import FaultlineWorld
 
 extension RunStory {
   /// An event that may help to explain the failure.
-  package struct Turn: Hashable, Sendable {
+  package struct KeyEvent: Hashable, Sendable {
     package var at: Int64
     package var text: String
   }
 
-  /// The first process that a turn mentions. The page shows the state of this process at that time.
-  func subject(of turn: Turn) -> String? {
-    turn.text.split { !$0.isLetter && !$0.isNumber }.lazy.map(String.init).first { record.processes.contains($0) }
+  /// Returns the first process that an event mentions. Selecting the event shows that process's state.
+  func subject(of keyEvent: KeyEvent) -> String? {
+    keyEvent.text.split { !$0.isLetter && !$0.isNumber }.lazy.map(String.init).first { record.processes.contains($0) }
   }
 
-  func findCourse() -> [Turn] {
+  func findKeyEvents() -> [KeyEvent] {
     guard let moment else { return [] }
     let highlights = record.output.lines.filter(\.isHighlighted).map {
-      Turn(at: $0.at.nanoseconds, text: "\(record.processes[$0.process]) logs: \($0.text.prefix(200))")
+      KeyEvent(at: $0.at.nanoseconds, text: "\(record.processes[$0.process]) logs: \($0.text.prefix(200))")
     }
-    var faults = faultTurns.filter { $0.at <= moment }
-    var others = (highlights + roleTurns + linkTurns() + loopTurns).filter { $0.at <= moment }
-    var proof: [Turn] = []
+    var faults = faultEvents.filter { $0.at <= moment }
+    var others = (highlights + roleEvents + linkEvents() + controlLoopEvents).filter { $0.at <= moment }
+    var proof: [KeyEvent] = []
     if let explanation = record.explanation, summary.violations.isEmpty {
       // A history that is not linearizable is explained by operations on its key. Events before the first of these
-      // explain nothing, unless a fault was still acting then.
+      // explain nothing, unless a fault was still active then.
       let earlier = (explanation.order + explanation.around).sorted { $0.call_ns < $1.call_ns }
-      proof = (Self.ends(of: earlier, most: 2 * Self.longest) + [explanation.operation]).map {
-        Turn(at: $0.call_ns, text: $0.text + (lastSender(to: $0.number).map { ", answered by \($0)" } ?? ""))
+      proof = (Self.ends(of: earlier, maxCount: 2 * Self.maxEvents) + [explanation.operation]).map {
+        KeyEvent(at: $0.call_ns, text: $0.text + (lastSender(to: $0.number).map { ", answered by \($0)" } ?? ""))
       }
       let first = proof.map(\.at).min() ?? 0
-      let begin = record.strikes.filter { $0.from < first && first < $0.until ?? .max }.map(\.from).max() ?? first
-      // The cause may also lie before them, as if a crash had left a replica behind.
+      let begin = record.faultIntervals.filter { $0.from < first && first < $0.until ?? .max }.map(\.from).max() ?? first
+      // The cause may also be earlier, for example a crash that left a replica behind.
       let recent = faults.filter { $0.at >= begin }
       faults = recent.isEmpty ? faults.suffix(2) : recent
       others = others.filter { $0.at >= begin }
     }
     others = Self.inOrder(others)
     // Pre-votes are relevant only if no election followed them.
-    if let election = others.lastIndex(where: { $0.text.contains(" leads") || $0.text.contains("stands for") }) {
+    if let election = others.lastIndex(where: { $0.text.contains(" leader") || $0.text.contains("an election") }) {
       others = others.indices.filter { $0 > election || !others[$0].text.contains("starts a pre-vote") }.map {
         others[$0]
       }
     }
-    // No amount of other events displaces the faults or the proof. At equal times faults come first, because they are the cause.
-    faults = Self.inOrder(faults).suffix(proof.isEmpty ? Self.longest / 2 : 2 * Self.longest)
+    // Other events never displace the faults or the proof. At equal times, faults come first because they are the
+    // cause.
+    faults = Self.inOrder(faults).suffix(proof.isEmpty ? Self.maxEvents / 2 : 2 * Self.maxEvents)
     let room = max(
-      Self.longest / 2, (highlights.isEmpty ? Self.longest : 2 * Self.longest) - faults.count - proof.count)
-    var turns = Self.inOrder(faults + others.suffix(room) + proof)
+      Self.maxEvents / 2, (highlights.isEmpty ? Self.maxEvents : 2 * Self.maxEvents) - faults.count - proof.count)
+    var collected = Self.inOrder(faults + others.suffix(room) + proof)
     for violation in summary.violations.prefix(3) {
-      turns.append(
-        Turn(at: violation.atNS, text: "\(violation.invariant) is broken"))
+      collected.append(
+        KeyEvent(at: violation.atNS, text: "\(violation.invariant) is violated"))
     }
-    return turns
+    return collected
   }
 
-  private static let longest = 8
+  private static let maxEvents = 8
 
-  private static func inOrder(_ turns: [Turn]) -> [Turn] {
-    turns.enumerated().sorted { ($0.element.at, $0.offset) < ($1.element.at, $1.offset) }.map(\.element)
+  private static func inOrder(_ collected: [KeyEvent]) -> [KeyEvent] {
+    collected.enumerated().sorted { ($0.element.at, $0.offset) < ($1.element.at, $1.offset) }.map(\.element)
   }
 
-  /// The first and the last elements, if there are too many.
-  private static func ends<Element>(of elements: [Element], most: Int) -> [Element] {
-    elements.count <= most ? elements : elements.prefix(most / 2) + elements.suffix(most / 2)
+  /// Limits the number of elements by dropping those in the middle.
+  private static func ends<Element>(of elements: [Element], maxCount: Int) -> [Element] {
+    elements.count <= maxCount ? elements : elements.prefix(maxCount / 2) + elements.suffix(maxCount / 2)
   }
 
-  /// The sender of the message after which a real process has ended an operation; nil if that is not known.
+  /// Returns the sender of the message that completed a real client's operation, or nil if unknown.
   private func lastSender(to operation: UInt64) -> String? {
     guard !record.output.lines.isEmpty,
       record.operations.contains(where: { $0.number == operation && $0.outcome == .ok }),
-      let trace = record.trace, let end = trace.operations.first(where: { $0.number == operation })?.answeredIn,
+      let trace = record.trace, let end = trace.operations.first(where: { $0.number == operation })?.completedIn,
       end > 0
     else { return nil }
     let last = trace.events[Int(end) - 1]
@@ -80,98 +81,98 @@ extension RunStory {
     return senders.count == 1 ? trace.processes[Int(senders[0])] : nil
   }
 
-  private var faultTurns: [Turn] {
-    record.strikes.flatMap { strike -> [Turn] in
-      let begin = Turn(at: strike.from, text: "↯ \(strike.words)")
-      guard let end = strike.until, end > strike.from else { return [begin] }
-      // An overlapping occurrence of a fault may do the same beyond this moment.
-      let goesOn = record.strikes.contains {
-        $0.words == strike.words && $0.from < end && ($0.until ?? .max) > end
+  private var faultEvents: [KeyEvent] {
+    record.faultIntervals.flatMap { interval -> [KeyEvent] in
+      let begin = KeyEvent(at: interval.from, text: "↯ \(interval.action)")
+      guard let end = interval.until, end > interval.from else { return [begin] }
+      // An overlapping occurrence of the same fault may still be active.
+      let isStillActive = record.faultIntervals.contains {
+        $0.action == interval.action && $0.from < end && ($0.until ?? .max) > end
       }
-      return goesOn ? [begin] : [begin, Turn(at: end, text: "\(strike.words) is over")]
+      return isStillActive ? [begin] : [begin, KeyEvent(at: end, text: "\(interval.action) ends")]
     }
   }
 
-  /// Starts and ends of nodes, and changes of their roles.
-  private var roleTurns: [Turn] {
+  /// Events for node crashes, restarts and role changes.
+  private var roleEvents: [KeyEvent] {
     guard let trace = record.trace else { return [] }
     var now = trace.processes.map { _ in [String: String]() }
-    var turns: [Turn] = []
+    var collected: [KeyEvent] = []
     for (process, at, name, value) in trace.changes(of: ["condition", "role", "term"]) where process < trace.nodes {
       let before = now[process][name]
       now[process][name] = value
       let node = trace.processes[process]
       switch (name, before, value) {
-      case ("condition", "up"?, "down"): turns.append(Turn(at: at, text: "\(node) is down"))
-      case ("condition", "down"?, "up"): turns.append(Turn(at: at, text: "\(node) starts again"))
+      case ("condition", "up"?, "down"): collected.append(KeyEvent(at: at, text: "\(node) is down"))
+      case ("condition", "down"?, "up"): collected.append(KeyEvent(at: at, text: "\(node) restarts"))
       case ("role", "leader"?, _):
-        turns.append(Turn(at: at, text: "\(node) no longer leads"))
-      case ("role", _, "leader"): turns.append(Turn(at: at, text: "\(node) leads"))
+        collected.append(KeyEvent(at: at, text: "\(node) is no longer leader"))
+      case ("role", _, "leader"): collected.append(KeyEvent(at: at, text: "\(node) becomes leader"))
       case ("role", _, "pre-candidate"):
-        turns.append(Turn(at: at, text: "\(node) starts a pre-vote"))
-      case ("role", _, "candidate"): turns.append(Turn(at: at, text: "\(node) stands for election"))
+        collected.append(KeyEvent(at: at, text: "\(node) starts a pre-vote"))
+      case ("role", _, "candidate"): collected.append(KeyEvent(at: at, text: "\(node) starts an election"))
       case ("term", _, let term):
         // A role and its term change in the same event, and the trace lists the role first.
-        if let last = turns.last, last.at == at, last.text.hasPrefix(node), !last.text.contains("term") {
-          turns[turns.count - 1].text += ", term \(term)"
+        if let last = collected.last, last.at == at, last.text.hasPrefix(node), !last.text.contains("term") {
+          collected[collected.count - 1].text += ", term \(term)"
         }
       default: break
       }
       if name == "role", let term = now[process]["term"], value == "leader",
-        !turns[turns.count - 1].text.contains("term")
+        !collected[collected.count - 1].text.contains("term")
       {
-        turns[turns.count - 1].text += ", term \(term)"
+        collected[collected.count - 1].text += ", term \(term)"
       }
     }
-    return turns
+    return collected
   }
 
-  static func aside(_ words: String?) -> String { words.map { " (\($0))" } ?? "" }
+  static func parenthetical(_ words: String?) -> String { words.map { " (\($0))" } ?? "" }
 
-  /// The incidents that control loops diagnosed, with measurements, actions and ends.
-  private var loopTurns: [Turn] {
+  /// Events for the diagnosis, remediation actions and closing of each control loop incident.
+  private var controlLoopEvents: [KeyEvent] {
     summary.incidents.flatMap { incident in
       let what = "\(incident.cause.inWords) of \(incident.subject)"
-      var turns = [
-        Turn(at: incident.atNS, text: "\(incident.node) diagnoses \(what)\(Self.aside(incident.diagnosedBy))")
+      var collected = [
+        KeyEvent(at: incident.atNS, text: "\(incident.node) diagnoses \(what)\(Self.parenthetical(incident.diagnosedBy))")
       ]
-      turns += incident.actions.map {
-        Turn(
+      collected += incident.actions.map {
+        KeyEvent(
           at: $0.atNS,
-          text: "\(incident.node): \($0.remedy) of \($0.subject), \($0.isOpen ? "under way" : $0.outcome)")
+          text: "\(incident.node): \($0.remedy) of \($0.subject), \($0.isOpen ? "in progress" : $0.outcome)")
       }
       if let end = incident.endNS {
-        let early = faultsStillActing(as: incident).map { ", though “\($0)” still acts" }.joined()
-        let how = (incident.isOpen ? "over" : incident.end) + Self.aside(incident.closedBy)
-        turns.append(Turn(at: end, text: "\(incident.node): \(what) is \(how)\(early)"))
+        let early = faultsStillActive(as: incident).map { ", though “\($0)” is still active" }.joined()
+        let how = (incident.isOpen ? "over" : incident.end) + Self.parenthetical(incident.closedBy)
+        collected.append(KeyEvent(at: end, text: "\(incident.node): \(what) is \(how)\(early)"))
       }
-      return turns
+      return collected
     }
   }
 
-  /// How both ends of a link rated it while an incident about it was open, with one turn for each end. A loop measures
-  /// a link only while the link is up, so a link that is considered dead may explain why an incident was closed.
-  private func linkTurns() -> [Turn] {
-    let told = summary.incidents.filter {
+  /// Returns one event per link endpoint that lists its state changes during a link incident. A control loop
+  /// measures a link only while it is up, so a link declared dead may explain why an incident was closed.
+  private func linkEvents() -> [KeyEvent] {
+    let listed = summary.incidents.filter {
       $0.node != $0.subject && ["link_loss", "link_latency"].contains($0.cause)
     }
-    guard !told.isEmpty else { return [] }
-    let verdicts = linkVerdicts(of: Set(told.flatMap { [[$0.node, $0.subject], [$0.subject, $0.node]] }))
-    return told.flatMap { incident in
-      [[incident.node, incident.subject], [incident.subject, incident.node]].compactMap { ends -> Turn? in
+    guard !listed.isEmpty else { return [] }
+    let verdicts = linkVerdicts(of: Set(listed.flatMap { [[$0.node, $0.subject], [$0.subject, $0.node]] }))
+    return listed.flatMap { incident in
+      [[incident.node, incident.subject], [incident.subject, incident.node]].compactMap { ends -> KeyEvent? in
         let span = incident.atNS...max(incident.atNS, incident.endNS ?? .max)
         let checked = (verdicts[ends] ?? []).filter { span.contains($0.at) }
         guard let first = checked.first, let last = checked.last else { return nil }
-        var text = "\(ends[0]) takes its link to \(ends[1]) for \(first.words) of the last 64 hellos lost"
+        var text = "\(ends[0]) declares its link to \(ends[1]) \(first.words) of the last 64 hellos lost"
         for verdict in checked.dropFirst().prefix(3) {
-          text += ", at \(HumanFormat.moment(verdict.at)) for \(verdict.words)"
+          text += ", at \(HumanFormat.moment(verdict.at)) \(verdict.words)"
         }
         if checked.count > 4 { text += ", and so on, \(checked.count) times until \(HumanFormat.moment(last.at))" }
         let falls = zip(checked, checked.dropFirst()).filter { $0.isDead && !$1.isDead && $0.lost > $1.lost }
         if let worst = falls.max(by: { $0.0.lost - $0.1.lost < $1.0.lost - $1.1.lost }) {
-          text += "; while it is taken for dead, what counts as lost falls from \(worst.0.lost) to \(worst.1.lost)"
+          text += "; while it is considered dead, the loss count falls from \(worst.0.lost) to \(worst.1.lost)"
         }
-        return Turn(at: first.at, text: text)
+        return KeyEvent(at: first.at, text: text)
       }
     }
   }
@@ -182,7 +183,7 @@ extension RunStory {
     /// The number of lost hellos among the last 64.
     let lost: Int
 
-    /// `dead with 8`
+    /// The link state and its lost hello count, such as `dead with 8`.
     var words: String { "\(isDead ? "dead" : "alive again") with \(lost)" }
   }
 

@@ -9,28 +9,28 @@ package struct RunStory {
   var summary: RunSummary { record.summary }
 
   /// The last relevant events before the failure, and the failure itself, in order; empty if nothing went wrong.
-  package private(set) var course: [Turn] = []
+  package private(set) var keyEvents: [KeyEvent] = []
 
   package init(_ record: RunRecord) {
     self.record = record
-    course = findCourse()
+    keyEvents = findKeyEvents()
   }
 
-  /// `leader-isolated broke election-safety at 12.437 s on n3: two leaders in term 5.`
-  /// It is never shortened, because it is the only place that names the cause.
+  /// The scenario name and outcome, such as `leader-isolated failed: election-safety violated at 12.437 s on n3:
+  /// two leaders in term 5.` Never truncated, because the cause appears nowhere else.
   package var headline: String { "\(summary.scenario) \(summary.sentence)." }
 
   /// The causes, in one or two sentences each; empty if the run passed.
-  package var why: [String] {
+  package var explanations: [String] {
     guard summary.verdict != .pass else { return [] }
     var sentences: [String] = []
     if let explanation = record.explanation, !headline.contains(explanation.sentence) {
       sentences.append(explanation.sentence.asSentence)
     }
-    for expectation in missed.dropFirst(summary.violations.isEmpty ? 1 : 0) {
-      sentences.append("Also missed: \(expectation.name), \(expectation.detail)".asSentence)
+    for expectation in violatedExpectations.dropFirst(summary.violations.isEmpty ? 1 : 0) {
+      sentences.append("Also violated: \(expectation.name), \(expectation.detail)".asSentence)
     }
-    sentences += missed.compactMap { expectation in
+    sentences += violatedExpectations.compactMap { expectation in
       Self.meanings.first { expectation.name.hasPrefix($0.name) }.map { "“\($0.name.inWords)” counts \($0.words)." }
     }
     sentences += repetitions
@@ -41,9 +41,9 @@ package struct RunStory {
     } else if record.faults.isEmpty {
       sentences.append(faults(before: 0))
     } else {
-      let bit = record.faults.filter { !$0.occurrences.isEmpty }.prefix(5).map { "\($0.name) (\($0.inWords))" }
-      if !bit.isEmpty {
-        sentences.append("What was done to the cluster: \(bit.joined(separator: "; "))".asSentence)
+      let injected = record.faults.filter { !$0.occurrences.isEmpty }.prefix(5).map { "\($0.name) (\($0.inWords))" }
+      if !injected.isEmpty {
+        sentences.append("Injected faults: \(injected.joined(separator: "; "))".asSentence)
       }
     }
     return sentences
@@ -51,13 +51,13 @@ package struct RunStory {
 
   /// Explanations for measures with names that do not say what is counted.
   private static let meanings: [(name: String, words: String)] = [
-    ("thrash", "actions that were done again to the same node within a minute"),
+    ("thrash", "actions repeated on the same node within a minute"),
     ("false_alarms", "diagnoses that no fault explains"),
-    ("wrong_actions", "actions against what no fault explains"),
-    ("incidents_open", "incidents still open a minute after what caused them was over"),
+    ("wrong_actions", "actions for incidents that no fault explains"),
+    ("incidents_open", "incidents still open a minute after their cause ended"),
   ]
 
-  private var missed: [Finding] { summary.expectations.filter { $0.outcome == .violated && $0.name != "safety" } }
+  private var violatedExpectations: [Finding] { summary.expectations.filter { $0.outcome == .violated && $0.name != "safety" } }
 
   /// The most relevant time of a failed run, usually that of the failure; nil if there is none.
   package var moment: Int64? {
@@ -66,12 +66,12 @@ package struct RunStory {
     if let end = record.proof?.end { return RunRecord.moment(end) }
     guard summary.verdict == .violation else { return nil }
     // The first incident that a loop closed too early, or else the first one that was diagnosed a second time.
-    if let early = summary.incidents.first(where: { !faultsStillActing(as: $0).isEmpty }) { return early.endNS }
-    if let again = again.first { return again[1].atNS }
-    return lastHeal ?? longestSilence?.lowerBound
+    if let early = summary.incidents.first(where: { !faultsStillActive(as: $0).isEmpty }) { return early.endNS }
+    if let repeatedIncidents = repeatedIncidents.first { return repeatedIncidents[1].atNS }
+    return lastHeal ?? longestOutage?.lowerBound
   }
 
-  /// What the process did when it violated an invariant. The run ends with this event.
+  /// Describes the event that the process was handling when it violated an invariant. This is the run's last event.
   private var trigger: String? {
     guard let trace = record.trace, let violation = summary.violations.first, let node = violation.node,
       let last = trace.events.last, last.at == violation.atNS,
@@ -79,59 +79,58 @@ package struct RunStory {
     else { return nil }
     switch last.kind {
     case .message where last.detail > 0, .request where last.detail > 0:
-      let place = Int(last.detail) - 1
-      let message = trace.messages[place]
-      let words = trace.words(of: place)
+      let index = Int(last.detail) - 1
+      let message = trace.messages[index]
+      let words = trace.summary(of: index)
       let kind = trace.kinds[Int(message.kind)]
       let sender = trace.processes[Int(message.from)]
       let waited = message.outcome == .waited
-      return "It happened as \(node) took in \(kind) from \(sender)\(words.isEmpty ? "" : " (\(words))"), "
-        + "sent at \(HumanFormat.moment(trace.sentAt(place)))"
-        + "\(waited ? ", which had waited there since \(HumanFormat.moment(trace.endedAt(place)))" : "")."
-    case .timer: return "It happened as a timer of \(node) fired."
-    case .sync: return "It happened as a sync of \(node) ended."
-    case .start: return "It happened as \(node) started."
+      return "The violation occurred when \(node) handled \(kind) from \(sender)\(words.isEmpty ? "" : " (\(words))"), "
+        + "sent at \(HumanFormat.moment(trace.sentAt(index)))"
+        + "\(waited ? ", queued since \(HumanFormat.moment(trace.endedAt(index)))" : "")."
+    case .timer: return "The violation occurred when a timer of \(node) fired."
+    case .sync: return "The violation occurred when a sync of \(node) ended."
+    case .start: return "The violation occurred when \(node) started."
     default: return nil
     }
   }
 
-  /// The process that the page shows first: the one that violated an invariant, that closed an incident too early or
-  /// diagnosed it again, or that is named in a missed expectation; empty if there is none.
+  /// The process that the report selects initially: the one that violated an invariant, closed an incident too
+  /// early, diagnosed it again, or is named in a violated expectation. Empty if there is none.
   package var subject: String {
     if let node = summary.violations.first?.node { return node }
-    if let early = summary.incidents.first(where: { !faultsStillActing(as: $0).isEmpty }) { return early.node }
-    if let again = again.first { return again[0].node }
-    let words = missed.flatMap { $0.detail.split { !$0.isLetter && !$0.isNumber } }.map(String.init)
+    if let early = summary.incidents.first(where: { !faultsStillActive(as: $0).isEmpty }) { return early.node }
+    if let repeatedIncidents = repeatedIncidents.first { return repeatedIncidents[0].node }
+    let words = violatedExpectations.flatMap { $0.detail.split { !$0.isLetter && !$0.isNumber } }.map(String.init)
     return words.first { record.processes.contains($0) } ?? ""
   }
 
-  // MARK: Loops
+  // MARK: Control loops
 
   /// Incidents with the same cause and subject that the same node diagnosed more than once, in the order of their
   /// second diagnosis.
-  private var again: [[RunSummary.Incident]] {
+  private var repeatedIncidents: [[RunSummary.Incident]] {
     summary.incidents.grouped { [$0.node, $0.cause, $0.subject] }.map(\.elements).filter { $0.count > 1 }
       .sorted { $0[1].atNS < $1[1].atNS }
   }
 
-  /// Incidents that were diagnosed repeatedly, one sentence for each: `n3 diagnosed link loss of n4 5 times (at 23.823
-  /// s, …), and 4 times took it to be over while “…” still acted.`
+  /// One sentence for each incident that was diagnosed repeatedly, with its times, actions and premature closes.
   private var repetitions: [String] {
     guard summary.violations.isEmpty, record.explanation == nil else { return [] }
-    return again.prefix(3).map { group in
+    return repeatedIncidents.prefix(3).map { group in
       let first = group[0]
       let count = group.count
       let times = group.prefix(4).map { HumanFormat.moment($0.atNS) }.joined(separator: ", ")
-      let deeds = Set(group.flatMap(\.actions).map(\.remedy)).sorted()
+      let actionNames = Set(group.flatMap(\.actions).map(\.remedy)).sorted()
       var sentence =
         "\(first.node) diagnosed \(first.cause.inWords) of \(first.subject) \(count) times (at \(times)\(count > 4 ? ", …" : ""))"
-      if !deeds.isEmpty { sentence += ", did \(Self.list(deeds))" }
+      if !actionNames.isEmpty { sentence += ", applied \(Self.list(actionNames))" }
       var early: [String: Int] = [:]
       for incident in group {
-        for name in faultsStillActing(as: incident) { early[name, default: 0] += 1 }
+        for name in faultsStillActive(as: incident) { early[name, default: 0] += 1 }
       }
       for (name, times) in early.sorted(by: { $0.key < $1.key }) {
-        sentence += ", and \(times == 1 ? "once" : "\(times) times") took it to be over while “\(name)” still acted"
+        sentence += ", and \(times == 1 ? "once" : "\(times) times") closed it while “\(name)” was still active"
       }
       return sentence + "."
     }
@@ -139,27 +138,27 @@ package struct RunStory {
 
   /// The names of the faults on the hosts of an incident that were still active when the incident was closed. Incidents
   /// about a dead node are excluded, because they are closed when other nodes have taken over.
-  func faultsStillActing(as incident: RunSummary.Incident) -> [String] {
+  func faultsStillActive(as incident: RunSummary.Incident) -> [String] {
     guard incident.isTrue, incident.end == "closed", let end = incident.endNS, incident.cause != "node_down" else {
       return []
     }
-    return acting(on: [incident.node, incident.subject], at: end)
+    return activeFaults(on: [incident.node, incident.subject], at: end)
   }
 
   /// The names of the faults that affect any of these hosts at this moment.
-  private func acting(on names: [String], at moment: Int64) -> [String] {
+  private func activeFaults(on names: [String], at moment: Int64) -> [String] {
     let hosts = Set(names.compactMap { record.processes.firstIndex(of: $0) })
-    let acting = record.strikes.filter {
+    let activeFaults = record.faultIntervals.filter {
       $0.from <= moment && ($0.until ?? .max) > moment && !hosts.isDisjoint(with: $0.hosts)
     }
-    return acting.map(\.fault).distinct.map { record.faults[$0].name }
+    return activeFaults.map(\.fault).distinct.map { record.faults[$0].name }
   }
 
   /// The end of the last fault that ended before the run did.
-  private var lastHeal: Int64? { record.strikes.compactMap(\.until).filter { $0 < summary.virtualNS }.max() }
+  private var lastHeal: Int64? { record.faultIntervals.compactMap(\.until).filter { $0 < summary.virtualNS }.max() }
 
   /// The longest period in which no operation succeeded; nil if there were no operations.
-  private var longestSilence: Range<Int64>? {
+  private var longestOutage: Range<Int64>? {
     let times = record.operations.filter { $0.outcome == .ok }.compactMap(\.end).sorted()
     guard let first = record.operations.first?.call else { return nil }
     // Sorted, because the times may be out of order if the files belong to different runs.
@@ -167,10 +166,10 @@ package struct RunStory {
     return zip(bounds, bounds.dropFirst()).map { $0..<$1 }.max { $0.count < $1.count }
   }
 
-  /// The initial time window of the page: at most about 160 messages before the relevant moment, and 60 after it.
+  /// The initial time window of the report: at most about 160 messages before the relevant moment, and 60 after it.
   package var focus: Range<Int64> {
     let end = max(1, record.trace?.end.nanoseconds ?? summary.virtualNS)
-    let moment = min(max(0, moment ?? record.strikes.first?.from ?? 0), end)
+    let moment = min(max(0, moment ?? record.faultIntervals.first?.from ?? 0), end)
     var window = max(0, moment - end / 50)..<min(end, moment + end / 100 + 1)
     if let trace = record.trace, trace.messages.count > 0 {
       let next = (0..<trace.messages.count).partitioningIndex { trace.sentAt($0) > moment }
@@ -180,11 +179,11 @@ package struct RunStory {
       let until = next + 60 < trace.messages.count ? trace.sentAt(next + 60) : end
       window = near..<min(window.upperBound, max(until, moment + 1))
     }
-    // The events of `course` in the last second are included, unless there are too many messages to draw.
-    if let turn = course.first(where: { moment - $0.at <= 1_000_000_000 })?.at, turn < window.lowerBound,
-      isNear(turn, moment)
+    // Include the key events of the last second, unless there are too many messages to render.
+    if let keyEvent = keyEvents.first(where: { moment - $0.at <= 1_000_000_000 })?.at, keyEvent < window.lowerBound,
+      isNear(keyEvent, moment)
     {
-      window = max(0, turn - (moment - turn) / 10)..<window.upperBound
+      window = max(0, keyEvent - (moment - keyEvent) / 10)..<window.upperBound
     }
     return window.isEmpty ? max(0, window.lowerBound - 1)..<(window.lowerBound + 1) : window
   }
@@ -196,20 +195,20 @@ package struct RunStory {
       < 1_200
   }
 
-  // MARK: The cluster at a moment
+  // MARK: Cluster state
 
-  /// `At 12.437 s n1 was leader of term 5, n2 was follower of term 4 and n3 was down.`
+  /// Describes the nodes' roles at a time, such as `At 12.437 s n1 was leader of term 5 and n2 was down.`
   private func roles(at moment: Int64) -> String? {
     guard let trace = record.trace else { return nil }
-    let scene = trace.scene(at: moment)
+    let visibleState = trace.visibleState(at: moment)
     let states = (0..<trace.nodes).map { node -> (who: String, what: String) in
-      var scene = scene[node]
+      var visibleState = visibleState[node]
       // Clock errors and leases are mentioned only for nodes that violated an invariant.
       if !summary.violations.contains(where: { $0.node == trace.processes[node] }) {
-        scene["clock"] = nil
-        scene["lease"] = nil
+        visibleState["clock"] = nil
+        visibleState["lease"] = nil
       }
-      return (trace.processes[node], Self.role(scene))
+      return (trace.processes[node], Self.role(visibleState))
     }
     let groups = states.filter { !$0.what.isEmpty }.grouped(by: \.what)
     guard !groups.isEmpty, groups.count <= 12 else { return nil }
@@ -223,7 +222,7 @@ package struct RunStory {
   }
 
   private static func plural(_ what: String) -> String {
-    if what.hasSuffix("by its own account") { return what.replacing("by its own", with: "by their own") }
+    if what.hasSuffix("(self-reported)") { return what }
     if what == "leader" { return "leaders at the same time" }
     for role in ["follower", "candidate"] {
       if let range = what.firstRange(of: role) {
@@ -233,16 +232,16 @@ package struct RunStory {
     return what
   }
 
-  /// `leader of term 5`, `down`, `paused, follower of term 3`; empty if the process is up and has no role.
-  private static func role(_ scene: [String: String]) -> String {
-    let condition = scene["condition"] ?? "down"
+  /// Describes a process state, such as `paused, follower of term 3`. Empty if the process is up and has no role.
+  private static func role(_ visibleState: [String: String]) -> String {
+    let condition = visibleState["condition"] ?? "down"
     if condition == "down" { return "down" }
-    var role = scene["role"] ?? scene["mode"].map { "\($0) by its own account" } ?? ""
-    if let term = scene["term"], !role.isEmpty { role += " of term \(term)" }
-    if let incidents = scene["incidents"] { role += ", with \(incidents)" }
+    var role = visibleState["role"] ?? visibleState["mode"].map { "\($0) (self-reported)" } ?? ""
+    if let term = visibleState["term"], !role.isEmpty { role += " of term \(term)" }
+    if let incidents = visibleState["incidents"] { role += ", with \(incidents)" }
     let parts = (condition == "up" ? [] : [condition]) + (role.isEmpty ? [] : [role])
-    let clock = scene["clock"].map { ", its clock \($0)" } ?? ""
-    let lease = scene["lease"].map { ", its lease \($0)" } ?? ""
+    let clock = visibleState["clock"].map { ", its clock \($0)" } ?? ""
+    let lease = visibleState["lease"].map { ", its lease \($0)" } ?? ""
     return parts.isEmpty ? "" : parts.joined(separator: ", ") + clock + lease
   }
 
@@ -252,50 +251,49 @@ package struct RunStory {
       $0.1.split(separator: "\n").count
     }
     let fixed = choices.map {
-      " \(HumanFormat.count(UInt64($0), "choice")) of chance \($0 == 1 ? "is" : "are") fixed by the scenario."
+      " \(HumanFormat.count(UInt64($0), "random choice")) \($0 == 1 ? "is" : "are") pinned by the scenario."
     }
     guard !record.faults.isEmpty else { return "No fault was injected in this run.\(fixed ?? "")" }
-    let strikes = strikes(until: moment)
-    // Faults on the subject come first; otherwise they are in the order of their beginnings.
-    let acting = strikes.filter { $0.until.map { $0 >= moment } ?? true }
-    let ranked = acting.filter { $0.hosts.contains(subject) } + acting.filter { !$0.hosts.contains(subject) }
+    let faultIntervals = faultIntervals(until: moment)
+    // List faults on the subject first, then by start time.
+    let activeFaults = faultIntervals.filter { $0.until.map { $0 >= moment } ?? true }
+    let ranked = activeFaults.filter { $0.hosts.contains(subject) } + activeFaults.filter { !$0.hosts.contains(subject) }
     var sentence =
-      acting.isEmpty
-      ? "No fault acted at that moment"
-      : "Acting then: "
-        + ranked.map { strike in
-          let end = strike.until.map { " until \(HumanFormat.moment($0))" } ?? ""
-          return "\(strike.name) since \(HumanFormat.moment(strike.from))\(end)"
+      activeFaults.isEmpty
+      ? "No fault was active at that time"
+      : "Active faults: "
+        + ranked.map { interval in
+          let end = interval.until.map { " until \(HumanFormat.moment($0))" } ?? ""
+          return "\(interval.name) since \(HumanFormat.moment(interval.from))\(end)"
         }.joined(separator: "; ")
-    let over = strikes.filter { ($0.until ?? .max) < moment }.sorted { $0.until! > $1.until! }
+    let over = faultIntervals.filter { ($0.until ?? .max) < moment }.sorted { $0.until! > $1.until! }
     if !over.isEmpty {
-      let told = over.prefix(3).map { strike in
-        let from = HumanFormat.moment(strike.from)
-        let until = HumanFormat.moment(strike.until!)
-        let time = strike.until == strike.from ? "at \(from)" : "from \(from) to \(until)"
-        return "\(strike.name) \(time), which had ended \(HumanFormat.duration(moment - strike.until!)) before"
+      let listed = over.prefix(3).map { interval in
+        let from = HumanFormat.moment(interval.from)
+        let until = HumanFormat.moment(interval.until!)
+        let time = interval.until == interval.from ? "at \(from)" : "from \(from) to \(until)"
+        return "\(interval.name) \(time), which had ended \(HumanFormat.duration(moment - interval.until!)) before"
       }
-      sentence += ". Before that: " + told.joined(separator: "; ")
+      sentence += ". Before that: " + listed.joined(separator: "; ")
       if over.count > 3 { sentence += "; and \(over.count - 3) earlier" }
     }
     return sentence + "."
   }
 
-  /// The occurrences of faults that began until this moment, with what they did and to whom. Overlapping ones that did
-  /// the same are merged.
-  private func strikes(until moment: Int64) -> [(name: String, hosts: [String], from: Int64, until: Int64?)] {
-    let strikes = record.strikes.filter { $0.from <= moment }.enumerated().sorted {
+  /// Returns the fault occurrences that started by the given time, merging identical ones that overlap.
+  private func faultIntervals(until moment: Int64) -> [(name: String, hosts: [String], from: Int64, until: Int64?)] {
+    let faultIntervals = record.faultIntervals.filter { $0.from <= moment }.enumerated().sorted {
       ($0.element.from, $0.offset) < ($1.element.from, $1.offset)
     }
     var merged: [(name: String, hosts: [String], from: Int64, until: Int64?)] = []
-    for (_, strike) in strikes {
-      let hosts = strike.hosts.map { record.processes[$0] }
-      let isSaid = hosts.count > 8 || hosts.allSatisfy { strike.words.contains($0) }
-      let name = "“\(strike.words)”" + (isSaid ? "" : " (\(hosts.joined(separator: ", ")))")
-      if let place = merged.lastIndex(where: { $0.name == name && ($0.until ?? .max) >= strike.from }) {
-        if let end = merged[place].until { merged[place].until = strike.until.map { max($0, end) } }
+    for (_, interval) in faultIntervals {
+      let hosts = interval.hosts.map { record.processes[$0] }
+      let omitsHosts = hosts.count > 8 || hosts.allSatisfy { interval.action.contains($0) }
+      let name = "“\(interval.action)”" + (omitsHosts ? "" : " (\(hosts.joined(separator: ", ")))")
+      if let index = merged.lastIndex(where: { $0.name == name && ($0.until ?? .max) >= interval.from }) {
+        if let end = merged[index].until { merged[index].until = interval.until.map { max($0, end) } }
       } else {
-        merged.append((name, hosts, strike.from, strike.until))
+        merged.append((name, hosts, interval.from, interval.until))
       }
     }
     return merged

@@ -3,7 +3,7 @@ import FaultlinePrimitives
 import FaultlineReports
 import FaultlineWorld
 
-/// The lower half of a run's page: expectations, faults, incidents, measures, messages and the scenario.
+/// The tables of a run's HTML report: expectations, faults, incidents, measures, messages and the scenario.
 struct RunTables {
   private let record: RunRecord
   private var summary: RunSummary { record.summary }
@@ -28,12 +28,12 @@ struct RunTables {
   private typealias Cell = Markup.Cell
 
   private func table(
-    _ html: inout Markup, _ title: String, _ id: StaticString, heads: [String], numbers: Set<Int> = [],
+    _ html: inout Markup, _ title: String, _ id: StaticString, headers: [String], numbers: Set<Int> = [],
     rows: [[Cell]]
   ) {
     html += "<section id=\"\(id)\">\n"
     html.element("h2", title)
-    html.table(heads: heads, numbers: numbers, rows: rows)
+    html.table(headers: headers, numbers: numbers, rows: rows)
     html += "</section>\n"
   }
 
@@ -43,14 +43,14 @@ struct RunTables {
     let rows: [[Cell]] = summary.marks.filter { MarkCount.isProperty($0.name) }.map {
       [.text($0.count > 0 ? "✓ reached" : "? not reached"), .text($0.name)]
     }
-    if !rows.isEmpty { table(&html, "The programs' own assertions", "assertions", heads: [], rows: rows) }
+    if !rows.isEmpty { table(&html, "Program assertions", "assertions", headers: [], rows: rows) }
   }
 
   private func expectations(_ html: inout Markup) {
     guard !summary.expectations.isEmpty || !summary.violations.isEmpty else { return }
     var rows: [[Cell]] = summary.violations.map { violation in
       [
-        .text("✗ broken"), .text(violation.invariant), .moment(violation.atNS),
+        .text("✗ violated"), .text(violation.invariant), .moment(violation.atNS),
         .text(
           [
             violation.node.map { "on \($0)" } ?? "",
@@ -59,41 +59,41 @@ struct RunTables {
           .filter { !$0.isEmpty }.joined(separator: ": ")),
       ]
     }
-    // The violated invariants already say that `safety` was missed.
+    // The violated invariants already imply that `safety` was violated.
     let others = summary.expectations.filter { $0.name != "safety" || summary.violations.isEmpty }
     rows += others.map { expectation in
       let verdict =
         switch expectation.outcome {
-        case .held: "✓ held"
-        case .violated: "✗ missed"
-        case .inconclusive: "? not judged"
+        case .passed: "✓ passed"
+        case .violated: "✗ violated"
+        case .inconclusive: "? not checked"
         }
       return [.text(verdict), .text(expectation.name), .text(""), .text(expectation.detail)]
     }
-    table(&html, "What was expected", "expectations", heads: [], rows: rows)
+    table(&html, "Expectations", "expectations", headers: [], rows: rows)
   }
 
   private func faults(_ html: inout Markup) {
     guard !record.faults.isEmpty else { return }
-    let rows: [[Cell]] = record.faults.enumerated().map { place, fault in
-      let strikes = record.strikes.filter { $0.fault == place }.map { strike in
-        let hosts = strike.hosts.map { record.processes[$0] }
+    let rows: [[Cell]] = record.faults.enumerated().map { index, fault in
+      let faultIntervals = record.faultIntervals.filter { $0.fault == index }.map { interval in
+        let hosts = interval.hosts.map { record.processes[$0] }
         let who =
-          !fault.name.hasPrefix(strike.words)
-          ? " \(strike.words)"
+          !fault.name.hasPrefix(interval.action)
+          ? " \(interval.action)"
           : hosts.isEmpty ? "" : hosts.count > 6 ? " \(hosts.count) hosts" : " \(hosts.joined(separator: ", "))"
-        let until = strike.until.map { $0 == strike.from ? "" : " to \(HumanFormat.moment($0))" } ?? " to the end"
-        return (strike.from, until + who)
+        let until = interval.until.map { $0 == interval.from ? "" : " to \(HumanFormat.moment($0))" } ?? " to the end"
+        return (interval.from, until + who)
       }
       return [
         .text("\(fault.id)"), .text(fault.name), .text(fault.hadEffect ? "had an effect" : "had no effect"),
-        .moments(strikes),
+        .moments(faultIntervals),
         .text(fault.inWords),
       ]
     }
     table(
-      &html, "What was done to the cluster", "faults",
-      heads: ["", "fault", "", "when, and on whom", "what it did"], rows: rows)
+      &html, "Injected faults", "faults",
+      headers: ["", "fault", "", "time and target", "effects"], rows: rows)
   }
 
   private func incidents(_ html: inout Markup) {
@@ -101,11 +101,11 @@ struct RunTables {
     let rows: [[Cell]] = summary.incidents.map { incident in
       let actions = incident.actions.map { action in
         let whose = action.subject == incident.subject ? "" : " \(action.subject)"
-        return (action.atNS, " \(action.remedy)\(whose): \(action.isOpen ? "under way" : action.outcome)")
+        return (action.atNS, " \(action.remedy)\(whose): \(action.isOpen ? "in progress" : action.outcome)")
       }
       let length = incident.endNS.map { " after \(HumanFormat.duration($0 - incident.atNS))" } ?? ""
       let handOver = incident.handedOver.map { ["handed over \($0)"] } ?? []
-      let early = story.faultsStillActing(as: incident).map { "✗ while “\($0)” still acted" }
+      let early = story.faultsStillActive(as: incident).map { "✗ while “\($0)” was still active" }
       return [
         .moment(incident.atNS), .text(incident.node),
         .lines(["\(incident.cause.inWords) of \(incident.subject)", incident.diagnosedBy ?? ""]),
@@ -114,8 +114,8 @@ struct RunTables {
       ]
     }
     table(
-      &html, "What the loops found and did", "incidents",
-      heads: ["diagnosed", "by", "what", "true?", "actions", "how it ended"], rows: rows)
+      &html, "Control loop incidents", "incidents",
+      headers: ["diagnosed", "by", "cause", "true positive?", "actions", "outcome"], rows: rows)
   }
 
   private func measures(_ html: inout Markup) {
@@ -130,21 +130,21 @@ struct RunTables {
       "\($0.name.inWords) \(HumanFormat.figure($0[.mean], unit: $0.unit))"
     }
     html.element("section id=\"measures\"") { html in
-      html.element("h2", "What was measured")
+      html.element("h2", "Measures")
       if !single.isEmpty { html.element("p", single.joined(separator: " · ")) }
       guard !rows.isEmpty else { return }
       html.table(
-        heads: ["", "count", "median", "90 %", "99 %", "most", "median, 90 %, 99 %, most"],
+        headers: ["", "count", "median", "p90", "p99", "max", "median, p90, p99, max"],
         numbers: [1, 2, 3, 4, 5], rows: rows)
     }
   }
 
   /// A bar from zero to the maximum, with marks at the percentiles.
   private static func range(_ measure: Measure) -> Markup {
-    let most = measure[.max]
-    guard most > 0 else { return "" }
+    let maximum = measure[.max]
+    guard maximum > 0 else { return "" }
     func x(_ statistic: Statistic) -> String {
-      String((max(0, min(1, measure[statistic] / most)) * 1_600).rounded() / 10)
+      String((max(0, min(1, measure[statistic] / maximum)) * 1_600).rounded() / 10)
     }
     return """
       <svg width="166" height="14" role="img" aria-label="\(measure.name)">\
@@ -161,7 +161,7 @@ struct RunTables {
       let kind = Int(message.kind)
       if message.isCopy { sums[kind].copies += 1 } else { sums[kind].sent += 1 }
       switch message.outcome {
-      case .underWay: break
+      case .inFlight: break
       case .delivered, .waited: sums[kind].arrived += 1
       case .lost: sums[kind].lost += 1
       }
@@ -173,7 +173,7 @@ struct RunTables {
         + [sum.sent, sum.arrived, sum.lost, sum.copies].map { .text(HumanFormat.count(UInt64($0))) }
     }
     table(
-      &html, "Messages", "messages", heads: ["kind", "sent", "arrived", "lost", "copies made"],
+      &html, "Messages", "messages", headers: ["kind", "sent", "arrived", "lost", "duplicates"],
       numbers: [1, 2, 3, 4], rows: rows)
   }
 
@@ -181,7 +181,7 @@ struct RunTables {
     guard !record.scenario.isEmpty else { return }
     html.element("section id=\"scenario\"") { html in
       html.element("details") { html in
-        html.element("summary", "The scenario, with every default")
+        html.element("summary", "Scenario, including defaults")
         html.element("pre", record.scenario)
       }
     }

@@ -2,7 +2,7 @@ import FaultlinePrimitives
 import FaultlineReports
 import FaultlineWorld
 
-/// A run in at most 40 lines, for terminals and CI logs.
+/// A text report of a run in at most 40 lines, for terminals and CI logs.
 package struct RunText {
   private let record: RunRecord
   private let story: RunStory
@@ -15,32 +15,32 @@ package struct RunText {
 
   package var text: String {
     var lines = [story.headline]
-    lines += story.why.map { "  \($0)" }
+    lines += story.explanations.map { "  \($0)" }
     lines += lanes
     lines += before
     lines += record.summary.incidents.prefix(4).map { incident in
-      let deeds = incident.actions.map(\.remedy).joined(separator: ", ")
+      let actionNames = incident.actions.map(\.remedy).joined(separator: ", ")
       return "  ✚ \(HumanFormat.moment(incident.atNS)) \(incident.node): \(incident.cause) of \(incident.subject)"
-        + "\(RunStory.aside(incident.diagnosedBy))\(deeds.isEmpty ? "" : " — \(deeds)")"
-        + ", \(incident.end)\(RunStory.aside(incident.closedBy))"
+        + "\(RunStory.parenthetical(incident.diagnosedBy))\(actionNames.isEmpty ? "" : " — \(actionNames)")"
+        + ", \(incident.end)\(RunStory.parenthetical(incident.closedBy))"
     }
-    lines += record.lacking.prefix(3).map { "  ? \($0)" }
+    lines += record.omissions.prefix(3).map { "  ? \($0)" }
     if !record.summary.replay.isEmpty { lines.append("  replay: \(record.summary.replay)") }
     // If lines are left out, the text says how many.
     if lines.count > 40 {
-      lines = Array(lines.prefix(38)) + ["  … \(lines.count - 39) lines more are on the page"] + lines.suffix(1)
+      lines = Array(lines.prefix(38)) + ["  … \(lines.count - 39) more lines are in the HTML report"] + lines.suffix(1)
     }
     // A name that contains a line feed must not add lines.
-    return lines.map { $0.harmlessLine + "\n" }.joined()
+    return lines.map { $0.sanitizedLine + "\n" }.joined()
   }
 
-  /// One line for each node, with one character for each part of the run. A line of ↯ shows when faults were active.
+  /// One line for each node, with one character for each time slice. A line of ↯ shows when faults were active.
   private var lanes: [String] {
     guard let trace = record.trace, trace.nodes <= 16 else { return [] }
     let end = max(1, trace.end.nanoseconds)
     let moments = (0...width).map { end / Int64(width) * Int64($0) }
     let faults = zip(moments, moments.dropFirst()).map { from, until in
-      record.strikes.contains { $0.from < until && ($0.until ?? end) >= from } ? "↯" : "·"
+      record.faultIntervals.contains { $0.from < until && ($0.until ?? end) >= from } ? "↯" : "·"
     }
     let lanes = Lanes(record).all.prefix(trace.nodes).enumerated().map { node, lane in
       let cells = moments.dropFirst().map { moment in Self.letter(lane.role.last { $0.from <= moment }) }
@@ -49,7 +49,7 @@ package struct RunText {
     }
     let key =
       trace.names.contains("role")
-      ? "L leads, f follows, c stands for election, x down, = paused"
+      ? "L leader, f follower, c candidate, x down, = paused"
       : "x down, = paused, d degraded, ! critical, r recovering"
     return ["", "        " + faults.joined() + "  faults"] + lanes
       + ["        0 s … \(HumanFormat.moment(end)); \(key)"]
@@ -60,8 +60,8 @@ package struct RunText {
     "recovering": "r",
   ]
 
-  private static func letter(_ piece: Lanes.Piece?) -> Character {
-    (piece?.kind ?? "down").split(separator: " ").lazy.compactMap { letters[$0] }.first ?? "-"
+  private static func letter(_ segment: Lanes.Segment?) -> Character {
+    (segment?.kind ?? "down").split(separator: " ").lazy.compactMap { letters[$0] }.first ?? "-"
   }
 
   /// The last messages that were delivered to the node with the violation.
@@ -70,16 +70,16 @@ package struct RunText {
       let process = trace.processes.firstIndex(of: node)
     else { return [] }
     var last: [Int] = []
-    for (place, message) in trace.messages.enumerated().reversed() where last.count < 6 {
-      if message.to == Int32(process), message.outcome == .delivered { last.append(place) }
+    for (index, message) in trace.messages.enumerated().reversed() where last.count < 6 {
+      if message.to == Int32(process), message.outcome == .delivered { last.append(index) }
     }
     guard !last.isEmpty else { return [] }
-    return ["  The last that \(node) heard:"]
-      + last.reversed().map { place in
-        let message = trace.messages[place]
+    return ["  Last messages received by \(node):"]
+      + last.reversed().map { index in
+        let message = trace.messages[index]
         let kind = trace.kinds[Int(message.kind)]
         let from = trace.processes[Int(message.from)]
-        return "    \(HumanFormat.moment(trace.endedAt(place))) \(kind) from \(from): \(trace.words(of: place))"
+        return "    \(HumanFormat.moment(trace.endedAt(index))) \(kind) from \(from): \(trace.summary(of: index))"
       }
   }
 }

@@ -1,10 +1,10 @@
 import FaultlinePrimitives
 
-/// Writes SVG for the style sheet of the pages.
+/// Builds SVG that uses the CSS classes of the report style sheet.
 package struct SVGText {
   private var text: Markup
 
-  /// - Parameter style: a style sheet; empty if the drawing is part of a page.
+  /// Starts an SVG document. `style` is the CSS to embed, or empty if the SVG is inlined in a report.
   package init(width: Double, height: Double, title: String, style: String) {
     text = """
       <svg xmlns="http://www.w3.org/2000/svg" width="\(width)" height="\(height)" viewBox="0 0 \(width) \(height)" \
@@ -39,7 +39,7 @@ package struct SVGText {
     text += "<path class=\"cross\" d=\"M\(x - 3.5) \(y - 3.5)l7 7m0 -7l-7 7\"/>\n"
   }
 
-  /// The head of an arrow.
+  /// Draws an arrowhead at `to`.
   mutating func head(_ kind: String, from: (Double, Double), to: (Double, Double)) {
     let dx = to.0 - from.0
     let dy = to.1 - from.1
@@ -53,7 +53,7 @@ package struct SVGText {
     text += "<path class=\"head \(kind)\" d=\"M\(wing(1))L\(to.0) \(to.1)L\(wing(-1))\"/>\n"
   }
 
-  /// - Parameter hue: the number of the color, modulo 8.
+  /// Draws a closed polygon. `hue` is a palette index, modulo 8.
   package mutating func shape(_ kind: String, _ points: [(Double, Double)], hue: Int, title: String) {
     path(kind, points, hue: hue, title: title, end: "Z")
   }
@@ -62,7 +62,7 @@ package struct SVGText {
     _ kind: String, _ points: [(Double, Double)], hue: Int, title: String, end: Markup = ""
   ) {
     var line: Markup = ""
-    for (place, point) in points.enumerated() { line += "\(place == 0 ? "M" : "L")\(point.0) \(point.1)" }
+    for (index, point) in points.enumerated() { line += "\(index == 0 ? "M" : "L")\(point.0) \(point.1)" }
     curve(kind, "\(line)\(end)", hue, title)
   }
 
@@ -83,8 +83,8 @@ package struct SVGText {
       "<path class=\"\(kind)\" style=\"--hue:var(--term-\(hue % 8))\" d=\"\(line)\"><title>\(title)</title></path>\n"
   }
 
-  /// Horizontal lines for shares, with their labels on the left.
-  package mutating func shares(
+  /// Draws horizontal grid lines with labels on the left.
+  package mutating func gridLines(
     _ marks: [(share: Double, word: String)] = [(0, "0"), (0.5, "50 %"), (1, "100 %")], from left: Double,
     to right: Double, gap: Double = 4, y: (Double) -> Double
   ) {
@@ -94,7 +94,7 @@ package struct SVGText {
     }
   }
 
-  /// A time axis with marks at round intervals.
+  /// Draws a time axis with ticks at round intervals.
   mutating func scale(from: Int64, until: Int64, left: Double, width: Double, y: Double) {
     let span = max(1, until - from)
     let rough = max(1, span / 8)
@@ -112,11 +112,11 @@ package struct SVGText {
 }
 
 extension [Double] {
-  /// The cumulative distribution of ascending values: each value with the share of those up to it.
+  /// Returns the empirical cumulative distribution of sorted values.
   ///
-  /// - Parameter most: the number of points beyond which a drawing could not show them all.
-  package func cumulative(most: Int) -> [(value: Double, share: Double)] {
-    let points = Swift.min(count, most)
+  /// - Parameter maxPoints: the maximum number of points to return.
+  package func cumulative(maxPoints: Int) -> [(value: Double, share: Double)] {
+    let points = Swift.min(count, maxPoints)
     return (1...points).map { point in
       let rank = (count * point + points - 1) / points
       return (self[rank - 1], Double(rank) / Double(count))

@@ -10,47 +10,47 @@ package struct SpacetimeDrawing {
   private let gap = 52.0
   /// The maximum number of messages that are drawn. If there are more, only the first are drawn, and the drawing says
   /// so.
-  package static let most = 2_000
+  package static let maxMessages = 2_000
 
   package init(_ record: RunRecord, window: Range<Int64>) {
     self.record = record
     self.window = window
   }
 
-  /// - Parameter alone: whether to include the style sheet that a page would provide.
-  package func svg(alone: Bool) -> String { markup(alone: alone).text }
+  /// Renders the SVG. If `standalone` is true, embeds the style sheet that the HTML report would provide.
+  package func svg(standalone: Bool) -> String { markup(standalone: standalone).text }
 
-  func markup(alone: Bool) -> Markup {
+  func markup(standalone: Bool) -> Markup {
     guard let trace = record.trace else { return "" }
     let rows = rows(trace)
-    let places = Dictionary(uniqueKeysWithValues: rows.enumerated().map { ($1, $0) })
+    let positions = Dictionary(uniqueKeysWithValues: rows.enumerated().map { ($1, $0) })
     let bottom = 22 + Double(max(0, rows.count - 1)) * gap + 20
     var svg = SVGText(
       width: width, height: bottom + 30,
       title: "Messages of \(record.summary.scenario), seed \(record.summary.seed)",
-      style: alone ? PageFrame.style : "")
-    for (place, process) in rows.enumerated() {
-      let y = y(place)
+      style: standalone ? PageFrame.style : "")
+    for (index, process) in rows.enumerated() {
+      let y = y(index)
       svg.text(trace.processes[process], "label", x: 4, y: y + 4)
       svg.line("life", from: (left, y), to: (width - 14, y))
     }
     var drawn = 0
     var left = 0
-    for (place, message) in trace.messages.enumerated() {
-      let sent = trace.sentAt(place)
-      let ends = trace.endedAt(place)
+    for (index, message) in trace.messages.enumerated() {
+      let sent = trace.sentAt(index)
+      let ends = trace.endedAt(index)
       if sent > window.upperBound { break }
-      guard let from = places[Int(message.from)], let to = places[Int(message.to)], ends >= window.lowerBound
+      guard let from = positions[Int(message.from)], let to = positions[Int(message.to)], ends >= window.lowerBound
       else { continue }
       let kind = trace.kinds[Int(message.kind)]
-      if drawn < Self.most { draw(message, kind, (sent, y(from)), (ends, y(to)), &svg) } else { left += 1 }
+      if drawn < Self.maxMessages { draw(message, kind, (sent, y(from)), (ends, y(to)), &svg) } else { left += 1 }
       drawn += 1
     }
     for violation in record.summary.violations
     where window.contains(violation.atNS) || violation.atNS == window.upperBound {
       svg.line("violation", from: (x(violation.atNS), 4), to: (x(violation.atNS), bottom), title: violation.detail)
     }
-    if left > 0 { svg.text("the first \(Self.most) of \(Self.most + left) messages", "note", x: 92, y: 10) }
+    if left > 0 { svg.text("the first \(Self.maxMessages) of \(Self.maxMessages + left) messages", "note", x: 92, y: 10) }
     svg.scale(
       from: window.lowerBound, until: window.upperBound, left: self.left, width: width - self.left - 14, y: bottom)
     return svg.finished
@@ -61,12 +61,12 @@ package struct SpacetimeDrawing {
   private func rows(_ trace: EventTrace) -> [Int] {
     guard trace.nodes > 40 else { return Array(0..<trace.nodes) }
     let violators = record.summary.violations.compactMap { trace.processes.firstIndex(of: $0.node ?? "") }
-    let struck = record.strikes.flatMap(\.hosts).filter { $0 < trace.nodes }
+    let struck = record.faultIntervals.flatMap(\.hosts).filter { $0 < trace.nodes }
     let concerned = Set(violators + struck).sorted().prefix(40)
     return concerned.isEmpty ? Array(0..<40) : Array(concerned)
   }
 
-  private func y(_ place: Int) -> Double { 22 + Double(place) * gap }
+  private func y(_ index: Int) -> Double { 22 + Double(index) * gap }
 
   private func x(_ ns: Int64) -> Double {
     left + Double(ns - window.lowerBound) / Double(max(1, window.upperBound - window.lowerBound))
@@ -83,11 +83,14 @@ package struct SpacetimeDrawing {
     var y1 = start.y
     var x2 = x(end.at)
     var y2 = end.y
-    if isLost, x2 - x1 < 6 { (x2, y2) = (x1 + 6, y1 + (y2 - y1) * 0.4) }
+    if isLost, x2 - x1 < 6 {
+      x2 = x1 + 6
+      y2 = y1 + (y2 - y1) * 0.4
+    }
     let kind =
       isLost
       ? "lost"
-      : message.outcome == .underWay
+      : message.outcome == .inFlight
         ? "under-way"
         : message.isHeld ? "held" : message.isCopy ? "copy" : message.fault >= 0 ? "affected" : "delivered"
     // Clips the line at the edges of the drawing.
@@ -95,13 +98,19 @@ package struct SpacetimeDrawing {
     let highest = width - 14
     guard x2 >= lowest, x1 <= highest else { return }
     let slope = x2 == x1 ? 0 : (y2 - y1) / (x2 - x1)
-    if x1 < lowest { (x1, y1) = (lowest, y1 + slope * (lowest - x1)) }
+    if x1 < lowest {
+      y1 += slope * (lowest - x1)
+      x1 = lowest
+    }
     let isCut = x2 > highest
-    if isCut { (x2, y2) = (highest, y2 - slope * (x2 - highest)) }
+    if isCut {
+      y2 -= slope * (x2 - highest)
+      x2 = highest
+    }
     svg.line("stroke \(kind)", from: (x1, y1), to: (x2, y2), title: name)
     if isLost {
       svg.cross(x2, y2)
-    } else if message.outcome != .underWay, !isCut {
+    } else if message.outcome != .inFlight, !isCut {
       svg.head(kind, from: (x1, y1), to: (x2, y2))
     }
   }

@@ -13,7 +13,7 @@ extension Coverage {
       json.member("states", states)
       json.member("singletons", singletons)
       json.member("unseen_mass", encoding: unseenMass)
-      json.member("new_states_expected_of_next_run", encoding: expectedOfNextRun)
+      json.member("new_states_expected_of_next_run", encoding: expectedNewStates)
       json.member("outlook", outlook.rawValue)
       json.member("curve", encoding: curve)
       json.array("marks", of: marks) { json, mark in
@@ -32,15 +32,15 @@ extension Coverage {
     let range = "seeds\u{A0}\(seeds.lowerBound)..\(seeds.upperBound)"
     terminal.line(
       [
-        Piece(scenario, .strong),
-        Piece(
+        StyledText(scenario, .strong),
+        StyledText(
           " reached \(HumanFormat.count(states, "abstract state")) in \(HumanFormat.count(runs, "run")) (\(range))"),
       ])
-    if failures > 0 { terminal.line([Piece("\(HumanFormat.count(failures, "run")) did not pass", .bad)]) }
+    if failures > 0 { terminal.line([StyledText("\(HumanFormat.count(failures, "run")) did not pass", .bad)]) }
     terminal.gap()
     drawCurve(&terminal)
     terminal.gap()
-    terminal.line([Piece(sentence)])
+    terminal.line([StyledText(sentence)])
     terminal.gap()
     list(&terminal)
     return terminal.text
@@ -48,14 +48,14 @@ extension Coverage {
 
   private func drawCurve(_ terminal: inout TerminalText) {
     let room = max(10, min(50, terminal.width - 32))
-    terminal.verbatim([Piece(row("runs", "states", "new"), .faint)])
+    terminal.verbatim([StyledText(row("runs", "states", "new"), .faint)])
     for point in curve {
       // The bar's length in half columns. The final number of states fills the whole bar.
       let halves = states == 0 ? 0 : Int(point.states * UInt64(2 * room) / states)
       let bar = String(repeating: "━", count: halves / 2) + (halves % 2 == 1 ? "╸" : "")
       let numbers = row(
         HumanFormat.count(point.runs), HumanFormat.count(point.states), HumanFormat.count(point.new))
-      terminal.verbatim([Piece(numbers + "  "), Piece(bar, .accent)])
+      terminal.verbatim([StyledText(numbers + "  "), StyledText(bar, .accent)])
     }
   }
 
@@ -65,13 +65,13 @@ extension Coverage {
 
   private var sentence: String {
     let mass = "The unseen mass is \(HumanFormat.percent(100 * unseenMass)) (Good–Turing)"
-    let count = HumanFormat.figure(expectedOfNextRun, unit: "1")
+    let count = HumanFormat.figure(expectedNewStates, unit: "1")
     let next = "the next run is expected to reach \(count) new state\(count == "1" ? "" : "s")"
     let advice =
       switch outlook {
-      case .saturated: "More of the same is not worth it: change the scenario, its faults or its schedule."
-      case .slowing: "More of the same brings little."
-      case .growing: "More of the same is worth it."
+      case .saturated: "More seeds are unlikely to help: change the scenario, its faults or its schedule."
+      case .slowing: "More seeds would add little."
+      case .growing: "More seeds are worthwhile."
       }
     return "\(mass), and \(next). \(advice)"
   }
@@ -83,16 +83,16 @@ extension Coverage {
       let head =
         TerminalText.spaces(longest) + TerminalText.right("of runs", 10) + TerminalText.right("times", 13)
         + "  first seed"
-      terminal.verbatim([Piece(head, .faint)])
+      terminal.verbatim([StyledText(head, .faint)])
     }
     for mark in met {
       let name = TerminalText.left(mark.name, longest)
       let share = TerminalText.right(HumanFormat.share(mark.runs, of: runs), 10)
       let count = TerminalText.right(HumanFormat.count(mark.count), 13)
-      terminal.verbatim([Piece(name + share + count + "  " + (mark.firstSeed.map { "\($0)" } ?? ""))])
+      terminal.verbatim([StyledText(name + share + count + "  " + (mark.firstSeed.map { "\($0)" } ?? ""))])
     }
     let never = marks.filter { $0.count == 0 }.map(\.name)
     guard !never.isEmpty else { return }
-    terminal.line([Piece("never met: ", .doubtful), Piece(never.joined(separator: ", "))], hanging: 4)
+    terminal.line([StyledText("never reached: ", .warning), StyledText(never.joined(separator: ", "))], hanging: 4)
   }
 }

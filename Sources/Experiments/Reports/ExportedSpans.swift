@@ -4,11 +4,11 @@ import FaultlineSystem
 import FaultlineTelemetry
 import FaultlineWorld
 
-/// The spans that servers have exported, as lines of OTLP/JSON. They get virtual times, and those that belong to an operation of a
-/// client become a part of its trace.
+/// Converts spans exported by servers to OTLP/JSON lines. Shifts their timestamps to virtual time, and attaches
+/// spans caused by a client operation to that operation's trace.
 struct ExportedSpans {
   private let source: TelemetrySource
-  /// The spans of the operations, by their numbers.
+  /// The trace context of each client operation, keyed by operation number.
   private var operations: [UInt64: TraceContext] = [:]
 
   init(_ source: TelemetrySource) {
@@ -46,7 +46,7 @@ struct ExportedSpans {
     return .map(["attributes": .list(own + attributes)])
   }
 
-  /// nil if the span lacks an ID.
+  /// Rewrites a span's timestamps and trace IDs. Returns nil if it has no trace ID or span ID.
   private func adopt(_ span: Value, lead: Nanoseconds) -> Value? {
     func shifted(_ time: Value?) -> Value {
       let reading = min(max(0, time?.text.flatMap { Int64($0) } ?? 0), 1 << 62)

@@ -1,11 +1,11 @@
-/// A time during which an alert fired. `alerts.json` in the directory of a rehearsed run is a list of them.
+/// An interval during which an alert fired. `faultline alerts` stores a list of these in the run's `alerts.json`.
 package struct FiringAlert: Hashable, Sendable, Codable {
   package static let file = "alerts.json"
 
   package let name: String
-  /// The alert's label `instance`, if it has one.
+  /// The alert's `instance` label, if any.
   package let instance: String?
-  /// In nanoseconds of virtual time.
+  /// The start of the interval, in nanoseconds of virtual time.
   package let from: Int64
   package var until: Int64
 

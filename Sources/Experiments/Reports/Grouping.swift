@@ -1,14 +1,14 @@
 extension Sequence {
-  /// The elements in groups with the same key. The groups are in the order of their first elements.
+  /// Groups the elements by key, in order of first occurrence.
   package func grouped<Key: Hashable>(by key: (Element) -> Key) -> [(key: Key, elements: [Element])] {
     var groups: [(key: Key, elements: [Element])] = []
-    var places: [Key: Int] = [:]
+    var positions: [Key: Int] = [:]
     for element in self {
       let key = key(element)
-      if let place = places[key] {
-        groups[place].elements.append(element)
+      if let index = positions[key] {
+        groups[index].elements.append(element)
       } else {
-        places[key] = groups.count
+        positions[key] = groups.count
         groups.append((key, [element]))
       }
     }
@@ -17,7 +17,7 @@ extension Sequence {
 }
 
 extension Sequence where Element: Hashable {
-  /// Every element once, in the order of their first occurrences.
+  /// The unique elements, in order of first occurrence.
   package var distinct: [Element] { grouped { $0 }.map(\.key) }
 }
 

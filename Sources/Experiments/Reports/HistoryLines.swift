@@ -33,7 +33,7 @@ package enum HistoryLines {
 
   private static func write(_ json: inout JSONText, _ field: HistoryEvent.Field) {
     let name = field.name.description
-    precondition(!reserved.contains(name), "a field of an operation is called \(name), as its line has one")
+    precondition(!reserved.contains(name), "the operation field name \(name) is reserved")
     json.key(text: name)
     write(&json, field.value)
   }

@@ -1,7 +1,6 @@
-/// Values that are `Encodable`. Foundation's encoder does not keep the order of an object's members. Here it is the
-/// order in which the value encodes them, usually that of its coding keys.
+/// `Encodable` support. Unlike Foundation's encoder, this preserves the order in which a value encodes its members.
 extension JSONText {
-  /// A value as a document of its own, newline included.
+  /// Encodes a value as a complete JSON document, followed by a newline.
   package static func document(_ value: some Encodable, _ layout: Layout = .line) -> [UInt8] {
     var json = JSONText(layout)
     json.value(encoding: value)
@@ -17,7 +16,7 @@ extension JSONText {
   package mutating func value(encoding value: some Encodable) {
     let encoder = OrderedEncoder()
     swap(&self, &encoder.json)
-    // The types of this package have no reason to fail.
+    // No `Encodable` type in this package throws.
     try! encoder.encode(value)
     swap(&self, &encoder.json)
   }
@@ -67,7 +66,7 @@ private struct Members<Key: CodingKey>: KeyedEncodingContainerProtocol {
   let depth: Int
   var codingPath: [any CodingKey] { [] }
 
-  /// Writes a key, after closing a nested container before it.
+  /// Closes any open nested containers, then writes a key.
   private func begin(_ name: String) -> OrderedEncoder {
     encoder.close(to: depth)
     encoder.json.key(text: name)

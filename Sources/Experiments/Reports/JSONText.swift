@@ -5,7 +5,7 @@ import FaultlineTelemetry
 ///
 /// - Text is written as UTF-8. The quotation mark, the backslash and U+0000 to U+001F are escaped (section 7), and so
 ///   are U+007F to U+009F, which a terminal would interpret. U+2028, U+2029 and `<` are not escaped; a caller that
-///   embeds the output in a page must escape them. Lone surrogates cannot occur, because a `String` holds Unicode
+///   embeds the output in HTML must escape them. Lone surrogates cannot occur, because a `String` holds Unicode
 ///   scalar values.
 /// - Integers are written in full. Readers that store numbers as doubles lose precision above 2⁵³ (section 6).
 /// - Doubles are written as the shortest text that reads back to the same value, always with a point or an exponent, so
@@ -35,14 +35,14 @@ package struct JSONText: Sendable {
 
   /// Ends the current line, for files with one JSON value per line.
   package mutating func newline() {
-    precondition(depth == 0, "a line ends outside every object")
+    precondition(depth == 0, "a line must not end inside a container")
     text.append(UInt8(ascii: "\n"))
     first = true
   }
 
   // MARK: Containers
 
-  /// An object as a document of its own, newline included.
+  /// Builds a JSON document from one object, followed by a newline.
   package static func document(_ layout: Layout = .line, _ members: (inout JSONText) -> Void) -> [UInt8] {
     var json = JSONText(layout)
     json.object(members)
@@ -72,7 +72,7 @@ package struct JSONText: Sendable {
     array(elements)
   }
 
-  /// An array with an object for each element.
+  /// Writes an array member with one object per element.
   package mutating func array<Element>(
     _ name: StaticString, of elements: [Element], _ members: (inout JSONText, Element) -> Void
   ) {
@@ -96,7 +96,7 @@ package struct JSONText: Sendable {
 
   // MARK: Members
 
-  /// - Precondition: the name has no character that must be escaped.
+  /// Writes an object key. The name must not contain characters that need escaping.
   package mutating func key(_ name: StaticString) {
     guard layout == .line else { return key(text: name.description) }
     precondition(!afterKey, "a key without a value")
@@ -128,14 +128,14 @@ package struct JSONText: Sendable {
     self.value(value)
   }
 
-  /// Writes the exact decimal fraction.
+  /// Writes a member whose value is `value` / 10⁹, as an exact decimal.
   mutating func member(_ name: StaticString, billionths value: Int64) {
     key(name)
     begin()
     text.append(seconds: value, places: 1)
   }
 
-  /// Copies a value that was written before.
+  /// Writes a member whose value is already serialized.
   mutating func member(_ name: StaticString, _ value: JSONText) {
     key(name)
     begin()
@@ -183,7 +183,7 @@ package struct JSONText: Sendable {
     text.append(UInt8(ascii: "\""))
   }
 
-  /// Writes one or two words as one string, with 16 hexadecimal digits each.
+  /// Writes one or two 64-bit words as a single string, with 16 hexadecimal digits each.
   package mutating func value(hexadecimal word: UInt64, _ second: UInt64? = nil) {
     begin()
     text.append(UInt8(ascii: "\""))
@@ -230,7 +230,7 @@ package struct JSONText: Sendable {
 }
 
 extension TextBytes {
-  /// Appends a JSON string. It copies each stretch without characters to escape in one piece.
+  /// Appends a JSON string, copying each run of characters that need no escaping in bulk.
   mutating func append(quoted utf8: UnsafeBufferPointer<UInt8>) {
     append(UInt8(ascii: "\""))
     var start = 0

@@ -12,10 +12,10 @@ package struct Ledger: Codable {
       /// If the run ended before the fault did, the inner value is nil, which is written as null.
       let until_ns: Int64??
       let branch: Int
-      /// The action in words; nil if it was not recorded.
+      /// A description of the action, or nil if it was not recorded.
       let what: String?
       let hosts: [String]
-      /// Where and why an action has failed.
+      /// Where and why the action failed, if it did.
       let failure: String?
     }
 
@@ -30,9 +30,11 @@ package struct Ledger: Codable {
 
   private let faults: [Fault]
 
+  /// Builds the ledger of a run.
+  ///
   /// - Parameters:
-  ///   - hosts: the names of the hosts by number.
-  ///   - words: describes an action in words.
+  ///   - hosts: the host names, indexed by host number.
+  ///   - words: returns the description of an action.
   package init(_ recording: Recording, hosts: [String], words: (FaultAction) -> String) {
     faults = recording.faults.map { fault in
       Fault(
@@ -50,17 +52,17 @@ package struct Ledger: Codable {
     do {
       self = try JSONDecoder().decode(Ledger.self, from: Data(bytes))
     } catch {
-      throw RunRecord.Unreadable("the file is damaged, or no ledger; no fault is shown")
+      throw RunRecord.Unreadable("the file is damaged or not a ledger; faults are not shown")
     }
   }
 
-  /// The names of all hosts that faults were injected into, with repeats.
+  /// The names of all hosts that faults were injected into, including duplicates.
   var hosts: [String] { faults.flatMap(\.occurrences).flatMap(\.hosts) }
 
-  /// What each occurrence of each fault did, in words; nil if the file does not say.
-  var words: [[String?]] { faults.map { $0.occurrences.map { $0.what == "" ? nil : $0.what } } }
+  /// The description of each occurrence of each fault, or nil where none was recorded.
+  var descriptions: [[String?]] { faults.map { $0.occurrences.map { $0.what == "" ? nil : $0.what } } }
 
-  /// - Parameter hosts: the names of the hosts by number. Hosts that are not among them are ignored.
+  /// Converts the ledger to fault records. `hosts` lists the host names by index; unknown hosts are ignored.
   func faults(hosts: [String]) -> [FaultRecord] {
     let numbers = Dictionary(hosts.enumerated().map { ($1, NodeID(UInt32($0))) }) { first, _ in first }
     return faults.map { fault in

@@ -1,11 +1,11 @@
 import FaultlineHistories
 
-/// Why a history is not linearizable, as JSON. The members are `key` (empty if there is only one object), `sentence`,
-/// `operation` (the one with the wrong answer), `states` (what it could have answered), `proof` (a few operations that
-/// have no linearization, whatever the others did), `order` (a linearization of these before the wrong answer),
-/// `around` (those of the proof that are not in `order`) and `checked` (the number of operations on the key). An
-/// operation has `number`, `process`, `text`, `line` (null for a run), `call_ns` and `end_ns`; the times are null if
-/// they are unknown.
+/// Serializes the explanation of a linearizability violation as JSON. The members are `key` (empty if there is only
+/// one object), `sentence`, `operation` (the one with the wrong response), `states` (its legal responses), `proof`
+/// (a small set of operations with no linearization, regardless of the others), `order` (their linearization up to
+/// the wrong response), `around` (the rest of the proof) and `judged` (the number of operations on the key). An
+/// operation has `number`, `process`, `text`, `line` (null for a run), `call_ns` and `end_ns`; unknown times are
+/// null.
 package enum LinearizabilityJSON {
   package static func file(_ explanation: LinearizabilityExplanation) -> [UInt8] {
     JSONText.document(.indented) { members(of: explanation, &$0) }

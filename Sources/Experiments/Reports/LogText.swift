@@ -3,8 +3,8 @@ import FaultlineWorld
 
 /// The event log, with one line for each entry: time, event number and text. Effects of an event are indented.
 package enum LogText {
-  /// - Parameter digests: whether to add the rolling digests of the run and of the process at the end of the event,
-  ///   with 16 hexadecimal digits each.
+  /// Formats a log entry. If `digests` is true, appends the rolling run and process digests after the event, as 16
+  /// hexadecimal digits each.
   package static func line(_ entry: LogEntry, digests: Bool = false) -> String {
     var time = TextBytes()
     time.append(seconds: entry.at.nanoseconds, places: 9)

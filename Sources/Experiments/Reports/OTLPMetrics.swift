@@ -32,7 +32,7 @@ package enum OTLPMetrics {
     return json.bytes
   }
 
-  /// A series of a server is a gauge without a unit, so that no back end changes its name.
+  /// Writes a series scraped from a server as a unitless gauge, so that no backend renames it.
   private static func write(
     _ series: ExportedTelemetry.Series, at times: [Instant], _ source: TelemetrySource, _ json: inout JSONText
   ) {
@@ -69,7 +69,7 @@ package enum OTLPMetrics {
       case .histogram: series.histograms[0].exponential == nil ? "histogram" : "exponentialHistogram"
       }
     json.object { json in
-      // Some back ends add no suffix to a counter, and the others add none that it has already.
+      // Include the counter suffix: some backends never add it, and the others do not add it twice.
       json.member("name", metric.kind == .counter ? metric.seriesNames[0] : metric.name)
       json.member("description", metric.help)
       if let unit = metric.unit { json.member("unit", unit == .seconds ? "s" : unit == .bytes ? "By" : "1") }

@@ -10,17 +10,18 @@ package final class OTLPTrace {
 
   private let processes: [String]
   private let settings: TelemetrySettings
-  /// By the ID of the span.
+  /// The annotations of each span, keyed by span ID.
   private var notes = HashTable<[Traces.Note]>()
-  /// The invocation and the outcome of each operation, by its number.
+  /// The invocation and outcome events of each operation, keyed by operation number.
   private let operations: [UInt64: [HistoryEvent]]
 
   private init(_ source: TelemetrySource) {
-    (processes, settings) = (source.recording.processes, source.settings)
+    processes = source.recording.processes
+    settings = source.settings
     operations = Dictionary(grouping: source.recording.history, by: \.operation)
     for entry in source.recording.traces.notes {
-      if let place = notes.place(of: entry.span) {
-        notes[place].append(entry.note)
+      if let slot = notes.slot(of: entry.span) {
+        notes[slot].append(entry.note)
       } else {
         notes.insert([entry.note], entry.span)
       }
@@ -49,7 +50,7 @@ package final class OTLPTrace {
   private func write(_ span: Span, _ json: inout JSONText) {
     let type = span.key.type.definition
     let events = span.key.type == .operation ? operations[span.key.number] ?? [] : []
-    var notes = notes.place(of: span.context.span).map { self.notes[$0] } ?? []
+    var notes = notes.slot(of: span.context.span).map { self.notes[$0] } ?? []
     if case .exception(let reason) = span.status {
       notes.append(.exception(type: "process ended", message: "\(reason)"))
     }
@@ -138,7 +139,7 @@ package final class OTLPTrace {
     }
   }
 
-  /// Names must be unique within a span (OTLP, `Span.attributes`), so only the last value of each is written.
+  /// Writes the last value of each attribute, because names must be unique within a span (OTLP, `Span.attributes`).
   private func writeAttributes(_ notes: [Traces.Note], _ json: inout JSONText) {
     for case (let place, .attribute(let name, let value)) in notes.enumerated() {
       let isReplaced = notes[(place + 1)...].contains { if case .attribute(name, _) = $0 { true } else { false } }
@@ -146,7 +147,7 @@ package final class OTLPTrace {
     }
   }
 
-  /// - Parameter name: a literal of Faultline's own, with nothing to escape.
+  /// Writes one attribute. `name` must not need JSON escaping.
   private func write(_ name: StaticText, _ value: AttributeValue, _ json: inout JSONText) {
     json.elements { text in
       text.append(#"{"key":""#)

@@ -3,14 +3,14 @@ import FaultlineTelemetry
 import FaultlineWorld
 
 /// Metrics as OpenMetrics 1.0 text with virtual timestamps, for `promtool tsdb create-blocks-from openmetrics`. The
-/// samples of a series stand together and ascend in time (section "Overall structure").
+/// samples of a series are contiguous and in time order (section "Overall structure").
 package enum OpenMetricsText {
   package static let name = "metrics.om"
 
   /// A series as Prometheus stores it. A histogram has one for each bucket, one for its sum and one for its count.
   package struct Row {
     package let name: String
-    /// Without the braces.
+    /// The formatted labels, without the enclosing braces.
     package let labels: String
     package let values: [Int64]
     let isInBillionths: Bool
@@ -24,7 +24,7 @@ package enum OpenMetricsText {
     }
   }
 
-  /// The bounds in canonical form (section "Canonical numbers": `1.0`, not `1`).
+  /// The histogram bucket bounds in canonical form (section "Canonical numbers": `1.0`, not `1`).
   package static let bounds = Histogram.bounds.map { "\(Double($0) / 1e9)" } + ["+Inf"]
 
   package static func rows(of series: SampledMetrics.Series, _ source: TelemetrySource) -> [Row] {
@@ -75,7 +75,8 @@ package enum OpenMetricsText {
     return text.bytes
   }
 
-  /// The families have no type. The text format of Prometheus allows names that those of OpenMetrics would not.
+  /// Writes the scraped series with type `unknown`, because Prometheus allows names that typed OpenMetrics families
+  /// do not.
   private static func writeScraped(_ source: TelemetrySource, _ text: inout TextBytes) {
     var previous: String?
     for (series, times) in source.scraped {
@@ -110,7 +111,7 @@ package enum OpenMetricsText {
     text.append(seconds: exemplar.at.unixNanoseconds)
   }
 
-  /// An `escaped-string` of the grammar.
+  /// Escapes a string according to the `escaped-string` rule of the OpenMetrics grammar.
   static func escaped(_ text: String) -> String {
     guard text.utf8.contains(where: "\\\"\n".utf8.contains) else { return text }
     return text.unicodeScalars.map { $0 == "\n" ? "\\n" : $0 == "\\" || $0 == "\"" ? "\\\($0)" : "\($0)" }.joined()

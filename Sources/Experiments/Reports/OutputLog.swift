@@ -1,8 +1,8 @@
 import FaultlinePrimitives
 import FaultlineWorld
 
-/// `output.log`: what real processes have written. Each line has the virtual time in seconds, the host, `|` or, if the
-/// line is highlighted, `*`, and the text.
+/// Reads and writes `output.log`, the output of real processes. Each line has the virtual time in seconds, the
+/// host, a separator (`*` if highlighted, otherwise `|`) and the text.
 package enum OutputLog {
   package static let name = "output.log"
 
@@ -18,7 +18,7 @@ package enum OutputLog {
     }
   }
 
-  /// Lines that are damaged, or of other hosts, are left out.
+  /// Parses `output.log`, skipping malformed lines and unknown hosts.
   static func read(_ bytes: [UInt8], processes: [String]) -> ProcessOutput {
     var output = ProcessOutput()
     for line in bytes.split(separator: UInt8(ascii: "\n")) {

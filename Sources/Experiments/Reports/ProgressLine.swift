@@ -12,9 +12,9 @@ package struct ProgressLine: Sendable {
   package var done: Done
   package var eventsPerSecond: Double?
   package var seedsPerSecond: Double?
-  /// The estimated real time that is left.
+  /// The estimated wall-clock time remaining.
   package var remaining: Nanoseconds?
-  /// The number of runs so far that failed, and of those that were inconclusive.
+  /// The number of runs that have failed so far.
   package var failures: UInt64
   package var inconclusive: UInt64 = 0
 
@@ -27,7 +27,7 @@ package struct ProgressLine: Sendable {
     self.failures = failures
   }
 
-  /// The share of the work that is done, from 0 to 1.
+  /// The completed fraction of the work, from 0 to 1.
   package var fraction: Double {
     let (part, whole) =
       switch done {
@@ -37,8 +37,7 @@ package struct ProgressLine: Sendable {
     return whole > 0 ? min(max(part / whole, 0), 1) : 1
   }
 
-  /// At most `width` columns, without a newline. If there is too little room, the least important parts are left out
-  /// first.
+  /// Renders the line in at most `width` columns, without a newline. Drops the least important parts to fit.
   package func text(style: TerminalStyle, width: Int) -> String {
     var parts = [amount]
     if failures > 0 { parts.append("\(HumanFormat.count(failures))\u{A0}failed") }
@@ -57,8 +56,8 @@ package struct ProgressLine: Sendable {
     }
     var line = TerminalText(style: style, width: width)
     let (full, empty) = bar(cells)
-    let tone: Tone = failures > 0 ? .bad : inconclusive > 0 ? .doubtful : .good
-    line.verbatim([Piece(full, tone), Piece(empty, .faint), Piece("  "), Piece(rest())])
+    let tone: Tone = failures > 0 ? .bad : inconclusive > 0 ? .warning : .good
+    line.verbatim([StyledText(full, tone), StyledText(empty, .faint), StyledText("  "), StyledText(rest())])
     return String(line.text.dropLast())
   }
 

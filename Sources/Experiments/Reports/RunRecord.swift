@@ -5,24 +5,24 @@ import FaultlinePrimitives
 import FaultlineWorld
 import Foundation
 
-/// A run as read from its files, with the trace of a repetition if the run could be repeated. Reports are drawn from
-/// it. Missing and damaged parts are listed in `lacking`; everything else is available.
+/// A run loaded from its files, plus its event trace if it could be replayed. Reports are rendered from this
+/// record. Missing or corrupt parts are listed in `omissions`.
 package struct RunRecord: Sendable {
   /// A client's operation.
   package struct Operation: Hashable, Sendable {
     package enum Outcome: UInt8, Sendable {
       case ok, fail, info
-      /// The operation had no answer when the run ended.
+      /// The operation had no response when the run ended.
       case open
     }
 
     package var number: UInt64
     package var process: String
-    /// `put key k3, value 12`
+    /// The operation and its arguments, such as `put key k3, value 12`.
     package var text: String
-    /// `value 12`, or the reason for the failure; empty if there is neither.
+    /// The result, such as `value 12`, or the failure reason. Empty if there is neither.
     package var answer = ""
-    /// In nanoseconds of virtual time, like `end`.
+    /// The invocation time. Like `end`, it is in nanoseconds of virtual time.
     package var call: Int64
     package var end: Int64?
     package var outcome = Outcome.open
@@ -53,44 +53,44 @@ package struct RunRecord: Sendable {
         line.end_ns = line.end_ns.map(RunRecord.moment)
       }
       bound(&operation)
-      for place in order.indices { bound(&order[place]) }
-      for place in around.indices { bound(&around[place]) }
+      for position in order.indices { bound(&order[position]) }
+      for position in around.indices { bound(&around[position]) }
     }
   }
 
   /// An occurrence of a fault.
-  package struct Strike: Hashable, Sendable {
+  package struct FaultInterval: Hashable, Sendable {
     /// The index of the fault in `faults`.
     package let fault: Int
-    /// What it did, or the name of the fault if `ledger.json` does not say.
-    package let words: String
-    /// The hosts that it affected, as indices into `processes`.
+    /// A description of the action, or the fault's name if `ledger.json` has none.
+    package let action: String
+    /// The affected hosts, as indices into `processes`.
     package let hosts: [Int]
     package let from: Int64
-    /// nil if it lasted until the end of the run.
+    /// The end time in nanoseconds, or nil if the fault lasted until the end of the run.
     package let until: Int64?
   }
 
   package var summary: RunSummary
   package var faults: [FaultRecord] = []
-  /// In the order of the faults.
-  package private(set) var strikes: [Strike] = []
+  /// All fault occurrences, ordered by fault index.
+  package private(set) var faultIntervals: [FaultInterval] = []
   package var operations: [Operation] = []
   package var explanation: Explanation?
-  /// What shows an anomaly of the workload or of its transactions.
+  /// The evidence for a workload or transaction anomaly, if any.
   package var proof: Proof?
   /// The text of the scenario as it was run; empty if the file is missing.
   package var scenario = ""
   /// The smallest scenario that fails in the same way, as `shrink` writes it; nil if there is none.
   package var smallest: String?
   package var trace: EventTrace?
-  /// The alerts that fired, if rules were rehearsed on the run.
+  /// The alerts that fired, or nil if no alerting rules were evaluated on the run.
   package var alerts: [FiringAlert]?
   package var output = ProcessOutput()
   /// The names of the nodes, followed by those of the clients.
   package var processes: [String] = []
-  /// What cannot be shown, with one sentence for each part.
-  package private(set) var lacking: [String] = []
+  /// One message for each part of the report that cannot be shown.
+  package private(set) var omissions: [String] = []
 
   /// The name of the file that `shrink` writes into the directory of a run.
   package static let smallestName = "smallest.yaml"
@@ -104,59 +104,64 @@ package struct RunRecord: Sendable {
     package init(_ reason: String) { self.reason = reason }
   }
 
-  /// Limits a time from a file to the possible range of a run, from zero to ten years.
+  /// Clamps a timestamp read from a file to the valid range of zero to ten years.
   package static func moment(_ ns: Int64) -> Int64 { min(max(0, ns), 315_576_000_000_000_000) }
 
-  /// - Parameter trace: the trace of the repeated run, or the reason why the run could not be repeated.
-  /// - Throws: `Unreadable` if the summary cannot be read. Without it nothing can be shown.
+  /// Loads a run from its files.
+  ///
+  /// - Parameter trace: the trace of the replayed run, or the reason why the replay failed.
+  /// - Throws: `Unreadable` if the summary cannot be read. All other files are optional.
   package init(files: Files, trace: Result<EventTrace, Unreadable>) throws(Unreadable) {
     summary = try RunSummary(json: files("summary.json").get())
-    if case .success(let trace) = trace { (self.trace, processes) = (trace, trace.processes) }
+    if case .success(let trace) = trace {
+      self.trace = trace
+      processes = trace.processes
+    }
     if case .failure(let error) = trace {
-      lacking.append("The run could not be repeated, so that no message and no state is shown: \(error.reason).")
+      omissions.append("The run could not be replayed, so messages and states are not shown: \(error.reason).")
     }
     if let bytes = take("scenario.yaml", files) { scenario = String(decoding: bytes, as: UTF8.self) }
     if let bytes = take("history.jsonl", files) {
       let (operations, damage) = Self.operations(bytes)
       self.operations = operations
-      if let damage { lacking.append("history.jsonl: \(damage); operations up to there are shown.") }
+      if let damage { omissions.append("history.jsonl: \(damage); only earlier operations are shown.") }
     }
     var ledger: Ledger?
     if let bytes = take("ledger.json", files) {
       do throws(Unreadable) {
         ledger = try Ledger(json: bytes)
       } catch {
-        lacking.append("ledger.json: \(error.reason).")
+        omissions.append("ledger.json: \(error.reason).")
       }
     }
     if self.trace == nil { processes = Self.processes(ledger?.hosts ?? [], operations, summary) }
     faults = ledger?.faults(hosts: processes) ?? []
-    strikes = zip(faults.indices, ledger?.words ?? []).flatMap { place, words in
-      zip(faults[place].occurrences, words).map { occurrence, words in
-        Strike(
-          fault: place, words: words ?? faults[place].name, hosts: occurrence.hosts.map(\.index),
+    faultIntervals = zip(faults.indices, ledger?.descriptions ?? []).flatMap { position, descriptions in
+      zip(faults[position].occurrences, descriptions).map { occurrence, description in
+        FaultInterval(
+          fault: position, action: description ?? faults[position].name, hosts: occurrence.hosts.map(\.index),
           from: occurrence.from.nanoseconds, until: occurrence.until?.nanoseconds)
       }
     }
     if case .success(let bytes) = files("linearizability.json") {
       explanation = try? JSONDecoder().decode(Explanation.self, from: Data(bytes))
       explanation?.keepTimesInBounds()
-      if explanation == nil { lacking.append("linearizability.json is damaged: no explanation of it is shown.") }
+      if explanation == nil { omissions.append("linearizability.json is damaged: no explanation is shown.") }
     }
     if case .success(let bytes) = files("anomaly.json") {
       proof = try? JSONDecoder().decode(Proof.self, from: Data(bytes))
-      if let places = proof?.operations.indices,
-        proof?.edges.allSatisfy({ places ~= $0.from && places ~= $0.to }) != true
+      if let positions = proof?.operations.indices,
+        proof?.edges.allSatisfy({ positions ~= $0.from && positions ~= $0.to }) != true
       {
         proof = nil
       }
-      if proof == nil { lacking.append("anomaly.json is damaged: no explanation of it is shown.") }
+      if proof == nil { omissions.append("anomaly.json is damaged: no explanation is shown.") }
     }
     if case .success(let bytes) = files(Self.smallestName) { smallest = String(decoding: bytes, as: UTF8.self) }
     if case .success(let bytes) = files(OutputLog.name) { output = OutputLog.read(bytes, processes: processes) }
     if case .success(let bytes) = files(FiringAlert.file) {
       alerts = try? JSONDecoder().decode([FiringAlert].self, from: Data(bytes))
-      if alerts == nil { lacking.append("\(FiringAlert.file) is damaged: no alert is shown.") }
+      if alerts == nil { omissions.append("\(FiringAlert.file) is damaged: no alert is shown.") }
     }
     summary.faults = faults.isEmpty ? summary.faults : faults
   }
@@ -165,12 +170,12 @@ package struct RunRecord: Sendable {
     do throws(Unreadable) {
       return try files(name).get()
     } catch {
-      lacking.append("\(name): \(error.reason).")
+      omissions.append("\(name): \(error.reason).")
       return nil
     }
   }
 
-  /// The names in natural order (`n2` before `n10`), nodes before clients.
+  /// Returns the process names in natural order (`n2` before `n10`), nodes before clients.
   private static func processes(_ hosts: [String], _ operations: [Operation], _ summary: RunSummary) -> [String] {
     let nodes = Set(hosts).union(summary.violations.compactMap(\.node)).union(summary.incidents.map(\.node))
     let clients = Set(operations.map(\.process)).subtracting(nodes)
@@ -182,8 +187,7 @@ package struct RunRecord: Sendable {
 
   // MARK: History
 
-  /// - Returns: the operations that could be read, in the order of their calls, and a description of the first damaged
-  ///   line, if there is one.
+  /// Parses a history. Returns the operations in invocation order, and describes the first malformed line, if any.
   private static func operations(_ bytes: [UInt8]) -> ([Operation], damage: String?) {
     var operations: [Operation] = []
     var open: [UInt64: Int] = [:]
@@ -201,27 +205,27 @@ package struct RunRecord: Sendable {
           Operation(
             number: operation, process: process, text: fields.isEmpty ? name : "\(name) \(fields)", call: time,
             key: object["key"].map { "\($0)" } ?? ""))
-      } else if let place = open.removeValue(forKey: operation) {
-        operations[place].end = time
-        operations[place].answer = fields
-        operations[place].outcome = type == "ok" ? .ok : type == "fail" ? .fail : .info
+      } else if let position = open.removeValue(forKey: operation) {
+        operations[position].end = time
+        operations[position].answer = fields
+        operations[position].outcome = type == "ok" ? .ok : type == "fail" ? .fail : .info
       }
     }
     return (operations, nil)
   }
 
-  /// The arguments or results, in the order in which they stand in the line.
+  /// Formats an event's arguments or results in the order in which they appear in the line.
   private static func fields(of line: ArraySlice<UInt8>, _ object: [String: Any]) -> String {
     let names = object.keys.filter { !HistoryLines.reserved.contains($0) }
     guard !names.isEmpty else { return "" }
-    let placed = names.map { name in (name, place(of: "\"\(name)\":", in: line)) }
+    let placed = names.map { name in (name, offset(of: "\"\(name)\":", in: line)) }
     return placed.sorted { ($0.1, $0.0) < ($1.1, $1.0) }.map { name, _ in
       object[name] is NSNull ? "\(name) nothing" : "\(name) \(object[name]!)"
     }.joined(separator: ", ")
   }
 
   /// The offset of the first occurrence of a key in a line; the line's length if there is none.
-  private static func place(of key: String, in line: ArraySlice<UInt8>) -> Int {
+  private static func offset(of key: String, in line: ArraySlice<UInt8>) -> Int {
     let key = Array(key.utf8)
     return line.withUnsafeBufferPointer { line in
       guard line.count >= key.count else { return line.count }

@@ -10,29 +10,28 @@ extension RunSummary {
     return JSONText.document(summary, .indented)
   }
 
-  /// The same object on one line, newline included, for `--format json`. It also has the paths of the scenario and of
-  /// the run's files.
+  /// Returns the summary as one JSON line for `--format json`, including the scenario and artifact paths.
   package func summaryLine() -> [UInt8] { JSONText.document(self) }
 
   /// Reads `summary.json`.
   ///
-  /// - Throws: `Unreadable` if the file is no summary, or has an unknown verdict.
+  /// - Throws: `Unreadable` if the file is not a summary, or has an unknown verdict.
   package init(json bytes: [UInt8]) throws(RunRecord.Unreadable) {
     do {
       self = try JSONDecoder().decode(RunSummary.self, from: Data(bytes))
     } catch DecodingError.dataCorrupted(let found) where found.codingPath.last?.stringValue == "verdict" {
       throw RunRecord.Unreadable("summary.json has \(found.debugDescription), which this version does not know")
     } catch {
-      throw RunRecord.Unreadable("summary.json is damaged, or no summary of a run")
+      throw RunRecord.Unreadable("summary.json is damaged or not a run summary")
     }
     if !replay.isOwnCommand { replay = "" }
     virtualNS = RunRecord.moment(virtualNS)
-    for place in violations.indices { violations[place].atNS = RunRecord.moment(violations[place].atNS) }
-    for place in incidents.indices {
-      incidents[place].atNS = RunRecord.moment(incidents[place].atNS)
-      incidents[place].endNS = incidents[place].endNS.map(RunRecord.moment)
-      for action in incidents[place].actions.indices {
-        incidents[place].actions[action].atNS = RunRecord.moment(incidents[place].actions[action].atNS)
+    for index in violations.indices { violations[index].atNS = RunRecord.moment(violations[index].atNS) }
+    for index in incidents.indices {
+      incidents[index].atNS = RunRecord.moment(incidents[index].atNS)
+      incidents[index].endNS = incidents[index].endNS.map(RunRecord.moment)
+      for action in incidents[index].actions.indices {
+        incidents[index].actions[action].atNS = RunRecord.moment(incidents[index].actions[action].atNS)
       }
     }
   }

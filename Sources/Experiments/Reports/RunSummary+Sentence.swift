@@ -4,36 +4,35 @@ import FaultlinePrimitives
 import FaultlineWorld
 
 extension RunSummary {
-  /// The outcome of the run and its reason, without the name of the scenario: `broke election-safety at 12.437 s on n3:
-  /// two leaders in term 5`. Callers put it after the scenario's name or a seed. It has no full stop, and U+00A0
-  /// between numbers and units.
+  /// The run's outcome and its reason, such as `failed: election-safety violated at 12.437 s on n3: two leaders in
+  /// term 5`. Callers prepend the scenario name or seed. Has no final period, and uses U+00A0 between numbers and
+  /// units.
   package var sentence: String {
-    guard let notRepeatable, verdict != .nondeterminism else { return outcome }
-    return "\(outcome); it may not be repeatable, because \(notRepeatable)"
+    guard let nondeterminismReason, verdict != .nondeterminism else { return outcome }
+    return "\(outcome); it may not be reproducible, because \(nondeterminismReason)"
   }
 
   private var outcome: String {
     switch verdict {
-    case .pass: passed + restartCount
-    case .violation: violated
-    case .inconclusive: "is inconclusive: \(doubt)"
-    case .nondeterminism: strayed
+    case .pass: passDescription + restartCount
+    case .violation: violationDescription
+    case .inconclusive: "is inconclusive: \(inconclusiveReason)"
+    case .nondeterminism: nondeterminismDescription
     case .crashed, .outOfMemory, .hung: verdict.words
     }
   }
 
-  /// The sentence, unless the run has passed without automatic restarts, and can be repeated.
-  package var remark: String? { verdict == .pass && notRepeatable == nil && restarts.isEmpty ? nil : sentence }
+  /// The outcome description, or nil for a reproducible run that passed without automatic restarts.
+  package var remark: String? { verdict == .pass && nondeterminismReason == nil && restarts.isEmpty ? nil : sentence }
 
-  /// `leader-crash, seed 7, held all 6 expectations.`
+  /// A one-sentence summary, such as `leader-crash, seed 7, passed (6 checks).`
   package var headline: String { "\(scenario), seed \(seed), \(sentence)." }
 
-  private var passed: String {
+  private var passDescription: String {
     switch expectations.count {
-    case 1... where expectations.allSatisfy({ $0.name.hasPrefix("replay of ") }): "was repeated as it was recorded"
+    case 1... where expectations.allSatisfy({ $0.name.hasPrefix("replay of ") }): "passed: the replay matched the recording"
     case 0: "passed: no invariant was violated"
-    case 1: "held its expectation"
-    default: "held all \(HumanFormat.count(UInt64(expectations.count), "expectation"))"
+    default: "passed (\(HumanFormat.count(UInt64(expectations.count), "check")))"
     }
   }
 
@@ -41,37 +40,38 @@ extension RunSummary {
     restarts.isEmpty ? "" : ", with automatic restarts of \(HumanFormat.count(UInt64(restarts.count), "node"))"
   }
 
-  private var violated: String {
+  private var violationDescription: String {
     if let violation = violations.first {
-      let place = violation.node.map { " on \($0)" } ?? ""
-      return "broke \(violation.invariant) at \(HumanFormat.moment(violation.atNS))\(place)"
+      let location = violation.node.map { " on \($0)" } ?? ""
+      return "failed: \(violation.invariant) violated at \(HumanFormat.moment(violation.atNS))\(location)"
         + Self.clause(violation.detail)
-        + Self.more(violations.count - 1, isCut: violations.count >= FaultlineNode.Violation.most)
+        + Self.more(violations.count - 1, isCut: violations.count >= FaultlineNode.Violation.maxRecorded)
     }
     guard let expectation = expectations.first(where: { $0.outcome == .violated }) else {
-      return "was judged a violation, and nothing says of what"
+      return "failed: no details of the violation were recorded"
     }
     let others = expectations.count { $0.outcome == .violated } - 1
-    return "missed \(expectation.name)" + Self.clause(expectation.detail) + Self.more(others)
+    let property = expectation.name == "linearizable" ? "linearizability" : expectation.name
+    return "failed: \(property) violated" + Self.clause(expectation.detail) + Self.more(others)
   }
 
-  private var doubt: String {
+  private var inconclusiveReason: String {
     if let cause = expectations.first(where: {
       [Finding.limit, Finding.service, Finding.client, Finding.liveness].contains($0.name)
     }) {
       return cause.detail.hasSuffix(".") ? String(cause.detail.dropLast()) : cause.detail
     }
     if let expectation = expectations.first(where: { $0.outcome == .inconclusive }) {
-      return "\(expectation.name) could not be judged"
-        + Self.clause(String(expectation.detail.trimmingPrefix("not judged: ")))
+      return "\(expectation.name) could not be checked"
+        + Self.clause(String(expectation.detail.trimmingPrefix("not checked: ")))
     }
-    if let fault = faults.first(where: \.provesNothing) { return fault.doubt }
+    if let fault = faults.first(where: \.wasIneffective) { return fault.inconclusiveReason }
     if operations.invoked > 0, operations.ok == 0 { return "no operation succeeded" }
-    return "it proved nothing"
+    return "nothing was verified"
   }
 
-  private var strayed: String {
-    let what = "is not deterministic: the same run gave another digest"
+  private var nondeterminismDescription: String {
+    let what = "is not deterministic: the same run produced a different digest"
     return otherDigest.map { "\(what), first \(digest), then \($0)" } ?? what
   }
 
@@ -81,7 +81,7 @@ extension RunSummary {
 
   private static func clause(_ detail: String) -> String {
     guard !detail.isEmpty else { return "" }
-    // The caller ends the sentence, so a full stop at the end of the detail is removed.
+    // The caller ends the sentence, so a period at the end of the detail is removed.
     return ": " + (detail.hasSuffix(".") ? String(detail.dropLast()) : detail)
   }
 }
@@ -89,8 +89,8 @@ extension RunSummary {
 extension FaultRecord {
   /// The effects of the fault: `1 process crashed, 3 unsynced records lost`, with U+00A0 after the numbers.
   package var inWords: String {
-    var phrases = Effect.allCases.filter { count($0) > 0 }.map { Self.phrase($0, count($0)) + silence(after: $0) }
-    if count(.recordsSpared) > 0 { phrases[phrases.count - 1] += " by the disk budget (\(Self.remedy) lifts it)" }
+    var phrases = Effect.allCases.filter { count($0) > 0 }.map { Self.phrase($0, count($0)) + caveat(after: $0) }
+    if count(.recordsSpared) > 0 { phrases[phrases.count - 1] += " by the disk budget (\(Self.unlimitedBudget) lifts it)" }
     if withoutTarget > 0 {
       let times = withoutTarget == 1 ? "once" : "\(HumanFormat.count(withoutTarget))\u{A0}times"
       phrases.append("\(times) without a target")
@@ -100,14 +100,14 @@ extension FaultRecord {
   }
 
   /// The setting that lifts the disk budget.
-  private static let remedy = "'disks.budget: unlimited'"
+  private static let unlimitedBudget = "'disks.budget: unlimited'"
 
   /// Why this fault makes the run inconclusive.
-  fileprivate var doubt: String {
+  fileprivate var inconclusiveReason: String {
     let disks = count(.disksSpared)
     if disks > 0 {
       return
-        "the disk budget kept “\(name)” from harming \(HumanFormat.count(disks, "disk")); \(Self.remedy) lifts it"
+        "the disk budget kept “\(name)” from harming \(HumanFormat.count(disks, "disk")); \(Self.unlimitedBudget) lifts it"
     }
     let isUnread = count(.clocksChanged) > 0 && count(.clocksRead) == 0
     return "“\(name)” had no effect" + (isUnread ? ": no program read the clock that it changed" : "")
@@ -115,13 +115,13 @@ extension FaultRecord {
 
   private func count(_ effect: Effect) -> UInt64 { effects[effect.rawValue] }
 
-  /// Some effects can be noticed only through another effect. Says so if that other effect did not occur.
-  private func silence(after effect: Effect) -> String {
+  /// Returns a caveat if the effect is observable only through a second effect that did not occur.
+  private func caveat(after effect: Effect) -> String {
     switch effect {
-    case .clocksChanged where count(.clocksRead) == 0: " and read by no program"
-    case .recordsDamaged where count(.damageFound) == 0: " and read by no program"
-    case .processesSlowed where count(.inputsDelayed) == 0: " and no input delayed"
-    case .syncsLost where count(.syncedRecordsLost) == 0 && count(.recordsSpared) == 0: " and no record with them"
+    case .clocksChanged where count(.clocksRead) == 0: " but never read"
+    case .recordsDamaged where count(.damageFound) == 0: " but never read"
+    case .processesSlowed where count(.inputsDelayed) == 0: " but no input delayed"
+    case .syncsLost where count(.syncedRecordsLost) == 0 && count(.recordsSpared) == 0: " but no record lost"
     default: ""
     }
   }
@@ -151,7 +151,7 @@ extension FaultRecord {
     case .commandsGiven: HumanFormat.count(count, one: "command given", many: "commands given")
     case .messagesFiltered: HumanFormat.count(count, one: "message filtered", many: "messages filtered")
     case .messagesCorrupted: HumanFormat.count(count, one: "message corrupted", many: "messages corrupted")
-    case .workDelayed: HumanFormat.count(count, one: "piece of work delayed", many: "pieces of work delayed")
+    case .workDelayed: HumanFormat.count(count, one: "work item delayed", many: "work items delayed")
     case .memoryLeaked: HumanFormat.count(count, one: "byte leaked", many: "bytes leaked")
     case .processesKilled: HumanFormat.count(count, one: "process out of memory", many: "processes out of memory")
     case .clocksRead: "read by " + HumanFormat.count(count, one: "process", many: "processes")

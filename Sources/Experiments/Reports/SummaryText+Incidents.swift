@@ -1,31 +1,31 @@
 import FaultlineOutcomes
 import FaultlinePrimitives
 
-extension Page {
+extension TerminalReport {
   /// The maximum number of incidents that are shown. `summary.json` has all of them.
-  private static let mostIncidents = 12
+  private static let maxIncidents = 12
 
   mutating func incidents(_ summary: RunSummary) {
     guard !summary.incidents.isEmpty else { return }
     terminal.gap()
-    for incident in summary.incidents.prefix(Self.mostIncidents) {
+    for incident in summary.incidents.prefix(Self.maxIncidents) {
       let whose = incident.subject == incident.node ? "" : " of \(incident.subject)"
       let what = "\(incident.cause.inWords)\(whose)"
       var story = incident.actions.map { action in
-        action.remedy + (action.isOpen ? " goes on" : action.outcome == "done" ? "" : " \(action.outcome)")
+        action.remedy + (action.isOpen ? " in progress" : action.outcome == "done" ? "" : " \(action.outcome)")
       }
       if let reason = incident.handedOver { story.append("handed over \(reason)") }
       let length = HumanFormat.duration((incident.endNS ?? incident.atNS) - incident.atNS)
       story.append(incident.isOpen ? incident.end : "\(incident.end) after \(length)")
       terminal.line(
         [
-          Piece("✚ ", incident.isTrue ? .plain : .doubtful),
-          Piece("\(incident.node)\u{A0}at\u{A0}\(HumanFormat.duration(incident.atNS)) ", .faint),
-          Piece(what, .strong), Piece(incident.diagnosedBy.map { " (\($0))" } ?? ""),
-          Piece(incident.isTrue ? " — " : ", which no fault explains — "), Piece(story.joined(separator: ", ")),
+          StyledText("✚ ", incident.isTrue ? .plain : .warning),
+          StyledText("\(incident.node)\u{A0}at\u{A0}\(HumanFormat.duration(incident.atNS)) ", .faint),
+          StyledText(what, .strong), StyledText(incident.diagnosedBy.map { " (\($0))" } ?? ""),
+          StyledText(incident.isTrue ? " — " : ", which no fault explains — "), StyledText(story.joined(separator: ", ")),
         ], hanging: 4)
     }
-    let rest = summary.incidents.count - Self.mostIncidents
-    if rest > 0 { terminal.line([Piece("and \(rest) more, in summary.json", .faint)], indent: 4) }
+    let rest = summary.incidents.count - Self.maxIncidents
+    if rest > 0 { terminal.line([StyledText("and \(rest) more, in summary.json", .faint)], indent: 4) }
   }
 }

@@ -2,14 +2,14 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineWorld
 
-extension Page {
-  /// Success over the run as a row of bars, with the times of faults below it:
+extension TerminalReport {
+  /// Writes a sparkline of the success rate over time, with the fault intervals below it:
   /// ```
   /// availability  ██████████▁▁▁▃█████████████  98.4 %
   ///                         ╰──╯
   ///               0 s                    40 s
   /// ```
-  /// A full bar means that all operations of that time succeeded; a gap means that there were none.
+  /// A full bar means that all operations in that interval succeeded; a gap means that there were none.
   mutating func service(_ summary: RunSummary) {
     guard summary.operations.invoked > 0 else { return }
     terminal.gap()
@@ -19,36 +19,36 @@ extension Page {
     let label = narrow ? 4 : column
     let room = terminal.width - label - TerminalText.columns(share) - 2
     guard !summary.service.isEmpty, summary.virtualNS > 0, room >= 8 else {
-      labelled("availability", [Piece(share, tone)])
+      labeled("availability", [StyledText(share, tone)])
       return
     }
     let cells = min(room, 60, summary.service.count)
     let lead = TerminalText.left("availability", column - 2)
-    if narrow { terminal.line([Piece("availability", .faint)]) }
+    if narrow { terminal.line([StyledText("availability", .faint)]) }
     terminal.verbatim(
-      [narrow ? Piece("  ") : Piece(lead, .faint)] + bars(summary.service, cells: cells)
-        + [Piece("  "), Piece(share, tone)])
+      [narrow ? StyledText("  ") : StyledText(lead, .faint)] + bars(summary.service, cells: cells)
+        + [StyledText("  "), StyledText(share, tone)])
     let faults = windows(summary, cells: cells)
     if let last = faults.lastIndex(where: { $0 != " " }) {
-      terminal.verbatim([Piece(String(faults[...last]), .accent)], indent: label)
+      terminal.verbatim([StyledText(String(faults[...last]), .accent)], indent: label)
     }
     let end = HumanFormat.moment(summary.virtualNS)
     let start = "0\u{A0}s"
     let between = cells - TerminalText.columns(start) - TerminalText.columns(end)
     guard between > 0 else { return }
-    terminal.verbatim([Piece(start + TerminalText.spaces(between) + end, .faint)], indent: label)
+    terminal.verbatim([StyledText(start + TerminalText.spaces(between) + end, .faint)], indent: label)
   }
 
-  private func bars(_ slices: [ServiceSlice], cells: Int) -> [Piece] {
+  private func bars(_ slices: [ServiceSlice], cells: Int) -> [StyledText] {
     let levels = ["▁", "▂", "▃", "▄", "▅", "▆", "▇"]
     return (0..<cells).map { cell in
       let part = slices[(cell * slices.count / cells)..<((cell + 1) * slices.count / cells)]
       let invoked = part.reduce(0) { $0 + $1.invoked }
       let ok = part.reduce(0) { $0 + $1.ok }
-      if invoked == 0 { return Piece(" ") }
-      if ok >= invoked { return Piece("█", .good) }
+      if invoked == 0 { return StyledText(" ") }
+      if ok >= invoked { return StyledText("█", .good) }
       let level = levels[min(Int(Double(ok) / Double(invoked) * 7), 6)]
-      return Piece(level, ok * 2 < invoked ? .bad : .doubtful)
+      return StyledText(level, ok * 2 < invoked ? .bad : .warning)
     }
   }
 

@@ -6,40 +6,39 @@ extension SummaryText {
   /// `listed` runs that did not pass, with the commands that reproduce them, and finally the number of runs by verdict.
   /// Failures come last because a log is read from its end.
   ///
-  /// - Parameter doubts: what the runs together did not test, one phrase each. If there are any, the result is
-  ///   inconclusive at best.
+  /// - Parameter inconclusiveReasons: gaps in what the runs tested. Any entry makes the result inconclusive at best.
   package static func sweepText(
-    _ summaries: [RunSummary], doubts: [String] = [], style: TerminalStyle, width: Int, listed: Int = 5
+    _ summaries: [RunSummary], inconclusiveReasons: [String] = [], style: TerminalStyle, width: Int, listed: Int = 5
   ) -> String {
-    var page = Page(style: style, width: width)
+    var page = TerminalReport(style: style, width: width)
     let scenarios = scenarios(summaries)
     if scenarios.count == 1 { page.sweepMeasures(summaries, title: scenarios[0].name) }
-    page.failures(summaries, doubts, listed: listed)
-    page.sweepVerdict(summaries, scenarios, isDoubtful: !doubts.isEmpty)
+    page.failures(summaries, inconclusiveReasons, listed: listed)
+    page.sweepVerdict(summaries, scenarios, isInconclusive: !inconclusiveReasons.isEmpty)
     return page.terminal.text
   }
 
-  /// The runs that did not pass, and the doubts; empty if there are neither.
+  /// Formats the runs that did not pass and the inconclusive reasons. Empty if there are none.
   package static func failuresText(
-    _ summaries: [RunSummary], doubts: [String] = [], style: TerminalStyle, width: Int, listed: Int = 5
+    _ summaries: [RunSummary], inconclusiveReasons: [String] = [], style: TerminalStyle, width: Int, listed: Int = 5
   ) -> String {
-    var page = Page(style: style, width: width)
-    page.failures(summaries, doubts, listed: listed)
+    var page = TerminalReport(style: style, width: width)
+    page.failures(summaries, inconclusiveReasons, listed: listed)
     return page.terminal.text
   }
 
-  /// The result of all runs of one scenario on one line: `✓ leader-crash held all 6 expectations`.
+  /// Formats the result of a scenario's runs on one line, such as `✓ leader-crash passed (6 checks)`.
   package static func scenarioText(_ summaries: [RunSummary], style: TerminalStyle, width: Int) -> String {
     guard let first = summaries.first else { return "" }
-    var page = Page(style: style, width: width)
-    let worst = Page.worst(of: summaries)
+    var page = TerminalReport(style: style, width: width)
+    let worst = TerminalReport.worst(of: summaries)
     let passed = summaries.count == 1 && worst == .pass
-    let sentence = passed ? first.sentence : Page.sentence(summaries)
+    let sentence = passed ? first.sentence : TerminalReport.sentence(summaries)
     let name = TerminalText.cut(first.scenario, to: page.terminal.width / 2)
     let room = page.terminal.width - TerminalText.columns(name) - 5
     page.terminal.verbatim([
-      worst.mark, Piece(" "), Piece(name, .strong), Piece(" "),
-      Piece(TerminalText.cut(sentence, to: room), worst.textTone),
+      worst.mark, StyledText(" "), StyledText(name, .strong), StyledText(" "),
+      StyledText(TerminalText.cut(sentence, to: room), worst.textTone),
     ])
     return page.terminal.text
   }
@@ -51,7 +50,7 @@ extension SummaryText {
   }
 }
 
-extension Page {
+extension TerminalReport {
   static func worst(of summaries: [RunSummary]) -> Verdict { summaries.map(\.verdict).min() ?? .inconclusive }
 
   /// The worst verdict of a scenario's runs, and how many runs have it.
@@ -64,68 +63,67 @@ extension Page {
       all == 1 ? "" : all > number ? " in \(HumanFormat.count(UInt64(number))) of \(runs)" : " in all \(runs)"
     return switch worst {
     case .pass: all == 1 ? "passed" : "passed all \(runs)"
-    case .inconclusive: "broke nothing, but proved nothing\(of)"
+    case .inconclusive: "was inconclusive\(of)"
     case .nondeterminism: "gave different digests for the same run\(of)"
     case .violation, .crashed, .outOfMemory, .hung: "failed\(of)"
     }
   }
 
   mutating func sweepVerdict(
-    _ summaries: [RunSummary], _ scenarios: [(name: String, runs: [RunSummary])], isDoubtful: Bool
+    _ summaries: [RunSummary], _ scenarios: [(name: String, runs: [RunSummary])], isInconclusive: Bool
   ) {
     terminal.gap()
     guard !summaries.isEmpty else {
-      terminal.line([Piece("? ", .doubtful), Piece("The sweep ran nothing.")], hanging: 4)
+      terminal.line([StyledText("? ", .warning), StyledText("The sweep ran nothing.")], hanging: 4)
       return
     }
     if summaries.count > scenarios.count {
       let verdicts = summaries.reduce(into: [Verdict: Int]()) { $0[$1.verdict, default: 0] += 1 }
-      labelled("runs", verdicts.pieces)
+      labeled("runs", verdicts.pieces)
     }
     let virtual = summaries.reduce(0) { $0 &+ $1.virtualNS }
     let events = summaries.reduce(0) { $0 &+ $1.events }
-    labelled(
-      "simulated", [Piece("\(HumanFormat.duration(virtual))\u{A0}· \(HumanFormat.count(events, "event"))")])
+    labeled(
+      "simulated", [StyledText("\(HumanFormat.duration(virtual))\u{A0}· \(HumanFormat.count(events, "event"))")])
     terminal.gap()
     let worst = Self.worst(of: summaries)
-    let verdict = worst == .pass && isDoubtful ? .inconclusive : worst
-    let doubt = verdict == worst ? "" : ", but they prove too little: see above"
+    let verdict = worst == .pass && isInconclusive ? .inconclusive : worst
+    let inconclusiveReason = verdict == worst ? "" : ", but the result is inconclusive: see above"
     let isAlone = scenarios.count == 1
     let sentence = isAlone ? Self.sentence(summaries) : Self.sentence(scenarios.map(\.runs))
-    item(verdict.mark, isAlone ? scenarios[0].name : "", [Piece(" \(sentence)\(doubt).", verdict.textTone)])
+    item(verdict.mark, isAlone ? scenarios[0].name : "", [StyledText(" \(sentence)\(inconclusiveReason).", verdict.textTone)])
   }
 
-  /// `1 of 3 scenarios failed`: counts scenarios, because those are what the user has to fix.
+  /// Summarizes the verdicts per scenario rather than per run, such as `1 of 3 scenarios failed`.
   private static func sentence(_ scenarios: [[RunSummary]]) -> String {
     let verdicts = scenarios.map(worst)
     let failed = verdicts.count(where: \.isFailure)
     let unproved = verdicts.count { $0 == .inconclusive }
     let all = HumanFormat.count(UInt64(scenarios.count), "scenario")
     guard failed + unproved > 0 else { return "All \(all) passed" }
-    guard failed > 0 else { return "\(HumanFormat.count(UInt64(unproved))) of \(all) proved nothing" }
-    let others = unproved == 0 ? "" : ", and \(HumanFormat.count(UInt64(unproved))) proved nothing"
+    guard failed > 0 else { return "\(HumanFormat.count(UInt64(unproved))) of \(all) ended inconclusive" }
+    let others = unproved == 0 ? "" : ", and \(HumanFormat.count(UInt64(unproved))) ended inconclusive"
     return "\(HumanFormat.count(UInt64(failed))) of \(all) failed\(others)"
   }
 
   /// Lists the runs that did not pass with the commands that reproduce them, the worst verdicts first.
-  mutating func failures(_ summaries: [RunSummary], _ doubts: [String], listed: Int) {
+  mutating func failures(_ summaries: [RunSummary], _ inconclusiveReasons: [String], listed: Int) {
     let failing = Verdict.allCases.dropLast().flatMap { verdict in summaries.filter { $0.verdict == verdict } }
-    guard !failing.isEmpty || !doubts.isEmpty else { return }
+    guard !failing.isEmpty || !inconclusiveReasons.isEmpty else { return }
     terminal.gap()
-    for doubt in doubts { terminal.line([Piece("? ", .doubtful), Piece("\(doubt).")], hanging: 4) }
+    for inconclusiveReason in inconclusiveReasons { terminal.line([StyledText("? ", .warning), StyledText("\(inconclusiveReason).")], hanging: 4) }
     for summary in failing.prefix(listed) {
       item(
-        summary.verdict.mark, "\(summary.scenario), seed\u{A0}\(summary.seed)", [Piece(" \(summary.sentence).")])
-      terminal.verbatim([Piece(summary.replay, .accent)], indent: 4)
-      if let artifacts = summary.artifacts { terminal.verbatim([Piece(artifacts, .accent)], indent: 4) }
+        summary.verdict.mark, "\(summary.scenario), seed\u{A0}\(summary.seed)", [StyledText(" \(summary.sentence).")])
+      terminal.verbatim([StyledText(summary.replay, .accent)], indent: 4)
+      if let artifacts = summary.artifacts { terminal.verbatim([StyledText(artifacts, .accent)], indent: 4) }
     }
     if failing.count > listed {
-      terminal.line([Piece("… and \(HumanFormat.count(UInt64(failing.count - listed))) more.", .faint)], indent: 4)
+      terminal.line([StyledText("… and \(HumanFormat.count(UInt64(failing.count - listed))) more.", .faint)], indent: 4)
     }
   }
 
-  /// The spread of each measure over the runs in which it was observed: of the value itself, or of the
-  /// median and the 99th percentile of a distribution.
+  /// Writes the minimum, median and maximum of each measure across runs. Distributions use their p50 and p99.
   mutating func sweepMeasures(_ summaries: [RunSummary], title: String) {
     // A measure with one observation in some runs and several in others counts as a distribution.
     let distributions = Set(summaries.lazy.flatMap(\.measures).filter { $0.count > 1 }.map(\.name))
@@ -139,20 +137,20 @@ extension Page {
     guard !figures.isEmpty else { return }
     terminal.gap()
     let runs = HumanFormat.count(UInt64(summaries.count), "run")
-    terminal.line([Piece(title, .strong), Piece(" over \(runs):", .faint)])
+    terminal.line([StyledText(title, .strong), StyledText(" over \(runs):", .faint)])
     let idle = figures.filter { $0.elements.allSatisfy { $0.value == 0 } }.map(\.key)
     table(
       rows: figures.filter { !idle.contains($0.key) }.map { name, found in
         let sorted = found.map(\.value).sorted()
         let shown = [sorted[0], sorted.percentile(50), sorted.percentile(100)]
         return (name, shown.map { HumanFormat.figure($0, unit: found[0].unit) })
-      }, columns: ["min", "median", "max"], dispensable: [])
-    nothing(of: idle)
+      }, columns: ["min", "median", "max"], optionalColumns: [])
+    zeroMeasures(of: idle)
   }
 
   /// Lists the measures that are zero in every run on one line, instead of a table row for each.
-  package mutating func nothing(of names: [String]) {
+  package mutating func zeroMeasures(of names: [String]) {
     guard !names.isEmpty else { return }
-    terminal.line([Piece("Zero in every run: \(names.joined(separator: ", ")).", .faint)])
+    terminal.line([StyledText("Zero in every run: \(names.joined(separator: ", ")).", .faint)])
   }
 }

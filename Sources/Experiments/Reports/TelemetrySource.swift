@@ -2,16 +2,16 @@ import FaultlinePrimitives
 import FaultlineTelemetry
 import FaultlineWorld
 
-/// A run's telemetry, with what identifies it in a back end that holds many runs.
+/// A run's telemetry, plus the attributes that identify the run in an observability backend.
 package struct TelemetrySource: Sendable {
   package let recording: Recording
   let settings: TelemetrySettings
   private let nodes: Int
   private let scenario: String
-  /// The seed and the beginning of the digest, as in the name of the run's directory.
+  /// The run ID: the seed and a digest prefix, as in the name of the run directory.
   private let run: String
   private let version: String
-  /// When the counters were zero.
+  /// The start time of cumulative metrics.
   private(set) var start = Instant.zero
 
   /// The maximum number of spans or data points in a line of OTLP.
@@ -30,12 +30,13 @@ package struct TelemetrySource: Sendable {
     self.version = version
   }
 
-  /// The telemetry of a live node, which has the name of its cluster in the place of a scenario's.
+  /// Wraps the telemetry of a live node, using its cluster name as the scenario name.
   package init(
     _ traces: Traces, _ metrics: SampledMetrics, nodes: [String], cluster: String, version: String, since: Instant
   ) {
     var recording = Recording(processes: nodes)
-    (recording.traces, recording.metrics) = (traces, metrics)
+    recording.traces = traces
+    recording.metrics = metrics
     self.init(recording, nodes: nodes.count, scenario: cluster, run: "live", version: version)
     start = since
   }
@@ -47,40 +48,41 @@ package struct TelemetrySource: Sendable {
     )
   }
 
-  /// The attributes that tell a resource from those of other processes and runs.
+  /// Returns the resource attributes that uniquely identify a process and its run.
   func identity(of process: Int?) -> Labels {
     [("service.instance.id", service(process).instance), ("faultline.scenario", scenario), ("faultline.run", run)]
   }
 
   package typealias Labels = [(name: String, value: String)]
 
-  /// All labels of a series. Not every back end derives `job` and `instance` from a resource of OTLP.
+  /// Returns all labels of a series, including `job` and `instance`, which not every backend derives from the OTLP
+  /// resource.
   package func labels(of series: SampledMetrics.Series) -> Labels {
     let (job, instance) = service(series.process)
     return [("job", job), ("instance", instance), ("scenario", scenario), ("run", run)]
       + (series.labels.map { zip(series.metric.labels, $0).map { ($0, $1) } } ?? [("otel_metric_overflow", "true")])
   }
 
-  /// The same for a series of a server. Its own labels with these names are renamed, as Prometheus does it.
+  /// Returns all labels of a scraped series. Conflicting labels get the prefix `exported_`, as in Prometheus.
   package func labels(of series: ExportedTelemetry.Series) -> Labels {
     let added: Labels = [
       ("job", series.job), ("instance", recording.processes[series.process]), ("scenario", scenario), ("run", run),
     ]
     return added
-      + stride(from: 0, to: series.labels.count, by: 2).map { place in
-        let name = series.labels[place]
-        return (added.contains { $0.name == name } ? "exported_\(name)" : name, series.labels[place + 1])
+      + stride(from: 0, to: series.labels.count, by: 2).map { index in
+        let name = series.labels[index]
+        return (added.contains { $0.name == name } ? "exported_\(name)" : name, series.labels[index + 1])
       }
   }
 
-  /// Labels as Prometheus writes them between braces.
+  /// Formats labels in Prometheus syntax, without the enclosing braces.
   package static func text(of labels: Labels) -> String {
     labels.map { "\($0.name)=\"\(OpenMetricsText.escaped($0.value))\"" }.joined(separator: ",")
   }
 
   package func labelText(of series: SampledMetrics.Series) -> String { Self.text(of: labels(of: series)) }
 
-  /// The series of the servers, by name and process. Each has the times of its values.
+  /// The series scraped from servers with their sample times, sorted by name and process.
   var scraped: [(series: ExportedTelemetry.Series, times: [Instant])] {
     let exported = recording.exported
     let own = Set(Metric.allCases.flatMap { $0.seriesNames + [$0.name] })
@@ -123,7 +125,8 @@ package struct TelemetrySource: Sendable {
   }
 }
 
-/// Source: OTLP 1.x, "JSON Protobuf Encoding". IDs are hexadecimal, enums are numbers, and 64-bit integers are text.
+/// OTLP encoding (OTLP 1.x, "JSON Protobuf Encoding"): IDs are hexadecimal, enums are numbers, and 64-bit integers
+/// are strings.
 extension JSONText {
   mutating func attribute(_ name: String, _ text: String) {
     var name = name

@@ -3,12 +3,12 @@ package enum TerminalStyle: Sendable {
   /// No escape codes: for files, pipes and `NO_COLOR`.
   case plain
   /// The terminal's own colors, as SGR codes (ECMA-48, section 8.3.117).
-  case colour
+  case color
 }
 
 /// The role of a piece of text. The terminal determines the actual color.
 package enum Tone {
-  case plain, strong, faint, good, bad, doubtful, accent
+  case plain, strong, faint, good, bad, warning, accent
 
   var code: String {
     switch self {
@@ -17,14 +17,14 @@ package enum Tone {
     case .faint: "2"
     case .good: "32"
     case .bad: "1;31"
-    case .doubtful: "33"
+    case .warning: "33"
     case .accent: "36"
     }
   }
 }
 
-/// Text in one tone.
-package struct Piece {
+/// A text fragment with a single style.
+package struct StyledText {
   package var text: String
   var tone: Tone
 
@@ -42,7 +42,7 @@ package struct TerminalText {
   package let width: Int
   package private(set) var text = ""
   /// The current line. Neighboring text with the same tone is one piece, which needs fewer escape codes.
-  private var current: [Piece] = []
+  private var current: [StyledText] = []
 
   package init(style: TerminalStyle, width: Int) {
     self.style = style
@@ -52,28 +52,28 @@ package struct TerminalText {
   package mutating func gap() { endLine() }
 
   /// Writes text that is wrapped at the width. Continuation lines are indented by `hanging` columns.
-  package mutating func line(_ pieces: [Piece], indent: Int = 2, hanging: Int? = nil) {
+  package mutating func line(_ pieces: [StyledText], indent: Int = 2, hanging: Int? = nil) {
     let hanging = hanging ?? indent
     var column = indent
     var empty = true
-    dress(Piece(Self.spaces(indent)))
+    appendStyled(StyledText(Self.spaces(indent)))
     for word in Self.words(pieces) {
       let length = word.reduce(0) { $0 + Self.columns($1.text) }
       if !empty {
         if column + 1 + length <= width {
           // A space looks the same in every tone, so it takes the previous one.
-          dress(Piece(" ", current.last?.tone ?? .plain))
+          appendStyled(StyledText(" ", current.last?.tone ?? .plain))
           column += 1
         } else {
           endLine()
-          dress(Piece(Self.spaces(hanging)))
+          appendStyled(StyledText(Self.spaces(hanging)))
           column = hanging
         }
       }
       if column + length > width {
-        broken(word, column: &column, hanging: hanging)
+        hardWrap(word, column: &column, hanging: hanging)
       } else {
-        for piece in word { dress(piece) }
+        for piece in word { appendStyled(piece) }
         column += length
       }
       empty = false
@@ -82,33 +82,33 @@ package struct TerminalText {
   }
 
   /// Writes a line that is never wrapped: text to be copied (commands, paths), and rows that are known to fit.
-  package mutating func verbatim(_ pieces: [Piece], indent: Int = 2) {
-    dress(Piece(Self.spaces(indent)))
-    for piece in pieces { dress(Piece(Self.harmless(piece.text), piece.tone)) }
+  package mutating func verbatim(_ pieces: [StyledText], indent: Int = 2) {
+    appendStyled(StyledText(Self.spaces(indent)))
+    for piece in pieces { appendStyled(StyledText(Self.sanitized(piece.text), piece.tone)) }
     endLine()
   }
 
-  /// Breaks a word that is longer than a line at the end of each line.
-  private mutating func broken(_ word: [Piece], column: inout Int, hanging: Int) {
+  /// Hard-wraps a word that is longer than a line.
+  private mutating func hardWrap(_ word: [StyledText], column: inout Int, hanging: Int) {
     for piece in word {
       var part = ""
       for character in piece.text {
         let wide = Self.columns(of: character)
         if column + wide > width {
-          dress(Piece(part, piece.tone))
+          appendStyled(StyledText(part, piece.tone))
           part = ""
           endLine()
-          dress(Piece(Self.spaces(hanging)))
+          appendStyled(StyledText(Self.spaces(hanging)))
           column = hanging
         }
         part.append(character)
         column += wide
       }
-      dress(Piece(part, piece.tone))
+      appendStyled(StyledText(part, piece.tone))
     }
   }
 
-  private mutating func dress(_ piece: Piece) {
+  private mutating func appendStyled(_ piece: StyledText) {
     if piece.text.isEmpty { return }
     if current.last?.tone == piece.tone {
       current[current.count - 1].text += piece.text
@@ -131,29 +131,29 @@ package struct TerminalText {
   static func spaces(_ count: Int) -> String { String(repeating: " ", count: max(count, 0)) }
 
   /// Splits pieces at spaces. A word may consist of several pieces.
-  private static func words(_ pieces: [Piece]) -> [[Piece]] {
-    var words: [[Piece]] = []
-    var word: [Piece] = []
+  private static func words(_ pieces: [StyledText]) -> [[StyledText]] {
+    var words: [[StyledText]] = []
+    var word: [StyledText] = []
     for piece in pieces {
       var part = ""
-      for character in harmless(piece.text) {
+      for character in sanitized(piece.text) {
         guard character == " " else {
           part.append(character)
           continue
         }
-        if !part.isEmpty { word.append(Piece(part, piece.tone)) }
+        if !part.isEmpty { word.append(StyledText(part, piece.tone)) }
         part = ""
         if !word.isEmpty { words.append(word) }
         word = []
       }
-      if !part.isEmpty { word.append(Piece(part, piece.tone)) }
+      if !part.isEmpty { word.append(StyledText(part, piece.tone)) }
     }
     if !word.isEmpty { words.append(word) }
     return words
   }
 
-  /// - Parameter keepsLines: whether line feeds and tabs are kept; otherwise they become spaces.
-  package static func harmless(_ text: String, keepsLines: Bool = false) -> String {
+  /// Replaces control characters with U+FFFD. Line feeds and tabs become spaces unless `keepsLines` is true.
+  package static func sanitized(_ text: String, keepsLines: Bool = false) -> String {
     if text.utf8.allSatisfy({ $0 >= 0x20 && $0 < 0x7F }) { return text }
     var shown = ""
     for scalar in text.unicodeScalars {
@@ -175,7 +175,7 @@ package struct TerminalText {
     return text.reduce(0) { $0 + columns(of: $1) }
   }
 
-  /// Two for East Asian wide characters and emoji (Unicode Standard Annex 11), otherwise one.
+  /// Returns a character's column width: 2 for East Asian wide characters and emoji (UAX #11), otherwise 1.
   private static func columns(of character: Character) -> Int {
     let first = character.unicodeScalars.first!
     if first.value < 0x1100 { return 1 }
@@ -195,7 +195,7 @@ package struct TerminalText {
 
   /// Shortens the text to at most `width` columns. Shortened text ends with an ellipsis.
   static func cut(_ text: String, to width: Int) -> String {
-    let shown = harmless(text)
+    let shown = sanitized(text)
     guard columns(shown) > width else { return shown }
     var part = ""
     var used = 0
@@ -209,15 +209,14 @@ package struct TerminalText {
 }
 
 extension String {
-  /// The text without characters that could control a terminal, for example by changing colors or the title. Line feeds
-  /// and tabs are kept. Names and details come from files, which may be of any origin.
-  package var harmless: String { TerminalText.harmless(self, keepsLines: true) }
+  /// The string with terminal control characters replaced, for printing untrusted text. Keeps line feeds and tabs.
+  package var sanitized: String { TerminalText.sanitized(self, keepsLines: true) }
 
-  /// The same on a single line: line feeds and tabs become spaces.
-  package var harmlessLine: String { TerminalText.harmless(self) }
+  /// The string with terminal control characters replaced, and with line feeds and tabs turned into spaces.
+  package var sanitizedLine: String { TerminalText.sanitized(self) }
 
-  /// Whether the text is a single command of this program. Users copy commands from reports, and a report may be made
-  /// from files of any origin. The program may be called by any path. Words are plain or in single quotes.
+  /// Whether the string is a single invocation of this executable, by any path, with only plain or single-quoted
+  /// arguments. Users copy commands from reports, which may be generated from untrusted files.
   package var isOwnCommand: Bool {
     var program: [UInt8] = []
     var isFirst = true

@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 
-/// A growing buffer of UTF-8, into which all files of a run are written. Building a `String` for each field would cost
-/// more than all other work of the writers.
+/// A growable UTF-8 buffer for writing a run's files. Avoids creating a `String` per field, which would dominate
+/// the cost of serialization.
 package struct TextBytes: Sendable {
   package private(set) var bytes: [UInt8] = []
 
@@ -35,11 +35,11 @@ package struct TextBytes: Sendable {
     }
   }
 
-  /// 16 lowercase hexadecimal digits.
+  /// Appends a 64-bit word as 16 lowercase hexadecimal digits.
   package mutating func append(hexadecimal word: UInt64) {
     let alphabet = ("0123456789abcdef" as StaticString).utf8Start
     withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 16) { digits in
-      for place in 0..<16 { digits[place] = alphabet[Int(word >> (60 - 4 * place) & 15)] }
+      for index in 0..<16 { digits[index] = alphabet[Int(word >> (60 - 4 * index) & 15)] }
       append(UnsafeBufferPointer(rebasing: digits[..<16]))
     }
   }

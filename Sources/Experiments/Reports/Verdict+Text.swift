@@ -2,26 +2,26 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 
 extension Verdict {
-  package var tone: Tone { self == .pass ? .good : self == .inconclusive ? .doubtful : .bad }
+  package var tone: Tone { self == .pass ? .good : self == .inconclusive ? .warning : .bad }
 
-  /// The tone of a sentence about it. Only what needs attention stands out.
+  /// The style for a description of this verdict. A pass is plain, so that only problems stand out.
   package var textTone: Tone { self == .pass ? .plain : tone }
 
-  package var mark: Piece {
+  package var mark: StyledText {
     switch self {
-    case .pass: Piece("✓", .good)
-    case .inconclusive: Piece("?", .doubtful)
-    case .nondeterminism: Piece("≠", .bad)
-    case .violation, .crashed, .hung, .outOfMemory: Piece("✗", .bad)
+    case .pass: StyledText("✓", .good)
+    case .inconclusive: StyledText("?", .warning)
+    case .nondeterminism: StyledText("≠", .bad)
+    case .violation, .crashed, .hung, .outOfMemory: StyledText("✗", .bad)
     }
   }
 }
 
 extension Finding.Outcome {
-  /// The verdict on a run with only this outcome.
+  /// The verdict of a run whose only check had this outcome.
   package var verdict: Verdict {
     switch self {
-    case .held: .pass
+    case .passed: .pass
     case .violated: .violation
     case .inconclusive: .inconclusive
     }
@@ -29,14 +29,14 @@ extension Finding.Outcome {
 }
 
 extension [Verdict: Int] {
-  /// `195 passed · 1 inconclusive · 4 failed`
-  package var pieces: [Piece] {
-    Array(inWords.map { [Piece($0.words, $0.verdict.tone)] }.joined(separator: [Piece("\u{A0}· ")]))
+  /// The verdict counts as styled text, such as `195 passed · 1 inconclusive · 4 failed`.
+  package var pieces: [StyledText] {
+    Array(inWords.map { [StyledText($0.words, $0.verdict.tone)] }.joined(separator: [StyledText("\u{A0}· ")]))
   }
 }
 
 extension Estimate {
-  /// The interval of a share: `7 % to 20 %`.
+  /// The confidence interval of a proportion, such as `7 % to 20 %`.
   package var percentRange: String {
     "\(HumanFormat.percent((low ?? 0) * 100)) to \(HumanFormat.percent((high ?? 1) * 100))"
   }

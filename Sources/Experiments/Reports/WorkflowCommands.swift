@@ -1,13 +1,14 @@
 import FaultlineSystem
 
-/// Keeps CI runners from taking printed text for commands.
+/// Escapes output so that CI runners do not interpret it as workflow commands.
 package enum WorkflowCommands {
-  /// GitHub Actions, Azure Pipelines and TeamCity find these after `##` anywhere in a line.
+  /// The command prefixes that GitHub Actions, Azure Pipelines and TeamCity recognize after `##` anywhere in a
+  /// line.
   private static let markers = ["[", "vso[", "teamcity["]
 
   package static func escaped(inText text: String) -> String {
     let text = markers.reduce(text) { $0.replacingBytes(of: "##" + $1, with: "##\\" + $1) }
-    // GitHub Actions also takes `::` at the start of a line, after any white space.
+    // GitHub Actions also recognizes `::` at the start of a line, after any white space.
     var result = String.UnicodeScalarView()
     var rest = text.unicodeScalars[...]
     var isLineStart = true
@@ -19,7 +20,7 @@ package enum WorkflowCommands {
     return String(result)
   }
 
-  /// The result is the same JSON value.
+  /// Escapes workflow commands in JSON without changing its decoded value.
   package static func escaped(inJSON bytes: [UInt8]) -> [UInt8] {
     guard bytes.contains(UInt8(ascii: "#")) else { return bytes }
     let json = String(decoding: bytes, as: UTF8.self)

@@ -5,11 +5,11 @@ import Foundation
 enum BetaFunction {
   /// I_x(a, b) for a, b > 0 and x from 0 to 1, by Lentz's continued fraction (DLMF 8.17.22). Accurate to about twelve
   /// digits.
-  static func regularised(_ x: Double, _ a: Double, _ b: Double) -> Double {
+  static func regularized(_ x: Double, _ a: Double, _ b: Double) -> Double {
     guard x > 0 else { return 0 }
     guard x < 1 else { return 1 }
     // The fraction converges quickly only up to about the mean. Beyond it, the complement is calculated.
-    guard x <= (a + 1) / (a + b + 2) else { return 1 - regularised(1 - x, b, a) }
+    guard x <= (a + 1) / (a + b + 2) else { return 1 - regularized(1 - x, b, a) }
     let front = exp(logGamma(a + b) - logGamma(a) - logGamma(b) + a * log(x) + b * log1p(-x))
     return front * fraction(x, a, b) / a
   }
@@ -40,9 +40,9 @@ enum BetaFunction {
 
 /// Student's t distribution.
 package enum StudentT {
-  /// P(T ≤ t).
+  /// The cumulative distribution function, P(T ≤ t).
   package static func cumulative(_ t: Double, freedom: Double) -> Double {
-    let tail = BetaFunction.regularised(freedom / (freedom + t * t), freedom / 2, 0.5) / 2
+    let tail = BetaFunction.regularized(freedom / (freedom + t * t), freedom / 2, 0.5) / 2
     return t < 0 ? tail : 1 - tail
   }
 
@@ -64,16 +64,16 @@ package enum StudentT {
 
 /// The binomial distribution: the number of successes in `trials`, each with the same `probability`.
 package enum Binomial {
-  /// P(X ≤ successes).
+  /// The cumulative distribution function, P(X ≤ successes).
   package static func cumulative(_ successes: Int, trials: Int, probability: Double) -> Double {
     guard successes >= 0 else { return 0 }
     guard successes < trials else { return 1 }
-    return BetaFunction.regularised(1 - probability, Double(trials - successes), Double(successes + 1))
+    return BetaFunction.regularized(1 - probability, Double(trials - successes), Double(successes + 1))
   }
 }
 
 /// The standard normal distribution.
 package enum Normal {
-  /// P(|Z| ≥ |z|).
+  /// The two-sided tail probability, P(|Z| ≥ |z|).
   package static func twoSided(_ z: Double) -> Double { erfc(abs(z) / 2.0.squareRoot()) }
 }

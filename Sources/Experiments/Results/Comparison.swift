@@ -4,7 +4,7 @@ import FaultlineSQL
 /// Compares two result sets seed by seed. A seed makes the same random choices in both, so that differences are caused
 /// by what was changed.
 package enum Comparison {
-  /// - Throws: `ResultError` if the two sets have no seed in common.
+  /// Compares two result sets. Throws `ResultError` if they have no seed in common.
   package static func of(_ before: ResultSet, _ after: ResultSet) throws(ResultError) -> SweepComparison {
     var pairing = try Pairing(before, after)
     var verdicts: [SweepComparison.Verdicts] = []
@@ -12,7 +12,7 @@ package enum Comparison {
     for pair in pairing.points {
       let found = try self.verdicts(pair)
       guard found.pairs > 0 else {
-        pairing.notes.append("\(pair.title): the two have no seed in common")
+        pairing.notes.append("\(pair.title): the sweeps have no seed in common")
         continue
       }
       verdicts.append(found)
@@ -43,13 +43,13 @@ package enum Comparison {
 
   // MARK: Points
 
-  /// A point that both result sets have.
+  /// A grid point that occurs in both result sets.
   struct PointPair {
     let scenario: String
     let settings: String
     let before: (set: ResultSet, id: Int64, point: Int)
     let after: (set: ResultSet, id: Int64, point: Int)
-    /// The command that runs a seed of the second set again, without its `--seed`.
+    /// The command that reproduces a run of the `after` set, without `--seed`.
     let command: String
 
     var title: String { settings.isEmpty ? scenario : "\(scenario) at \(settings)" }
@@ -92,21 +92,21 @@ package enum Comparison {
   private static func verdicts(_ pair: PointPair) throws(ResultError) -> SweepComparison.Verdicts {
     let old = Dictionary(try rows(pair.before).map { ($0.seed, $0.verdict) }) { _, last in last }
     var pairs = 0
-    var broken = 0
-    var mended = 0
+    var newlyFailing = 0
+    var newlyPassing = 0
     var example: (seed: Int64, sentence: String, replay: String)?
     for row in try rows(pair.after) {
       guard let earlier = old[row.seed] else { continue }
       pairs += 1
       if row.verdict.isFailure, !earlier.isFailure {
-        broken += 1
+        newlyFailing += 1
         example = example ?? (row.seed, row.sentence, "\(pair.command) --seed \(row.seed)")
       }
-      if earlier.isFailure, !row.verdict.isFailure { mended += 1 }
+      if earlier.isFailure, !row.verdict.isFailure { newlyPassing += 1 }
     }
     return SweepComparison.Verdicts(
-      scenario: pair.scenario, settings: pair.settings, pairs: pairs, broken: broken, mended: mended,
-      chance: PairedTests.sign(broken, mended), example: example)
+      scenario: pair.scenario, settings: pair.settings, pairs: pairs, newlyFailing: newlyFailing, newlyPassing: newlyPassing,
+      pValue: PairedTests.sign(newlyFailing, newlyPassing), example: example)
   }
 
   private static func rows(
@@ -154,7 +154,7 @@ package enum Comparison {
 
   /// The pairs of indices at which two lists have the same seed.
   private static func indices(_ left: [Int64], _ right: [Int64]) -> [(Int, Int)] {
-    let places = Dictionary(zip(right, right.indices)) { first, _ in first }
-    return zip(left.indices, left).compactMap { place, seed in places[seed].map { (place, $0) } }
+    let positions = Dictionary(zip(right, right.indices)) { first, _ in first }
+    return zip(left.indices, left).compactMap { position, seed in positions[seed].map { (position, $0) } }
   }
 }

@@ -2,15 +2,15 @@ import FaultlinePages
 import FaultlinePrimitives
 import FaultlineReports
 
-/// A page that compares two sweeps seed by seed: what got worse or better, and by how much.
+/// The HTML report that compares two sweeps seed by seed, showing regressions and improvements.
 package struct ComparisonPage {
   private let comparison: SweepComparison
 
   package init(_ comparison: SweepComparison) { self.comparison = comparison }
 
   package var bytes: [UInt8] {
-    let words = ["before: \(comparison.before)", "after: \(comparison.after)"]
-    return PageFrame.page("\(comparison.before) and \(comparison.after)", words) { html in
+    let headerItems = ["before: \(comparison.before)", "after: \(comparison.after)"]
+    return PageFrame.page("\(comparison.before) and \(comparison.after)", headerItems) { html in
       verdict(&html)
       verdicts(&html)
       differences(&html)
@@ -20,19 +20,19 @@ package struct ComparisonPage {
   private func verdict(_ html: inout Markup) {
     let worse = comparison.differences.count { $0.change == .worse }
     let better = comparison.differences.count { $0.change == .better }
-    let broken = comparison.verdicts.reduce(0) { $0 + $1.broken }
+    let newlyFailing = comparison.verdicts.reduce(0) { $0 + $1.newlyFailing }
     let failed = comparison.gates.filter { !$0.holds }
-    let kind = broken > 0 || !failed.isEmpty ? "violation" : worse > 0 ? "inconclusive" : "pass"
+    let kind = newlyFailing > 0 || !failed.isEmpty ? "violation" : worse > 0 ? "inconclusive" : "pass"
     let measures = { (count: Int) in HumanFormat.count(UInt64(count), "measure") }
     let headline =
-      (broken > 0
-        ? "\(HumanFormat.count(UInt64(broken), "seed")) fail that did not; " : "no seed fails that did not; ")
-      + "\(measures(worse)) got worse and \(measures(better)) better beyond doubt."
+      (newlyFailing > 0
+        ? "\(HumanFormat.count(UInt64(newlyFailing), "seed")) newly failing; " : "no new failures; ")
+      + "\(measures(worse)) significantly worse and \(measures(better)) significantly better."
     PageFrame.verdict(&html, kind, headline.capitalizedFirst) { html in
       for gate in comparison.gates {
         html.element(
           "p",
-          "\(gate.holds ? "✓" : "✗") \(gate.text) for \(Self.place(gate.scenario, gate.settings)): \(gate.detail)"
+          "\(gate.holds ? "✓" : "✗") \(gate.text) for \(Self.pointName(gate.scenario, gate.settings)): \(gate.detail)"
         )
       }
       for note in comparison.notes { html.note(note) }
@@ -40,25 +40,25 @@ package struct ComparisonPage {
   }
 
   private func verdicts(_ html: inout Markup) {
-    let changed = comparison.verdicts.filter { $0.broken + $0.mended > 0 }
+    let changed = comparison.verdicts.filter { $0.newlyFailing + $0.newlyPassing > 0 }
     guard !changed.isEmpty else { return }
     html.element("section id=\"verdicts\"") { html in
-      html.element("h2", "Seeds with another verdict")
+      html.element("h2", "Seeds with a changed verdict")
       html.table(
-        heads: ["", "pairs", "fail now", "pass now", "by chance", "the first that fails now"],
+        headers: ["", "pairs", "fail now", "pass now", "p-value", "first new failure"],
         numbers: [1, 2, 3, 4],
         rows: changed.map { verdicts in
           [
-            .text(Self.place(verdicts.scenario, verdicts.settings)), .text("\(verdicts.pairs)"),
-            .text("\(verdicts.broken)"), .text("\(verdicts.mended)"),
-            .text(SweepComparison.chance(verdicts.chance)),
+            .text(Self.pointName(verdicts.scenario, verdicts.settings)), .text("\(verdicts.pairs)"),
+            .text("\(verdicts.newlyFailing)"), .text("\(verdicts.newlyPassing)"),
+            .text(SweepComparison.pValue(verdicts.pValue)),
             verdicts.example.map { .command("Seed \($0.seed) \($0.sentence).", command: $0.replay) } ?? .text(""),
           ]
         })
     }
   }
 
-  private static func place(_ scenario: String, _ settings: String) -> String {
+  private static func pointName(_ scenario: String, _ settings: String) -> String {
     [scenario, settings].filter { !$0.isEmpty }.joined(separator: ", ")
   }
 
@@ -67,7 +67,9 @@ package struct ComparisonPage {
     html.element("section id=\"differences\"") { html in
       html.element("h2", "Paired differences")
       html.note(
-        "The same seed makes the same random choices in both. The bar is the 95 % interval of the mean difference as a share of the value before, the mark its middle; the line is no difference. By chance: Wilcoxon's test, adjusted for how many were made (Holm)."
+        "A seed makes the same random choices in both sweeps. Each bar is the 95 % interval of the mean "
+          + "difference, relative to the earlier value. Its tick marks the mean, and the vertical line marks zero. "
+          + "The p-values are from the Wilcoxon signed-rank test, with Holm correction."
       )
       let moved = [SweepComparison.Change.worse, .better].flatMap { change in
         comparison.differences.filter { $0.change == change }
@@ -76,7 +78,7 @@ package struct ComparisonPage {
       let same = comparison.differences.filter { $0.change == .same }
       guard !same.isEmpty else { return }
       html.element("details") { html in
-        html.element("summary", "\(HumanFormat.count(UInt64(same.count), "difference")) that chance may have made")
+        html.element("summary", "\(HumanFormat.count(UInt64(same.count), "difference")) without statistical significance")
         table(same, &html)
       }
     }
@@ -84,14 +86,14 @@ package struct ComparisonPage {
 
   private func table(_ differences: [SweepComparison.Difference], _ html: inout Markup) {
     html.table(
-      heads: ["", "measure", "pairs", "before", "after", "mean difference", "by chance", ""],
+      headers: ["", "measure", "pairs", "before", "after", "mean difference", "p-value", ""],
       numbers: [2, 3, 4, 6],
       rows: differences.map { difference in
         [
-          .text(Self.place(difference.scenario, difference.settings)), .text(difference.name.inWords),
+          .text(Self.pointName(difference.scenario, difference.settings)), .text(difference.name.inWords),
           .text("\(difference.pairs)"), .text(HumanFormat.figure(difference.before, unit: difference.unit)),
           .text(HumanFormat.figure(difference.after, unit: difference.unit)), .drawing(Self.bar(difference)),
-          .text(SweepComparison.chance(difference.adjusted)),
+          .text(SweepComparison.pValue(difference.adjusted)),
           .text(difference.change == .same ? "" : difference.change.rawValue),
         ]
       })
@@ -103,9 +105,8 @@ package struct ComparisonPage {
     guard difference.before != 0 else { return "" }
     let base = abs(difference.before)
     func x(_ value: Double) -> Double { 80 + max(-0.5, min(0.5, value / base)) * 156 }
-    let (low, high) = (
-      x(difference.mean.low ?? difference.mean.value), x(difference.mean.high ?? difference.mean.value)
-    )
+    let low = x(difference.mean.low ?? difference.mean.value)
+    let high = x(difference.mean.high ?? difference.mean.value)
     var svg = SVGText(width: 160, height: 16, title: "mean difference of \(difference.name)", style: "")
     svg.line("tick", from: (80, 1), to: (80, 15))
     svg.rect(

@@ -5,9 +5,9 @@ import FaultlineReports
 /// A comparison of two sweeps as text for the terminal: gates, changed verdicts, and statistically significant
 /// differences.
 package enum ComparisonText {
-  /// - Parameter all: whether to show all statistics, including those without a significant change.
+  /// Formats a comparison. If `all` is true, includes statistics without a significant change.
   package static func text(_ comparison: SweepComparison, style: TerminalStyle, width: Int, all: Bool) -> String {
-    var page = Page(style: style, width: width)
+    var page = TerminalReport(style: style, width: width)
     page.comparison(comparison, all: all)
     return page.terminal.text
   }
@@ -32,8 +32,8 @@ package enum ComparisonText {
     return share == 0 ? "0\u{A0}%" : (share < 0 ? "−" : "+") + percent
   }
 
-  /// `p = 0.03`, `p < 0.0001`.
-  static func chance(_ value: Double) -> String {
+  /// Formats a p-value, such as `p = 0.03` or `p < 0.0001`.
+  static func pValue(_ value: Double) -> String {
     let text = probability(value)
     return text.hasPrefix("<") ? "p\u{A0}<\u{A0}\(text.dropFirst())" : "p\u{A0}=\u{A0}\(text)"
   }
@@ -45,16 +45,16 @@ package enum ComparisonText {
   }
 }
 
-extension Page {
+extension TerminalReport {
   mutating func comparison(_ comparison: SweepComparison, all: Bool) {
     terminal.gap()
     let pairs = comparison.verdicts.reduce(0) { $0 + $1.pairs }
     terminal.line(
       [
-        Piece(comparison.before, .strong), Piece(" before, "), Piece(comparison.after, .strong),
-        Piece(" after: "), Piece("\(HumanFormat.count(UInt64(pairs), "pair")) of the same seed."),
+        StyledText(comparison.before, .strong), StyledText(" before, "), StyledText(comparison.after, .strong),
+        StyledText(" after: "), StyledText("\(HumanFormat.count(UInt64(pairs), "pair")) of runs."),
       ], hanging: 4)
-    for note in comparison.notes { terminal.line([Piece("· \(note)", .faint)], hanging: 4) }
+    for note in comparison.notes { terminal.line([StyledText("· \(note)", .faint)], hanging: 4) }
     gates(comparison.gates)
     terminal.gap()
     for verdicts in comparison.verdicts { self.verdicts(verdicts) }
@@ -70,25 +70,25 @@ extension Page {
     guard !gates.isEmpty else { return }
     terminal.gap()
     for gate in gates {
-      let place = gate.settings.isEmpty ? gate.scenario : "\(gate.scenario) at \(gate.settings)"
+      let pointName = gate.settings.isEmpty ? gate.scenario : "\(gate.scenario) at \(gate.settings)"
       let verdict: Verdict = gate.holds ? .pass : .violation
-      item(verdict.mark, gate.text, [Piece(" \(place): "), Piece(gate.detail, verdict.textTone)])
+      item(verdict.mark, gate.text, [StyledText(" \(pointName): "), StyledText(gate.detail, verdict.textTone)])
     }
   }
 
   private mutating func verdicts(_ found: SweepComparison.Verdicts) {
-    let place = found.settings.isEmpty ? found.scenario : "\(found.scenario) at \(found.settings)"
-    guard found.broken + found.mended > 0 else {
-      return item(Verdict.pass.mark, place, [Piece(": the same seeds fail as before.")])
+    let pointName = found.settings.isEmpty ? found.scenario : "\(found.scenario) at \(found.settings)"
+    guard found.newlyFailing + found.newlyPassing > 0 else {
+      return item(Verdict.pass.mark, pointName, [StyledText(": the same seeds fail as before.")])
     }
-    let broken = HumanFormat.count(UInt64(found.broken), "seed")
-    let mended = HumanFormat.count(UInt64(found.mended))
+    let newlyFailing = HumanFormat.count(UInt64(found.newlyFailing), "seed")
+    let newlyPassing = HumanFormat.count(UInt64(found.newlyPassing))
     item(
-      (found.broken > 0 ? Verdict.violation : .pass).mark, place,
-      [Piece(": \(broken) newly failing, \(mended) no longer (\(ComparisonText.chance(found.chance))).")])
+      (found.newlyFailing > 0 ? Verdict.violation : .pass).mark, pointName,
+      [StyledText(": \(newlyFailing) newly failing, \(newlyPassing) fixed (\(ComparisonText.pValue(found.pValue))).")])
     if let example = found.example {
-      terminal.line([Piece("seed\u{A0}\(example.seed) \(example.sentence).")], indent: 4)
-      terminal.verbatim([Piece(example.replay, .accent)], indent: 4)
+      terminal.line([StyledText("seed\u{A0}\(example.seed) \(example.sentence).")], indent: 4)
+      terminal.verbatim([StyledText(example.replay, .accent)], indent: 4)
     }
   }
 
@@ -96,16 +96,16 @@ extension Page {
     _ found: SweepComparison.Verdicts, _ differences: [SweepComparison.Difference], all: Bool
   ) {
     // The other statistics nearly always change together with these.
-    let telling = ["value", "mean", "p50", "p99"]
-    let shown = differences.filter { all || $0.change != .same && telling.contains($0.statistic) }
-    let place = found.settings.isEmpty ? found.scenario : "\(found.scenario) · \(found.settings)"
+    let keyStatistics = ["value", "mean", "p50", "p99"]
+    let shown = differences.filter { all || $0.change != .same && keyStatistics.contains($0.statistic) }
+    let pointName = found.settings.isEmpty ? found.scenario : "\(found.scenario) · \(found.settings)"
     terminal.gap()
     guard !shown.isEmpty else {
-      let measures = HumanFormat.count(UInt64(differences.count), "figure")
-      terminal.line([Piece(place, .strong), Piece(": of \(measures) none moved beyond doubt.", .faint)])
+      let measures = HumanFormat.count(UInt64(differences.count), "statistic")
+      terminal.line([StyledText(pointName, .strong), StyledText(": no significant change in \(measures).", .faint)])
       return
     }
-    terminal.line([Piece(place, .strong), Piece(all ? ":" : ", what moved beyond doubt:", .faint)])
+    terminal.line([StyledText(pointName, .strong), StyledText(all ? ":" : ", significant changes:", .faint)])
     table(
       rows: shown.map { difference in
         let unit = difference.unit
@@ -126,7 +126,7 @@ extension Page {
         )
       },
       columns: ["before", "after", "", "mean diff.", "95 %", "median diff.", "p sign", "p Wilcoxon"],
-      dispensable: [5, 6, 4, 7])
+      optionalColumns: [5, 6, 4, 7])
   }
 }
 

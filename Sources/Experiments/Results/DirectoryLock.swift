@@ -1,19 +1,19 @@
 import FaultlineSystem
 import Foundation
 
-/// Ensures that only one command at a time writes into a directory. The system releases the lock when the process ends,
-/// however it ends.
+/// An exclusive `flock` that lets only one command write to a directory. The kernel releases it when the process
+/// exits.
 package final class DirectoryLock {
   private let descriptor: Int32
 
-  /// - Parameters:
-  ///   - directory: created if it is missing.
-  ///   - holder: what the error calls a command that has the lock.
+  /// Creates the directory if needed and acquires the lock without blocking.
+  ///
+  /// - Parameter holder: the name used for the competing command in the error message.
   package init(_ directory: String, holder: String = "sweep") throws(ResultError) {
     do {
       try ConfinedPath(directory).createDirectory()
     } catch {
-      throw .inputOutput(path: directory, "cannot make the directory: \(error)")
+      throw .inputOutput(path: directory, "cannot create the directory: \(error)")
     }
     descriptor = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
     guard descriptor >= 0 else { throw .inputOutput(path: directory, String(cString: strerror(errno))) }

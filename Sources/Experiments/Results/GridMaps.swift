@@ -2,25 +2,24 @@ import FaultlinePages
 import FaultlinePrimitives
 import FaultlineReports
 
-/// The points of a sweep's grid as heat maps: one of the share of failures, and one for each measure that differs
-/// between points.
+/// Heat maps of a sweep's grid: one for the failure rate, and one for each measure that differs between points.
 struct GridMaps {
   private let points: [SweepSummary.Point]
   /// The values of the varying keys, by point.
-  private let places: [[String: String]]
+  private let coordinates: [[String: String]]
   private let keys: [String]
-  static let most = 12
+  static let maxMaps = 12
 
   init(_ points: [SweepSummary.Point]) {
     self.points = points
-    places = points.map { VariedKeys.settings($0.settings) }
-    keys = Set(places.flatMap(\.keys)).sorted()
+    coordinates = points.map { VariedKeys.settings($0.settings) }
+    keys = Set(coordinates.flatMap(\.keys)).sorted()
   }
 
   func write(into html: inout Markup) {
     html.element("h3", "The grid")
     html += "<div class=\"maps\">\n"
-    map(&html, "share that failed", unit: "%", points.map { $0.failing.value * 100 })
+    map(&html, "failure rate", unit: "%", points.map { $0.failing.value * 100 })
     let measures = points.flatMap(\.figures).grouped(by: \.name).map { name, figures in
       (
         name: name, unit: figures[0].unit,
@@ -32,11 +31,11 @@ struct GridMaps {
       guard let low = values.min(), let high = values.max() else { return false }
       return high - low > 0.01 * max(abs(low), abs(high))
     }.filter { !$0.name.hasSuffix(".mean") && !$0.name.hasSuffix(".p90") && !$0.name.hasSuffix(".p95") }
-    for measure in differing.prefix(Self.most) {
+    for measure in differing.prefix(Self.maxMaps) {
       map(&html, "\(measure.name.inWords), median", unit: measure.unit, measure.values)
     }
     html += "</div>\n"
-    let left = differing.count - Self.most
+    let left = differing.count - Self.maxMaps
     if left > 0 { html.note("\(left) more measures differ among the points; they are in the charts below.") }
     SettingCurves(points)?.write(differing.map { ($0.name, $0.unit) }, into: &html)
   }
@@ -55,10 +54,10 @@ struct GridMaps {
       for column in columns {
         html += "<td>"
         // With more than two keys several points share a cell.
-        for (place, value) in values.enumerated() where isThere(place, row, column) {
+        for (index, value) in values.enumerated() where isInCell(index, row, column) {
           guard let value else { continue }
           let share = high > low ? (value - low) / (high - low) : 0
-          let rest = keys.dropFirst(2).compactMap { key in places[place][key].map { "\(key)=\($0)" } }
+          let rest = keys.dropFirst(2).compactMap { key in coordinates[index][key].map { "\(key)=\($0)" } }
           let others = rest.isEmpty ? "" : " (\(rest.joined(separator: ", ")))"
           html += "<span class=\"cell\" style=\"--share:\(Int((share * 100).rounded()))%\">"
           html += "\(HumanFormat.figure(value, unit: unit))\(others)</span>"
@@ -70,10 +69,10 @@ struct GridMaps {
     html += "</tbody></table></div>\n"
   }
 
-  private func isThere(_ place: Int, _ row: String, _ column: String) -> Bool {
+  private func isInCell(_ index: Int, _ row: String, _ column: String) -> Bool {
     guard let first = keys.first else { return true }
-    return places[place][first] ?? "" == row && (keys.count < 2 || places[place][keys[1]] ?? "" == column)
+    return coordinates[index][first] ?? "" == row && (keys.count < 2 || coordinates[index][keys[1]] ?? "" == column)
   }
 
-  private func distinct(_ key: String) -> [String] { places.map { $0[key] ?? "" }.distinct }
+  private func distinct(_ key: String) -> [String] { coordinates.map { $0[key] ?? "" }.distinct }
 }

@@ -2,11 +2,11 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import Foundation
 
-/// Estimates with 95 % confidence intervals, for all seeds, from those that were run.
+/// Computes estimates with 95 % confidence intervals from a sample of seeds.
 package enum Intervals {
   package static let confidence = 0.95
 
-  /// The interval of a mean, by Student's t. It is too narrow for a few very skewed values.
+  /// Estimates the mean with a Student's t interval. The interval is too narrow for small, highly skewed samples.
   ///
   /// - Parameter values: at least one; a single value has no interval.
   package static func mean(_ values: [Double]) -> Estimate {
@@ -18,8 +18,8 @@ package enum Intervals {
     return Estimate(value: mean, low: mean - half, high: mean + half)
   }
 
-  /// The interval of a percentile, by order statistics. Its bounds are two of the values, and it holds for every
-  /// distribution. A bound is nil if no value is far enough out.
+  /// Estimates a percentile with a distribution-free interval from order statistics. A bound is nil if the sample
+  /// is too small.
   ///
   /// - Parameter sorted: ascending, at least one.
   package static func percentile(_ percent: Int, sorted: [Double]) -> Estimate {

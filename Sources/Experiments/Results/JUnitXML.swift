@@ -11,11 +11,11 @@ package struct JUnitXML {
     package var seed: UInt64
     package var verdict: Verdict
     package var fingerprint: String
-    /// Empty if the run has passed and nothing else has to be said.
+    /// A description of the outcome. Empty if the run passed without caveats.
     package var sentence: String
     package var replay: String
     package var wallNS: Int64
-    /// The path of the run's page, or of the directory with its files if there is no page; nil if no files were kept.
+    /// The path of the run's HTML report, or of its directory if there is no report. Nil if no files were kept.
     package var attachment: String?
 
     package init(
@@ -48,6 +48,8 @@ package struct JUnitXML {
 
   package init() {}
 
+  /// Adds a test suite for one scenario or grid point.
+  ///
   /// - Parameters:
   ///   - settings: the settings of the grid point; empty if nothing varies.
   ///   - file: the path of the scenario file, to which CI servers link.
@@ -64,14 +66,14 @@ package struct JUnitXML {
     suites += "  </testsuite>\n"
   }
 
-  /// Adds a failure for each thing that no run has shown, because the cases of the runs themselves may all have passed.
-  package mutating func suite(doubts: [String]) {
-    guard !doubts.isEmpty else { return }
-    let counts = "tests=\"\(doubts.count)\" failures=\"\(doubts.count)\" errors=\"0\" skipped=\"0\""
+  /// Adds a failing test case for each inconclusive reason, because the individual runs may all have passed.
+  package mutating func suite(inconclusiveReasons: [String]) {
+    guard !inconclusiveReasons.isEmpty else { return }
+    let counts = "tests=\"\(inconclusiveReasons.count)\" failures=\"\(inconclusiveReasons.count)\" errors=\"0\" skipped=\"0\""
     suites += "  <testsuite name=\"all runs\" \(counts) time=\"0.000\">\n"
-    for doubt in doubts.map(Self.escaped) {
-      suites += "    <testcase classname=\"all runs\" name=\"\(doubt)\" time=\"0.000\">"
-      suites += "<failure type=\"inconclusive\" message=\"\(doubt)\"/></testcase>\n"
+    for inconclusiveReason in inconclusiveReasons.map(Self.escaped) {
+      suites += "    <testcase classname=\"all runs\" name=\"\(inconclusiveReason)\" time=\"0.000\">"
+      suites += "<failure type=\"inconclusive\" message=\"\(inconclusiveReason)\"/></testcase>\n"
     }
     suites += "  </testsuite>\n"
   }
@@ -81,9 +83,9 @@ package struct JUnitXML {
   }
 
   private static func text(_ one: Case, suite: String, file: String) -> String {
-    let place = file.isEmpty ? "" : " file=\"\(escaped(file))\""
+    let fileAttribute = file.isEmpty ? "" : " file=\"\(escaped(file))\""
     let head =
-      "    <testcase classname=\"\(escaped(suite))\" name=\"seed \(one.seed)\"\(place) time=\"\(seconds(one.wallNS))\""
+      "    <testcase classname=\"\(escaped(suite))\" name=\"seed \(one.seed)\"\(fileAttribute) time=\"\(seconds(one.wallNS))\""
     let message = escaped(one.sentence)
     // GitLab and Jenkins turn this form into a link to the file.
     let output = one.attachment.map { "<system-out>[[ATTACHMENT|\(escaped($0))]]</system-out>" } ?? ""

@@ -1,16 +1,16 @@
 import FaultlineReports
 
-/// Tables for Markdown pages.
+/// Formats Markdown tables and updates them in documents.
 package enum MarkdownTable {
-  /// The markers around a table in a page with other content.
+  /// The markers that delimit the generated table in a document.
   private static let begin = "<!-- begin table -->"
   private static let end = "<!-- end table -->"
 
   /// Aligns the cells, so that the table is readable as plain text.
   ///
   /// - Parameters:
-  ///   - rows: the heads, followed by rows with as many cells.
-  ///   - textColumns: the number of columns at the left that are not aligned to the right.
+  ///   - rows: the header row, followed by rows of the same length.
+  ///   - textColumns: the number of leading columns that are left-aligned.
   static func text(_ rows: [[String]], textColumns: Int) -> String {
     let rows = rows.map { $0.map(cell) }
     let widths = rows[0].indices.map { column in rows.map { TerminalText.columns($0[column]) }.max() ?? 0 }
@@ -27,7 +27,7 @@ package enum MarkdownTable {
   }
 
   private static func cell(_ text: String) -> String {
-    TerminalText.harmless(String(text.map { $0 == "\u{A0}" ? " " : $0 })).replacing("|", with: "\\|")
+    TerminalText.sanitized(String(text.map { $0 == "\u{A0}" ? " " : $0 })).replacing("|", with: "\\|")
   }
 
   /// Replaces what is between the markers of `page`. Returns the marked table alone if there is no page or it has no

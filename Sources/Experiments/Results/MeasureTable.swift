@@ -6,16 +6,16 @@ package struct MeasureTable {
     package var scenario: String
     package var settings: String
     package var seeds: Int
-    /// In the order of `measures`; nil if nothing was observed.
-    package var figures: [SweepSummary.Figure?]
+    /// The statistics for each element of `measures`, or nil where nothing was observed.
+    package var figures: [SweepSummary.MeasureStatistics?]
   }
 
-  /// `availability`, or `client_latency.p99`.
+  /// The measure name of each column, such as `availability` or `client_latency.p99`.
   package let measures: [String]
   package let rows: [Row]
 
-  /// - Parameter measures: names such as `availability` or `client_latency.p99`. If a measure has several observations
-  ///   per run and no statistic is named, the median is used.
+  /// Builds the table for measures such as `availability` or `client_latency.p99`. Uses the median if a measure has
+  /// several observations per run and no statistic is named.
   package init(_ summary: SweepSummary, measures: [String]) {
     let points = summary.points.filter { $0.runs > 0 }
     let measures = measures.map { name in
@@ -40,20 +40,20 @@ package struct MeasureTable {
   /// confidence interval.
   package var markdown: String {
     let isNamed = Set(rows.map(\.scenario)).count > 1
-    let heads = (isNamed ? ["scenario"] : []) + ["settings", "seeds"] + measures.map { "\($0), mean ± 95 %" }
+    let headers = (isNamed ? ["scenario"] : []) + ["settings", "seeds"] + measures.map { "\($0), mean ± 95 %" }
     let lines = rows.map { row in
       (isNamed ? [row.scenario] : []) + [row.settings.isEmpty ? "–" : row.settings, "\(row.seeds)"]
         + row.figures.map { Self.text($0, of: row.seeds) }
     }
-    return MarkdownTable.text([heads] + lines, textColumns: isNamed ? 2 : 1)
+    return MarkdownTable.text([headers] + lines, textColumns: isNamed ? 2 : 1)
   }
 
   /// The cells of a CSV file in full precision, with four columns for each measure.
   package var cells: [[String]] {
     let varied = VariedKeys(rows.map(\.settings))
     let figures = measures.flatMap { [$0, "\($0)_low95", "\($0)_high95", "\($0)_seeds"] }
-    let heads = ["scenario", "settings"] + varied.keys + ["seeds"] + figures
-    return [heads]
+    let headers = ["scenario", "settings"] + varied.keys + ["seeds"] + figures
+    return [headers]
       + rows.map { row in
         [row.scenario, row.settings] + varied.values(in: row.settings) + ["\(row.seeds)"]
           + row.figures.flatMap { figure in
@@ -63,8 +63,8 @@ package struct MeasureTable {
       }
   }
 
-  /// Adds the number of seeds behind the mean if other seeds observed nothing.
-  private static func text(_ figure: SweepSummary.Figure?, of seeds: Int) -> String {
+  /// Formats a mean with its interval. Appends the sample size if some seeds have no observation.
+  private static func text(_ figure: SweepSummary.MeasureStatistics?, of seeds: Int) -> String {
     guard let figure else { return "–" }
     let mean = figure[.mean]
     let range = mean.high.map { " ± \(HumanFormat.figure($0 - mean.value, unit: figure.unit))" } ?? ""

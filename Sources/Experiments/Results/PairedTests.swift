@@ -39,8 +39,7 @@ package enum PairedTests {
 
   static let exactLimit = 50
 
-  /// All 2ⁿ choices of signs are equally likely. Returns the share of those with a rank sum at least as far from the
-  /// middle.
+  /// Returns the exact p-value: the fraction of all 2ⁿ sign assignments whose rank sum is at least as extreme.
   private static func exact(_ ranks: [Int], _ positive: Int) -> Double {
     let whole = ranks.reduce(0, +)
     var ways = [Double](repeating: 0, count: whole + 1)

@@ -1,14 +1,16 @@
 import FaultlineOutcomes
 import FaultlineSQL
 
-/// The runs at one point of a set, in an open database.
+/// Queries the runs at one grid point of a scenario.
 struct PointRuns {
   let database: Database
   let set: Int64
   let point: Int
 
+  /// Selects columns of this point's runs, and maps each row with `read`.
+  ///
   /// - Parameters:
-  ///   - table: a table with rows that belong to runs.
+  ///   - table: a child table of `runs` to join.
   ///   - rest: the clauses after `WHERE`.
   @discardableResult
   func select<Value>(_ columns: String, joining table: String? = nil, _ rest: String, _ read: (Row) throws -> Value)
@@ -21,7 +23,7 @@ struct PointRuns {
 
   // MARK: Measures
 
-  /// The values of one measure: for each statistic one for each seed, in the order of the seeds.
+  /// The values of one measure, indexed by statistic and then by seed.
   struct Observed {
     var unit = ""
     /// Whether any seed had several observations.
@@ -46,12 +48,12 @@ struct PointRuns {
     return observed.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
   }
 
-  func figures() throws -> [SweepSummary.Figure] {
+  func figures() throws -> [SweepSummary.MeasureStatistics] {
     try observations().flatMap { name, observed in
       (observed.isDistribution ? Statistic.allCases : [.mean]).map { statistic in
         let values = observed.values[statistic.index]
         let sorted = values.sorted()
-        return SweepSummary.Figure(
+        return SweepSummary.MeasureStatistics(
           measure: name, statistic: observed.isDistribution ? statistic.rawValue : "value", unit: observed.unit,
           runs: values.count,
           values: Statistic.allCases.map { statistic in
@@ -71,10 +73,12 @@ struct PointRuns {
     let counts = ["held", "violated", "inconclusive"].map { "sum(expectations.verdict = '\($0)')" }
     let columns = "name, \(counts.joined(separator: ", "))"
     return try select(columns, joining: "expectations", "GROUP BY place, name ORDER BY place, name") { row in
-      let (held, violated, inconclusive): (Int, Int, Int) = (row[1], row[2], row[3])
+      let passed: Int = row[1]
+      let violated: Int = row[2]
+      let inconclusive: Int = row[3]
       return SweepSummary.Expectation(
-        name: row[0], held: held, violated: violated, inconclusive: inconclusive,
-        violatedShare: .share(violated, of: held + violated))
+        name: row[0], passed: passed, violated: violated, inconclusive: inconclusive,
+        violatedShare: .share(violated, of: passed + violated))
     }
   }
 

@@ -10,20 +10,20 @@ extension Row {
   }
 }
 
-/// The valid contents of each column. SQLite accepts a text in an integer column, and a file may come from an untrusted
+/// The valid contents of each column. SQLite accepts a string in an integer column, and a file may come from an untrusted
 /// source. All contents are checked once, when a file is opened, so that code that reads rows can rely on their types
 /// and ranges.
 extension ResultSchema {
   enum Content {
     case text, optionalText
-    /// An integer from 0.
+    /// A non-negative integer.
     case count
     case flag
-    /// Finite, and small enough to be shown as an integer.
+    /// A finite real number within the range of `Int64`.
     case figure
     case word([String])
 
-    /// The condition in SQL. It is either true or false for every value of the column, also for NULL.
+    /// Returns an SQL condition that validates the column. It never evaluates to NULL.
     func condition(_ column: String) -> String {
       switch self {
       case .text: "typeof(\(column)) = 'text'"
@@ -46,9 +46,9 @@ extension ResultSchema {
 
     var expected: String {
       switch self {
-      case .text: "a text"
-      case .optionalText: "a text or nothing"
-      case .count: "a whole number from 0"
+      case .text: "a string"
+      case .optionalText: "a string or NULL"
+      case .count: "a non-negative integer"
       case .flag: "0 or 1"
       case .figure: "a number below 9e18"
       case .word(let words): words.joined(separator: ", ")
@@ -100,7 +100,7 @@ extension ResultSchema {
     let gaps = "SELECT set_id FROM points GROUP BY set_id HAVING min(point) <> 0 OR max(point) <> count(*) - 1"
     if try database.first(Int64.self, gaps) != nil { return "points are missing; expected them numbered from 0" }
     return try database.map("PRAGMA foreign_key_check") { row in
-      "a row of \(row[0] as String) belongs to none of \(row[2] as String); expected all rows that it needs"
+      "a row of \(row[0] as String) references a missing row of \(row[2] as String); expected valid foreign keys"
     }.first
   }
 }

@@ -3,7 +3,7 @@ import FaultlineSQL
 
 /// The tables of a result set. `docs/how-to/sweeps.md` describes them.
 enum ResultSchema {
-  /// `FLTR`. In the file's header, this distinguishes result sets from other SQLite databases.
+  /// The SQLite application ID (`FLTR`), which distinguishes result sets from other databases.
   static let applicationID = 0x464C_5452
   static let format = 1
 
@@ -56,7 +56,7 @@ enum ResultSchema {
   /// The columns of `measures` with the statistics.
   static let statistics = Statistic.allCases.map(\.rawValue).joined(separator: ", ")
 
-  /// The tables with rows that belong to a run.
+  /// The child tables of `runs`.
   static let parts = [
     Part(
       name: "measures", keys: 1,
@@ -74,7 +74,7 @@ enum ResultSchema {
     let name: String
     /// The columns after `run`.
     let columns: [(name: String, content: Content)]
-    /// The columns that identify a row of a run.
+    /// The columns that, together with `run`, form the primary key.
     let keys: [String]
 
     init(name: String, keys: Int, _ columns: [(name: String, content: Content)]) {

@@ -4,9 +4,9 @@ import Foundation
 
 /// Exports the tables as CSV for other tools: `runs.csv` with a line for each seed, `faults.csv`, `effects.csv`,
 /// `expectations.csv`, `marks.csv`, and `costs.csv` with the values that depend on the machine. For the same seeds, all
-/// files but the last are identical to the byte, no matter where and in how many parts the seeds ran.
+/// files but the last are byte-identical, regardless of the host and the number of shards.
 extension ResultSet {
-  /// - Parameter take: called with the name of a file and its next lines.
+  /// Streams the CSV files by calling `take` with a file name and the next chunk of its lines.
   package func export(_ take: (String, [UInt8]) throws(ResultError) -> Void) throws(ResultError) {
     let sets = try sets()
     let columns = try read { database in
@@ -32,13 +32,13 @@ extension ResultSet {
 
   private struct List {
     let file: String
-    /// A table with rows that belong to runs; nil for columns of `runs`.
+    /// The child table to export, or nil to export columns of `runs`.
     var table: String?
     let columns: [String]
     var keys: [String] = []
   }
 
-  /// All tables of `ResultSchema.parts` but the measures, which are columns of `runs.csv`.
+  /// The CSV files other than `runs.csv`, which already includes the measures.
   private static let lists =
     ResultSchema.parts.dropFirst().map {
       List(file: "\($0.name).csv", table: $0.name, columns: $0.columns.map(\.name), keys: $0.keys)
@@ -63,7 +63,7 @@ extension ResultSet {
   ) throws(ResultError) {
     var lines: [UInt8] = []
     // Names that differ in SQLite may be equal in Swift, which compares characters and not bytes.
-    let places = Dictionary(columns.enumerated().map { ($0.element.name, $0.offset) }) { first, _ in first }
+    let positions = Dictionary(columns.enumerated().map { ($0.element.name, $0.offset) }) { first, _ in first }
     try read { database in
       let measures = "SELECT name, count, \(ResultSchema.statistics) FROM measures WHERE run = ? ORDER BY name"
       try PointRuns(database: database, set: set, point: point)
@@ -72,13 +72,13 @@ extension ResultSet {
           var figures = [[String]](
             repeating: [String](repeating: "", count: Statistic.allCases.count + 1), count: columns.count)
           try database.forEach(measures, [run[7] as Int64]) { row in
-            guard let place = places[row[0] as String] else { return }
-            figures[place][0] = "\(row[1] as Int64)"
-            let unit = columns[place].unit
+            guard let position = positions[row[0] as String] else { return }
+            figures[position][0] = "\(row[1] as Int64)"
+            let unit = columns[position].unit
             for (index, statistic) in Statistic.allCases.enumerated() {
               // A mean may be a fraction even for counts.
               let isWhole = unit == "ns" || unit == "1" && statistic != .mean
-              figures[place][index + 1] = Self.number(row[2 + index], isWhole: isWhole)
+              figures[position][index + 1] = Self.number(row[2 + index], isWhole: isWhole)
             }
           }
           fields += figures.flatMap { $0 }
@@ -106,13 +106,13 @@ extension ResultSet {
 
   // MARK: Fields
 
-  /// Durations and counts are written as whole numbers, so that every reader infers the same type for a column.
+  /// Formats a number. Durations and counts are integers, so that every CSV reader infers the same column type.
   private static func number(_ value: Double, isWhole: Bool) -> String {
     isWhole ? "\(Int64(value.rounded()))" : "\(value)"
   }
 
-  /// Whether a spreadsheet would take the cell for a formula. Names may come from untrusted scenarios, and OWASP
-  /// recommends to put an apostrophe in front of such cells. Numbers stay as they are.
+  /// Returns true if a spreadsheet would evaluate the field as a formula; numbers are exempt. Such fields get a
+  /// leading apostrophe to prevent CSV injection from untrusted scenarios, as OWASP recommends.
   private static func isFormula(_ field: String) -> Bool {
     guard let first = field.utf8.first, "=+-@\t\r".utf8.contains(first) else { return false }
     return Double(field) == nil
@@ -126,7 +126,7 @@ extension ResultSet {
     return "\"" + parts.joined(separator: "\"\"") + "\""
   }
 
-  /// A line as in RFC 4180, except that it ends with a newline only.
+  /// Formats a CSV record according to RFC 4180, but terminated by LF instead of CRLF.
   package static func line(_ fields: [String]) -> [UInt8] {
     var line: [UInt8] = []
     for (number, field) in fields.enumerated() {

@@ -3,7 +3,7 @@ import FaultlineSystem
 import Foundation
 
 extension ResultSet {
-  /// Merges the runs of several sets into a new one, which is created either completely or not at all.
+  /// Merges the runs of several result sets into a new one, which is created atomically.
   ///
   /// - Parameter note: called with warnings that do not stop the merge.
   /// - Throws: `ResultError` if a directory holds no valid result set, if two sets ran different contents or versions of a
@@ -12,14 +12,14 @@ extension ResultSet {
     _ directories: [String], into directory: String, note: (String) -> Void = { _ in }
   ) throws(ResultError) -> ResultSet {
     guard !exists(in: directory) else {
-      throw .bad(path: directory, "holds results already; expected a directory without any for what is merged")
+      throw .bad(path: directory, "already contains results; expected an output directory without results")
     }
     var parts: [ResultSet] = []
     for directory in directories { parts.append(try open(directory)) }
     do {
       try ConfinedPath(directory).createDirectory()
     } catch {
-      throw .inputOutput(path: directory, "cannot make the directory: \(error)")
+      throw .inputOutput(path: directory, "cannot create the directory: \(error)")
     }
     let partial = "\(directory)/.\(fileName).\(getpid()).partial"
     try? FileManager.default.removeItem(atPath: partial)
@@ -32,7 +32,7 @@ extension ResultSet {
       throw error
     }
     guard rename(partial, path(in: directory)) == 0 else {
-      throw .inputOutput(path: directory, "cannot put the results in their place: \(String(cString: strerror(errno)))")
+      throw .inputOutput(path: directory, "cannot move the results into place: \(String(cString: strerror(errno)))")
     }
     return try open(directory)
   }
@@ -45,10 +45,10 @@ extension ResultSet {
         var sameBuild = set
         sameBuild.build = found.build
         if let reason = sameBuild.difference(from: found) {
-          throw .bad(path: part.directory, "\(reason); expected parts of one sweep")
+          throw .bad(path: part.directory, "\(reason); expected shards of one sweep")
         }
         if set.build != found.build {
-          note("\(part.directory): '\(set.scenario)' is of build \(set.build), others of build \(found.build)")
+          note("\(part.directory): '\(set.scenario)' is from build \(set.build), others from build \(found.build)")
         }
         mine = id
         for range in try read({ try Self.seeds(of: found, $0) }).ranges { seeds.insert(range) }
@@ -61,7 +61,7 @@ extension ResultSet {
         if let change = version.change(from: earlier) {
           throw .bad(
             path: part.directory,
-            "holds '\(set.scenario)' with another version of the program: \(change); expected parts of one version")
+            "contains '\(set.scenario)' with another version of the program: \(change); expected shards of one version")
         }
         version.merge(earlier)
         try store(version, of: set.scenario)
@@ -75,7 +75,7 @@ extension ResultSet {
       try file.execute("ATTACH DATABASE ? AS part", [part.path])
       defer { try? file.execute("DETACH DATABASE part") }
       try file.write { database in
-        try refuseOverlap(database, part, theirs, mine, set)
+        try rejectOverlap(database, part, theirs, mine, set)
         let offset = try database.first(Int64.self, "SELECT coalesce(max(id), 0) FROM main.runs") ?? 0
         try database.execute(
           """
@@ -99,7 +99,7 @@ extension ResultSet {
     }
   }
 
-  private func refuseOverlap(
+  private func rejectOverlap(
     _ database: Database, _ part: ResultSet, _ theirs: Int64, _ mine: Int64, _ set: PlannedSet
   ) throws {
     let overlaps: [(Int, Int64, Int, Bool)] = try database.map(
@@ -112,11 +112,11 @@ extension ResultSet {
     ) { ($0[0], $0[1], $0[2], $0[3]) }
     guard let (point, seed, many, same) = overlaps.first else { return }
     let settings = set.points.indices.contains(point) ? set.points[point].settings : ""
-    let place = "'\(set.scenario)', seed \(seed)" + (settings.isEmpty ? "" : " at \(settings)")
+    let pointName = "'\(set.scenario)', seed \(seed)" + (settings.isEmpty ? "" : " at \(settings)")
     let others =
-      many > 1 ? " and \(many - 1) more that are in an earlier part too" : ", which is in an earlier part too"
+      many > 1 ? " and \(many - 1) more that are in an earlier shard too" : ", which is in an earlier shard too"
     let differing = same ? "" : ", and not all with the same digest"
     throw ResultError.bad(
-      path: part.directory, "holds \(place)\(others)\(differing); expected parts that share no seed")
+      path: part.directory, "contains \(pointName)\(others)\(differing); expected shards that share no seed")
   }
 }

@@ -1,11 +1,11 @@
 import FaultlineReports
 import FaultlineSQL
 
-/// What a sweep runs of one scenario. Stored results are valid only for the same plan.
+/// A sweep's plan for one scenario: its grid points and seeds. Stored results are valid only for the same plan.
 package struct PlannedSet: Hashable, Sendable {
   package struct Point: Hashable, Sendable {
     package var settings: String
-    /// The command that repeats a run at this point, without its `--seed`.
+    /// The command that reproduces a run at this point, without its `--seed`.
     package var command: String
 
     package init(settings: String, command: String) {
@@ -47,7 +47,7 @@ extension ResultSet {
   package func enter(_ plan: PlannedSet) throws(ResultError) -> Int64 {
     if let (id, found) = try sets().first(where: { $0.set.scenario == plan.scenario }) {
       if let reason = found.difference(from: plan) {
-        throw .bad(path: directory, "\(reason); give the sweep another directory with --out")
+        throw .bad(path: directory, "\(reason); choose another directory with --out")
       }
       try write { database in
         var seeds = try Self.seeds(of: found, database)
@@ -86,10 +86,11 @@ extension ResultSet {
         let points = try database.map(
           "SELECT settings, command FROM points WHERE set_id = ? ORDER BY point", [id]
         ) { PlannedSet.Point(settings: $0[0], command: $0[1]) }
-        if let strange = points.first(where: { !$0.command.isOwnCommand }) {
-          throw DatabaseError(damage: "found the command \(strange.command)")
+        if let invalid = points.first(where: { !$0.command.isOwnCommand }) {
+          throw DatabaseError(damage: "found the command \(invalid.command)")
         }
-        let (low, high): (Int64, Int64) = (row[6], row[7])
+        let low: Int64 = row[6]
+        let high: Int64 = row[7]
         guard low <= high else {
           throw DatabaseError(damage: "seeds \(low)..\(high)")
         }
@@ -118,7 +119,7 @@ extension ResultSet {
   /// Deletes the results of seeds that crashed, hung or ran out of memory, so that they run again.
   ///
   /// - Returns: the number of deleted results.
-  package func forgetUnfinished(_ set: Int64) throws(ResultError) -> Int {
+  package func deleteUnfinishedRuns(_ set: Int64) throws(ResultError) -> Int {
     try write { database in
       try database.execute(
         "DELETE FROM runs WHERE set_id = ? AND verdict IN ('crashed', 'hung', 'out_of_memory')",
@@ -129,14 +130,14 @@ extension ResultSet {
 }
 
 extension PlannedSet {
-  /// Why results of one plan are not valid for the other; nil if they are.
+  /// Explains why this plan's results are not valid for `other`. Returns nil if they are valid.
   package func difference(from other: PlannedSet) -> String? {
-    if text != other.text { return "holds another '\(scenario)': \(Self.firstDifference(text, other.text))" }
+    if text != other.text { return "contains a different '\(scenario)': \(Self.firstDifference(text, other.text))" }
     if version != other.version {
-      return "holds '\(scenario)' as version \(version) ran it, and this is version \(other.version)"
+      return "contains '\(scenario)' from version \(version), but this is version \(other.version)"
     }
     if build != other.build {
-      return "holds '\(scenario)' as build \(build) of version \(version) ran it, and this is build \(other.build)"
+      return "contains '\(scenario)' from build \(build) of version \(version), but this is build \(other.build)"
     }
     return nil
   }
@@ -148,8 +149,8 @@ extension PlannedSet {
     for index in 0..<max(lines.count, others.count) {
       let found = index < lines.count ? lines[index].trimmingPrefix { $0 == " " } : "nothing"
       let given = index < others.count ? others[index].trimmingPrefix { $0 == " " } : "nothing"
-      if found != given { return "there it says \(found), here \(given)" }
+      if found != given { return "found \(found) instead of \(given)" }
     }
-    return "the texts differ"
+    return "the scenarios differ"
   }
 }

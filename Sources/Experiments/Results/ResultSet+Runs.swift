@@ -5,7 +5,7 @@ extension ResultSet {
   /// The result of a seed, with the set and the point that it belongs to.
   package typealias Finished = (set: Int64, point: Int, run: RunRow)
 
-  /// Stores results in one transaction, either all of them or none.
+  /// Stores results in a single transaction.
   package func keep(_ finished: [Finished]) throws(ResultError) {
     guard !finished.isEmpty else { return }
     try write { database in
@@ -14,7 +14,8 @@ extension ResultSet {
   }
 
   private static func insert(_ finished: Finished, _ database: Database) throws {
-    let (row, run) = (finished.run, finished.run.summary)
+    let row = finished.run
+    let run = row.summary
     try database.execute(
       """
       INSERT INTO runs
@@ -31,19 +32,19 @@ extension ResultSet {
         "INSERT INTO measures VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
         [id, measure.name, measure.unit, Int64(measure.count)] + measure.values)
     }
-    for (place, fault) in row.faults.enumerated() {
+    for (index, fault) in row.faults.enumerated() {
       try database.execute(
         "INSERT INTO faults VALUES (?, ?, ?, ?, ?, ?)",
-        [id, place, fault.name, fault.timed, fault.occurrences, fault.bit])
+        [id, index, fault.name, fault.timed, fault.occurrences, fault.bit])
       for effect in fault.effects.elements {
         try database.execute(
-          "INSERT INTO effects VALUES (?, ?, ?, ?)", [id, place, effect.name, Int64(clamping: effect.count)])
+          "INSERT INTO effects VALUES (?, ?, ?, ?)", [id, index, effect.name, Int64(clamping: effect.count)])
       }
     }
-    for (place, finding) in run.expectations.enumerated() {
+    for (index, finding) in run.expectations.enumerated() {
       try database.execute(
         "INSERT INTO expectations VALUES (?, ?, ?, ?, ?)",
-        [id, place, finding.name, finding.outcome.rawValue, finding.detail])
+        [id, index, finding.name, finding.outcome.rawValue, finding.detail])
     }
     for mark in run.marks {
       try database.execute("INSERT INTO marks VALUES (?, ?, ?)", [id, mark.name, Int64(clamping: mark.count)])

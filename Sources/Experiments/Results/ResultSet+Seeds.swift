@@ -1,12 +1,12 @@
 import FaultlineReports
 import FaultlineSQL
 
-/// A set of seeds. Its text lists ranges that neither overlap nor adjoin: `1..10 51..60`.
+/// A set of seeds, serialized as disjoint, non-adjacent ranges such as `1..10 51..60`.
 struct SeedRanges: Hashable {
-  /// Unsigned, so that the end of a range can be one more than the highest seed.
+  /// The seeds, stored unsigned so that an exclusive upper bound can exceed `Int64.max`.
   private var seeds = RangeSet<UInt64>()
 
-  /// Ascending.
+  /// The seed ranges in ascending order.
   var ranges: [ClosedRange<Int64>] { seeds.ranges.map { Int64($0.lowerBound)...Int64($0.upperBound - 1) } }
 
   var text: String { ranges.map { "\($0.lowerBound)..\($0.upperBound)" }.joined(separator: " ") }

@@ -21,7 +21,9 @@ extension ResultSet {
     try read { database in
       let runs = PointRuns(database: database, set: id, point: number)
       var verdicts: [Verdict: Int] = [:]
-      var (events, seconds, nanoseconds): (Int64, Int64, Int64) = (0, 0, 0)
+      var events: Int64 = 0
+      var seconds: Int64 = 0
+      var nanoseconds: Int64 = 0
       let sums = "sum(events), sum(virtual_ns / 1000000000), sum(virtual_ns % 1000000000)"
       try runs.select("verdict, count(*), \(sums)", "GROUP BY verdict") { row in
         verdicts[try row.verdict(0)] = row[1] as Int
@@ -35,7 +37,7 @@ extension ResultSet {
       let virtual = [overflow ? .max : whole, nanoseconds].clampedSum
       var point = SweepSummary.Point(
         scenario: set.scenario, settings: set.points[number].settings,
-        asked: try Self.seeds(of: set, database).count, verdicts: verdicts, virtualNS: virtual, events: events)
+        requested: try Self.seeds(of: set, database).count, verdicts: verdicts, virtualNS: virtual, events: events)
       point.figures = try runs.figures()
       point.expectations = try runs.expectations()
       point.faults = try runs.faults()

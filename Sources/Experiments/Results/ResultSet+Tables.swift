@@ -6,7 +6,7 @@ extension ResultSet {
   ///
   /// - Parameter attachment: returns the link for a failed seed, or nil if there is nothing to link to.
   package func junit(
-    doubts: [String] = [],
+    inconclusiveReasons: [String] = [],
     attachment: (_ scenario: String, _ seed: Int64, _ digest: String) -> String? = { _, _, _ in nil }
   ) throws(ResultError) -> String {
     var xml = JUnitXML()
@@ -27,13 +27,13 @@ extension ResultSet {
         }
       }
     }
-    xml.suite(doubts: doubts)
+    xml.suite(inconclusiveReasons: inconclusiveReasons)
     return xml.text
   }
 }
 
-/// A summary as CSV. For each point, it contains the share of failing seeds, the share of violations of each
-/// expectation, and the statistics of each measure, in the measure's unit.
+/// Formats a sweep summary as CSV. For each point, it lists the failure rate, each expectation's violation rate,
+/// and each measure's statistics in the measure's unit.
 package enum SummaryCSV {
   package static func file(_ summary: SweepSummary) -> [UInt8] {
     let varied = VariedKeys(summary.points.map(\.settings))
@@ -43,7 +43,7 @@ package enum SummaryCSV {
       let key = [point.scenario, point.settings] + varied.values(in: point.settings)
       bytes += line(key + ["failing", "value", "1", "\(point.runs)", "share"], point.failing)
       for expectation in point.expectations {
-        let checked = expectation.held + expectation.violated
+        let checked = expectation.passed + expectation.violated
         bytes += line(key + [expectation.name, "violated", "1", "\(checked)", "share"], expectation.violatedShare)
       }
       for figure in point.figures {

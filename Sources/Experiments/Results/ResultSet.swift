@@ -21,10 +21,10 @@ package struct ResultSet: Sendable {
   package static func open(_ directory: String, readOnly: Bool = true) throws(ResultError) -> ResultSet {
     let path = path(in: directory)
     guard FileManager.default.fileExists(atPath: directory) else {
-      throw .bad(path: directory, "there is no such directory; expected one that a sweep has written")
+      throw .bad(path: directory, "there is no such directory; expected one written by a sweep")
     }
     guard FileManager.default.fileExists(atPath: path) else {
-      throw .bad(path: directory, "holds no \(fileName); expected a directory that a sweep has written")
+      throw .bad(path: directory, "contains no \(fileName); expected a directory written by a sweep")
     }
     let set = ResultSet(directory: directory, file: try connect(path, readOnly: readOnly))
     try set.check()
@@ -36,10 +36,10 @@ package struct ResultSet: Sendable {
     do {
       try ConfinedPath(directory).createDirectory()
     } catch {
-      throw .inputOutput(path: directory, "cannot make the directory: \(error)")
+      throw .inputOutput(path: directory, "cannot create the directory: \(error)")
     }
     let set = ResultSet(directory: directory, file: try connect(path(in: directory), readOnly: false))
-    // A full disk or a kill before the first transaction leaves an empty file, which SQLite takes for a new database.
+    // A full disk or a kill before the first transaction leaves an empty file, which SQLite treats as a new database.
     if try set.read(Self.isEmpty) { try set.write { try ResultSchema.create($0) } } else { try set.check() }
     return set
   }
@@ -95,7 +95,7 @@ package struct ResultSet: Sendable {
       )
     }
     guard found.id == ResultSchema.applicationID else {
-      throw .bad(path: path, "is a database of something else; expected the results of a sweep")
+      throw .bad(path: path, "is not a Faultline database; expected the results of a sweep")
     }
     guard found.format == ResultSchema.format else {
       throw .bad(
@@ -103,7 +103,7 @@ package struct ResultSet: Sendable {
     }
     let damage = try read { database -> String? in
       let answer = try database.first(String.self, "PRAGMA quick_check(1)") ?? "ok"
-      guard answer == "ok" else { return "\(answer); expected the results of a sweep, whole" }
+      guard answer == "ok" else { return "\(answer); expected intact sweep results" }
       return try ResultSchema.damage(in: database)
     }
     if let damage { throw .bad(path: path, "is damaged: \(damage)") }
@@ -128,11 +128,12 @@ package struct ResultSet: Sendable {
     }
   }
 
-  /// Damaged files are reported as bad input, and all other errors, such as a full disk, as input/output errors.
+  /// Converts an error to a `ResultError`. Corruption is bad input; anything else, such as a full disk, is an I/O
+  /// error.
   static func failure(_ path: String, _ error: any Error) -> ResultError {
     if let error = error as? ResultError { return error }
     guard let error = error as? DatabaseError else { return .bad(path: path, "is damaged: \(error)") }
-    if error.isDamage { return .bad(path: path, "is damaged: \(error); expected the results of a sweep, whole") }
+    if error.isCorruption { return .bad(path: path, "is damaged: \(error); expected intact sweep results") }
     return .inputOutput(
       path: path, error.isBusy ? "is in use by another process" : "cannot be read or written: \(error)")
   }

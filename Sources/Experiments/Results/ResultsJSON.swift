@@ -1,7 +1,7 @@
 import FaultlineOutcomes
 import FaultlineReports
 
-/// The results of a sweep as one JSON object on a line. Durations are in nanoseconds and shares from 0 to 1; an unknown
+/// The results of a sweep as one JSON object on a line. Durations are in nanoseconds and rates from 0 to 1; an unknown
 /// bound of an interval is null.
 package enum ResultsJSON {
   package static func line(_ summary: SweepSummary) -> [UInt8] {
@@ -9,7 +9,7 @@ package enum ResultsJSON {
       json.member("verdict", encoding: summary.verdict)
       json.member("version", summary.version)
       json.member("runs", summary.runs)
-      json.member("asked", summary.asked)
+      json.member("asked", summary.requested)
       json.member("verdicts", encoding: counts(summary.verdicts))
       json.array("points", of: summary.points, write)
       json.member("failures", encoding: summary.groups)

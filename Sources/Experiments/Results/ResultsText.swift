@@ -3,57 +3,59 @@ import FaultlinePrimitives
 import FaultlineReports
 
 /// The results of a sweep as text for the terminal: for each grid point every measure with 95 % confidence intervals,
-/// then each way of failing once, with the command that reproduces it, and finally the number of seeds by verdict.
+/// then each distinct failure, with the command that reproduces it, and finally the number of seeds by verdict.
 package enum ResultsText {
+  /// Formats a sweep summary.
+  ///
   /// - Parameters:
-  ///   - listed: the maximum number of ways of failing that are shown.
-  ///   - failuresOnly: whether to show only failures and doubts; the text is empty if there are none.
+  ///   - listed: the maximum number of distinct failures to show.
+  ///   - failuresOnly: whether to show only failures and inconclusive reasons, if any.
   package static func text(
     _ summary: SweepSummary, style: TerminalStyle, width: Int, listed: Int = 12, failuresOnly: Bool = false
   ) -> String {
-    var page = Page(style: style, width: width)
+    var page = TerminalReport(style: style, width: width)
     if !failuresOnly { for point in summary.points where point.runs > 0 { page.point(point) } }
     page.failureGroups(summary, listed: listed)
-    page.doubts(summary)
+    page.inconclusiveReasons(summary)
     if !failuresOnly { page.resultsVerdict(summary) }
     return page.terminal.text
   }
 }
 
-extension SweepSummary.Figure {
-  /// `client latency p99`
-  fileprivate var words: String { measure.inWords + (statistic == "value" ? "" : " " + statistic) }
+extension SweepSummary.MeasureStatistics {
+  /// The display name of the statistic, such as `client latency p99`.
+  fileprivate var label: String { measure.inWords + (statistic == "value" ? "" : " " + statistic) }
 }
 
-extension Page {
+extension TerminalReport {
   mutating func resultsVerdict(_ summary: SweepSummary) {
     terminal.gap()
     guard summary.runs > 0 else {
-      terminal.line([Piece("? ", .doubtful), Piece("No seed has run yet.")], hanging: 4)
+      terminal.line([StyledText("? ", .warning), StyledText("No seed has run yet.")], hanging: 4)
       return
     }
     let grid = summary.points.count
     let points = grid > summary.scenarios.count ? " at \(HumanFormat.count(UInt64(grid), "point"))" : ""
-    labelled("verdicts", summary.verdicts.pieces)
+    labeled("verdicts", summary.verdicts.pieces)
     let virtual = summary.points.map(\.virtualNS).clampedSum
     let events = summary.points.map(\.events).clampedSum
-    labelled(
-      "simulated", [Piece("\(HumanFormat.duration(virtual))\u{A0}· \(HumanFormat.count(UInt64(events), "event"))")])
-    labelled("version", [Piece(summary.version)])
+    labeled(
+      "simulated", [StyledText("\(HumanFormat.duration(virtual))\u{A0}· \(HumanFormat.count(UInt64(events), "event"))")])
+    labeled("version", [StyledText(summary.version)])
     if !summary.isComplete {
-      let asked = HumanFormat.count(UInt64(summary.asked))
-      labelled("complete", [Piece("\(HumanFormat.count(UInt64(summary.runs))) of \(asked) runs", .doubtful)])
+      let requested = HumanFormat.count(UInt64(summary.requested))
+      labeled("complete", [StyledText("\(HumanFormat.count(UInt64(summary.runs))) of \(requested) runs", .warning)])
     }
     terminal.gap()
     item(
       summary.verdict.mark, summary.subject + points,
-      [Piece(" \(summary.sentence).", summary.verdict.textTone)])
+      [StyledText(" \(summary.sentence).", summary.verdict.textTone)])
   }
 
   /// Lists random faults that never had an effect, and expected rare events that never occurred.
-  mutating func doubts(_ summary: SweepSummary) {
-    if !summary.doubts.isEmpty { terminal.gap() }
-    for doubt in summary.doubts { terminal.line([Piece("? ", .doubtful), Piece(doubt)], hanging: 4) }
+  mutating func inconclusiveReasons(_ summary: SweepSummary) {
+    if !summary.inconclusiveReasons.isEmpty { terminal.gap() }
+    for inconclusiveReason in summary.inconclusiveReasons { terminal.line([StyledText("? ", .warning), StyledText(inconclusiveReason)], hanging: 4) }
   }
 
   mutating func failureGroups(_ summary: SweepSummary, listed: Int) {
@@ -64,14 +66,14 @@ extension Page {
       let seeds = HumanFormat.count(UInt64(group.seeds), "seed")
       let settings = group.settings.isEmpty ? "" : " at \(group.settings)"
       let who = named ? "\(group.scenario), \(seeds)" : seeds
-      item(group.verdict.mark, "\(who):", [Piece(" \(group.fingerprint)", .faint)])
-      terminal.line([Piece("seed\u{A0}\(group.seed)\(settings) \(group.sentence).")], indent: 4)
-      terminal.verbatim([Piece(group.replay, .accent)], indent: 4)
-      if let artifacts = group.artifacts { terminal.verbatim([Piece(artifacts, .accent)], indent: 4) }
+      item(group.verdict.mark, "\(who):", [StyledText(" \(group.fingerprint)", .faint)])
+      terminal.line([StyledText("seed\u{A0}\(group.seed)\(settings) \(group.sentence).")], indent: 4)
+      terminal.verbatim([StyledText(group.replay, .accent)], indent: 4)
+      if let artifacts = group.artifacts { terminal.verbatim([StyledText(artifacts, .accent)], indent: 4) }
     }
     if summary.groups.count > listed {
       terminal.line(
-        [Piece("… and \(HumanFormat.count(UInt64(summary.groups.count - listed))) other ways to fail.", .faint)],
+        [StyledText("… and \(HumanFormat.count(UInt64(summary.groups.count - listed))) more distinct failures.", .faint)],
         indent: 4)
     }
   }
@@ -79,15 +81,15 @@ extension Page {
   mutating func point(_ point: SweepSummary.Point) {
     terminal.gap()
     let title = point.settings.isEmpty ? point.scenario : "\(point.scenario) · \(point.settings)"
-    terminal.line([Piece(title, .strong), Piece(" over \(HumanFormat.count(UInt64(point.runs), "seed")):", .faint)])
+    terminal.line([StyledText(title, .strong), StyledText(" over \(HumanFormat.count(UInt64(point.runs), "seed")):", .faint)])
     let failing = Self.share(point.failing)
-    labelled("failing", [Piece(failing, point.failing.value > 0 ? .bad : .plain)])
+    labeled("failing", [StyledText(failing, point.failing.value > 0 ? .bad : .plain)])
     for expectation in point.expectations where expectation.violated > 0 {
-      labelled("violated", [Piece("\(expectation.name) "), Piece(Self.share(expectation.violatedShare), .bad)])
+      labeled("violated", [StyledText("\(expectation.name) "), StyledText(Self.share(expectation.violatedShare), .bad)])
     }
     for mark in point.marks {
       let seen = "in \(HumanFormat.count(UInt64(mark.seen))) of \(HumanFormat.count(UInt64(mark.runs), "seed"))"
-      labelled("seen", [Piece(mark.name, .strong), Piece(" \(seen)", mark.seen == 0 ? .doubtful : .plain)])
+      labeled("seen", [StyledText(mark.name, .strong), StyledText(" \(seen)", mark.seen == 0 ? .warning : .plain)])
     }
     var shown = point.figures.filter { ["value", "p50", "p99"].contains($0.statistic) }
     guard !shown.isEmpty else { return }
@@ -101,10 +103,10 @@ extension Page {
           [number(figure[statistic].value), Self.range(figure[statistic], figure.unit)]
         }
         let mean = [number(figure[.mean].value), Self.half(figure[.mean], figure.unit)]
-        return (figure.words, mean + percentiles + [number(figure[.max].value)])
+        return (figure.label, mean + percentiles + [number(figure[.max].value)])
       }, columns: ["mean", "± 95 %", "p50", "95 %", "p90", "95 %", "p99", "95 %", "max"],
-      dispensable: [5, 4, 7, 3, 8])
-    nothing(of: idle.map(\.words))
+      optionalColumns: [5, 4, 7, 3, 8])
+    zeroMeasures(of: idle.map(\.label))
   }
 
   // MARK: Estimates

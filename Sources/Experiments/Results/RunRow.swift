@@ -23,17 +23,17 @@ package struct RunRow: Hashable, Sendable, Codable {
   /// The summary of the run. Its faults are in `faults`.
   package var summary: RunSummary
   package let faults: [Fault]
-  /// The processor time. Like the real time, it depends on the machine, and differs between repetitions.
+  /// The run's CPU time in nanoseconds. Like wall-clock time, it is host-dependent and nondeterministic.
   package let cpuNS: Int64
   /// Identifies failures of the same kind; nil if the run passed.
   package let fingerprint: String?
-  /// What went wrong; nil if the run passed and can be repeated.
+  /// A description of the outcome, or nil if the run passed without caveats.
   package let sentence: String?
 
   /// The row of a run that was completed.
   package init(_ summary: RunSummary, fingerprint: String?, cpuNS: Int64) {
     self.summary = summary
-    // The results of a sweep do not have these, so a worker need not send them.
+    // A sweep does not store these fields, so a worker need not send them.
     self.summary.faults = []
     self.summary.incidents = []
     self.summary.violations = []

@@ -2,23 +2,23 @@ import FaultlineOutcomes
 import FaultlinePages
 import FaultlinePrimitives
 
-/// A static page with the scores of healing policies.
+/// A static HTML report of the scores of healing policies.
 package struct ScorePage {
   private let scores: Scores
   private let descriptions: [String: String]
 
-  /// - Parameter descriptions: those of the scenarios, by name.
+  /// Creates the report. `descriptions` maps scenario names to their descriptions.
   package init(_ scores: Scores, descriptions: [String: String]) {
     self.scores = scores
     self.descriptions = descriptions
   }
 
   package var bytes: [UInt8] {
-    let words = [
+    let headerItems = [
       HumanFormat.count(UInt64(scores.scenarios.count), "scenario"),
       "seeds \(scores.seeds.lowerBound)..\(scores.seeds.upperBound)",
     ]
-    return PageFrame.page("Scores of healing policies", words) { html in
+    return PageFrame.page("Scores of healing policies", headerItems) { html in
       html.element("section id=\"scores\"") { html in
         html.element("h1", "Scores of healing policies")
         html.note(
@@ -26,24 +26,24 @@ package struct ScorePage {
         )
         let table = scores.table
         html.table(
-          heads: table[0], numbers: Set(1...scores.policies.count),
+          headers: table[0], numbers: Set(1...scores.policies.count),
           rows: table.dropFirst().map { $0.map(Markup.Cell.text) })
       }
-      for place in scores.scenarios.indices { scenario(place, &html) }
+      for index in scores.scenarios.indices { scenario(index, &html) }
     }
   }
 
-  private func scenario(_ place: Int, _ html: inout Markup) {
-    let name = scores.scenarios[place]
+  private func scenario(_ index: Int, _ html: inout Markup) {
+    let name = scores.scenarios[index]
     html.element("section") { html in
       html.element("h2", name)
       html.note(descriptions[name] ?? "")
       let rows = scores.policies.enumerated().map { policy, name -> [Markup.Cell] in
-        let utility = scores.utility(policy, in: place)
-        let figures = [utility, scores.gain(policy, in: place), scores.score(policy, in: place)]
+        let utility = scores.utility(policy, in: index)
+        let figures = [utility, scores.gain(policy, in: index), scores.score(policy, in: index)]
         return [.text(name), .drawing(Self.bar(utility))] + figures.map { .text(Scores.text($0)) }
       }
-      html.table(heads: ["policy", "", "utility, %", "gain over none", "score"], numbers: [2, 3, 4], rows: rows)
+      html.table(headers: ["policy", "", "utility, %", "gain over none", "score"], numbers: [2, 3, 4], rows: rows)
     }
   }
 

@@ -2,16 +2,16 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineReports
 
-/// The utility of healing policies in a suite of scenarios, and their places between doing nothing and the oracle.
+/// The utility of healing policies in a scenario suite, and their scores on a scale from no healing to the oracle.
 package struct Scores {
   /// The means of the measures of one run, by name.
   private typealias Run = [String: Double]
 
-  /// The first is the lower reference, and the last is the upper one.
+  /// The policy names. The first is the no-healing baseline, and the last is the oracle.
   package let policies: [String]
   package let scenarios: [String]
   package let seeds: ClosedRange<Int64>
-  /// By scenario, policy and seed.
+  /// The runs, indexed by scenario, policy and seed.
   private let runs: [[[Run]]]
 
   package static let defaultPolicy = "guarded"
@@ -21,7 +21,8 @@ package struct Scores {
     "utility", "availability", "degraded_answers", "remedies", "spare_time", "response_time",
   ]
 
-  /// - Parameter results: a complete sweep with the same seeds everywhere, and with one point for each of `policies`.
+  /// Loads the scores from a complete sweep that has one grid point per policy and the same seeds at every point.
+  ///
   /// - Throws: `ResultError` if a run has no utility.
   package init(_ results: ResultSet, policies: [String]) throws(ResultError) {
     let sets = try results.sets()
@@ -52,9 +53,9 @@ package struct Scores {
     return runs
   }
 
-  // MARK: Figures
+  // MARK: Statistics
 
-  /// One value for each seed.
+  /// Returns a policy's utility for each seed.
   ///
   /// - Parameter scenario: nil for the mean of all scenarios.
   private func utilities(_ policy: Int, in scenario: Int?) -> [Double] {
@@ -72,7 +73,7 @@ package struct Scores {
     Intervals.mean(utilities(policy, in: scenario))
   }
 
-  /// The points of utility above the lower reference, on the same seeds.
+  /// Returns a policy's paired utility gain over the baseline, in percentage points.
   package func gain(_ policy: Int, in scenario: Int?) -> Estimate { Intervals.mean(gains(policy, in: scenario)) }
 
   /// The gain as a percentage of the oracle's; nil if the oracle gains less than one point.
@@ -93,24 +94,24 @@ package struct Scores {
 
   // MARK: Tables
 
-  /// `97.3 ± 0.4`
+  /// Formats an estimate, such as `97.3 ± 0.4`.
   static func text(_ estimate: Estimate?) -> String {
     func tenths(_ value: Double) -> String { "\(Double(Int((value * 10).rounded())) / 10)" }
     guard let estimate else { return "–" }
     return tenths(estimate.value) + (estimate.high.map { " ± \(tenths($0 - estimate.value))" } ?? "")
   }
 
-  /// The utility in each scenario, followed by the figures of the whole suite. The first row has the heads.
+  /// The table cells: a header row, the utility in each scenario, and the totals for the suite.
   var table: [[String]] {
     func row(_ name: String, _ figure: (Int) -> Estimate?) -> [String] {
       [name] + policies.indices.map { Self.text(figure($0)) }
     }
     var rows = [["utility, %"] + policies]
-    for (place, name) in scenarios.enumerated() { rows.append(row(name) { utility($0, in: place) }) }
+    for (position, name) in scenarios.enumerated() { rows.append(row(name) { utility($0, in: position) }) }
     rows.append(row("all scenarios") { utility($0, in: nil) })
     rows.append(row("least gain over \(policies[0])") { gain($0, in: worstScenario($0)) })
-    if let usual = policies.firstIndex(of: Self.defaultPolicy) {
-      let base = utilities(usual, in: nil)
+    if let defaultIndex = policies.firstIndex(of: Self.defaultPolicy) {
+      let base = utilities(defaultIndex, in: nil)
       rows.append(
         row("gain over \(Self.defaultPolicy)") { Intervals.mean(zip(utilities($0, in: nil), base).map(-)) })
     }
@@ -120,7 +121,7 @@ package struct Scores {
 
   package var markdown: String { MarkdownTable.text(table, textColumns: 1) }
 
-  /// One line for each run.
+  /// The results as CSV, with one line per run.
   package var csv: [UInt8] {
     let titles = Self.measures.map { $0.hasSuffix("_time") ? $0 + "_ns" : $0 }
     var bytes = ResultSet.line(["scenario", "policy", "seed"] + titles)

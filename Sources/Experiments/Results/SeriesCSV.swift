@@ -7,7 +7,7 @@ package enum SeriesCSV {
   /// A line of `metrics.om`, such as `name{a="1",b="2"} 3 946684801.5 # exemplar`.
   private struct Sample {
     let series: Substring, value: Substring
-    /// In virtual time.
+    /// The sample's virtual time in seconds.
     let seconds: Double
 
     init?(_ line: Substring) {
@@ -20,8 +20,9 @@ package enum SeriesCSV {
     }
   }
 
-  /// - Parameter openMetrics: the content of the file at `path`, as a run has written it.
-  /// - Throws: `ResultError` with the first line that is no sample.
+  /// Converts the contents of a run's OpenMetrics file to CSV. `path` is used in error messages.
+  ///
+  /// - Throws: `ResultError` for the first malformed line.
   package static func file(_ openMetrics: [UInt8], path: String) throws(ResultError) -> [UInt8] {
     let lines = String(decoding: openMetrics, as: UTF8.self).utf8.split(separator: UInt8(ascii: "\n")).map(
       Substring.init)

@@ -3,7 +3,7 @@ import FaultlinePages
 import FaultlinePrimitives
 import FaultlineReports
 
-/// The measures of a sweep over one of its settings, with one curve for each combination of the other settings.
+/// Plots a sweep's measures against one setting, with one curve per combination of the other settings.
 struct SettingCurves {
   private let key: String
   /// The values of `key`, in the order of the grid.
@@ -13,7 +13,7 @@ struct SettingCurves {
   /// The margins around the curves.
   private let left = 62.0, right = 24.0, top = 28.0, bottom = 26.0
 
-  /// The horizontal axis is the setting with the most values, preferably one with numbers.
+  /// Selects the setting with the most values as the x-axis, preferring numeric settings.
   ///
   /// - Returns: nil if no setting has two values.
   init?(_ points: [SweepSummary.Point]) {
@@ -28,16 +28,16 @@ struct SettingCurves {
     }
     key = varied.keys[axis]
     values = columns[axis]
-    func others(_ place: Int) -> String {
-      varied.keys.indices.filter { $0 != axis }.map { "\(varied.keys[$0])=\(rows[place][$0])" }.joined(
+    func others(_ index: Int) -> String {
+      varied.keys.indices.filter { $0 != axis }.map { "\(varied.keys[$0])=\(rows[index][$0])" }.joined(
         separator: ", ")
     }
-    curves = Array(points.indices).grouped(by: others).prefix(CumulativeDrawing.most).map { name, places in
-      (name, places.map { (columns[axis].firstIndex(of: rows[$0][axis]) ?? 0, points[$0]) })
+    curves = Array(points.indices).grouped(by: others).prefix(CumulativeDrawing.maxCurves).map { name, positions in
+      (name, positions.map { (columns[axis].firstIndex(of: rows[$0][axis]) ?? 0, points[$0]) })
     }
   }
 
-  /// - Parameter measures: names such as `client_latency.p99`, with their units.
+  /// Writes one chart for each measure, such as `client_latency.p99`.
   func write(_ measures: [(name: String, unit: String)], into html: inout Markup) {
     guard !measures.isEmpty else { return }
     html.element("h3", "Measures over \(key)")
@@ -59,7 +59,7 @@ struct SettingCurves {
     guard let lowest = all.map({ $0.low ?? $0.value }).min(), let highest = all.map({ $0.high ?? $0.value }).max(),
       lowest < highest
     else { return "" }
-    // No measure is negative, and no share is above 100 %.
+    // No measure is negative, and no percentage is above 100 %.
     let low = max(lowest, 0)
     let high = unit == "%" ? min(highest, 100) : highest
     func x(_ value: Int) -> Double { left + Double(value) / Double(values.count - 1) * (width - left - right) }
@@ -71,7 +71,7 @@ struct SettingCurves {
     let marks = [low, (low + high) / 2, high].map {
       ($0, HumanFormat.figure(high > 100 ? $0.rounded() : $0, unit: unit))
     }
-    svg.shares(marks, from: left, to: width - right, y: y)
+    svg.gridLines(marks, from: left, to: width - right, y: y)
     for value in stride(from: 0, to: values.count, by: (values.count + 5) / 6) {
       svg.text(String(values[value].prefix(10)), "tick", x: x(value), y: height - 8, anchor: "middle")
     }
@@ -91,11 +91,11 @@ struct SettingCurves {
 }
 
 extension Markup {
-  /// The colors of curves.
+  /// Appends a legend that maps curve colors to names.
   mutating func legend(of names: [String]) {
     self += "<div class=\"legend\">"
-    for (place, name) in names.prefix(CumulativeDrawing.most).enumerated() {
-      self += "<span><span class=\"key\" style=\"--hue:var(--term-\(place))\"></span>\(name)</span>"
+    for (index, name) in names.prefix(CumulativeDrawing.maxCurves).enumerated() {
+      self += "<span><span class=\"key\" style=\"--hue:var(--term-\(index))\"></span>\(name)</span>"
     }
     self += "</div>\n"
   }

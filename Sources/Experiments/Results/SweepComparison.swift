@@ -35,31 +35,31 @@ package struct SweepComparison: Sendable {
       case change
     }
 
-    /// `client_latency.p99`.
+    /// The qualified name of the statistic, such as `client_latency.p99`.
     package var name: String { statistic == "value" ? measure : "\(measure).\(statistic)" }
 
     /// The relative change, such as 0.05 for 5 % more; nil if the value before was zero.
     package var relative: Double? { before == 0 ? nil : after / before - 1 }
   }
 
-  /// How many seeds of a grid point have another verdict than before.
+  /// The verdict changes at one grid point.
   package struct Verdicts: Sendable, Encodable {
     package var scenario: String
     package var settings: String
     package var pairs: Int
-    /// The number of seeds that fail now and did not before; `mended` is the number of those that no longer fail.
-    package var broken: Int
-    package var mended: Int
+    /// The number of seeds that fail only in the later sweep. `newlyPassing` counts the opposite change.
+    package var newlyFailing: Int
+    package var newlyPassing: Int
     /// The p-value of McNemar's exact test.
-    package var chance: Double
+    package var pValue: Double
     /// The first seed that newly fails: what happened, and the command that reproduces it.
     package var example: (seed: Int64, sentence: String, replay: String)?
 
     private enum CodingKeys: String, CodingKey {
       case scenario, settings, pairs
-      case broken = "newly_failing"
-      case mended = "no_longer_failing"
-      case chance = "p_mcnemar"
+      case newlyFailing = "newly_failing"
+      case newlyPassing = "no_longer_failing"
+      case pValue = "p_mcnemar"
     }
   }
 
@@ -70,7 +70,7 @@ package struct SweepComparison: Sendable {
     package var scenario: String
     package var settings: String
     package var holds: Bool
-    /// The finding, as a phrase.
+    /// A description of the measured change.
     package var detail: String
 
     private enum CodingKeys: String, CodingKey {
@@ -87,7 +87,7 @@ package struct SweepComparison: Sendable {
   /// Notes about grid points and seeds that only one of the two result sets has.
   package var notes: [String] = []
   /// A p-value to four decimals: `0.0312`, or `< 0.0001`.
-  package static func chance(_ value: Double) -> String {
+  package static func pValue(_ value: Double) -> String {
     value < 0.0001 ? "< 0.0001" : "\((value * 10_000).rounded() / 10_000)"
   }
 }

@@ -3,8 +3,8 @@ import FaultlinePages
 import FaultlinePrimitives
 import FaultlineReports
 
-/// A static page with the results of a sweep: each way of failing once, the grid of settings as maps, and the
-/// distribution of each measure over the seeds. The same rows always give the same bytes.
+/// A static HTML report of a sweep: its distinct failures, heat maps of the grid, and the distribution of each
+/// measure over the seeds. The output is deterministic.
 package struct SweepPage {
   private let summary: SweepSummary
   private let distributions: [SweepSummary.Distribution]
@@ -38,10 +38,10 @@ package struct SweepPage {
       if !summary.isComplete {
         html.element(
           "p",
-          "\(HumanFormat.count(UInt64(summary.asked - summary.runs))) of the \(HumanFormat.count(UInt64(summary.asked), "seed")) asked for have not run."
+          "\(HumanFormat.count(UInt64(summary.requested - summary.runs))) of the \(HumanFormat.count(UInt64(summary.requested), "seed")) requested have not run."
         )
       }
-      for doubt in summary.doubts { html.element("p", doubt) }
+      for inconclusiveReason in summary.inconclusiveReasons { html.element("p", inconclusiveReason) }
     }
   }
 
@@ -49,15 +49,15 @@ package struct SweepPage {
     guard !summary.groups.isEmpty else { return }
     let most = Double(summary.groups.map(\.seeds).max() ?? 1)
     html.element("section id=\"groups\"") { html in
-      html.element("h2", "Ways of failing")
-      html.note("Seeds that failed in the same way are one; the sentence and the command are of the first of them.")
+      html.element("h2", "Distinct failures")
+      html.note("Seeds that failed in the same way are grouped. Each row describes the first seed of its group.")
       html.table(
-        heads: ["seeds", "", "", "what happened first"], numbers: [0],
+        headers: ["seeds", "", "", "first occurrence"], numbers: [0],
         rows: summary.groups.map { group in
-          let place = [group.scenario, group.settings].filter { !$0.isEmpty }.joined(separator: ", ")
+          let pointName = [group.scenario, group.settings].filter { !$0.isEmpty }.joined(separator: ", ")
           return [
             .text("\(group.seeds)"), .drawing(Self.bar(Double(group.seeds) / most)),
-            .lines([place, group.fingerprint]),
+            .lines([pointName, group.fingerprint]),
             .command("Seed \(group.seed) \(group.sentence).", command: group.replay),
           ]
         })
@@ -90,9 +90,9 @@ package struct SweepPage {
     let flat = drawn.filter { all in Set(all.flatMap { [$0.values.first!, $0.values.last!] }).count == 1 }
     html.element("h3", "Measures over the seeds")
     html.note(
-      "Share of the seeds whose run stayed at or below a value, with the 95 % band of Dvoretzky, Kiefer and Wolfowitz; the mark is the median."
-        + (points > CumulativeDrawing.most
-          ? " The first \(CumulativeDrawing.most) of \(points) points are drawn." : ""))
+      "Fraction of seeds at or below each value, with a 95 % Dvoretzky–Kiefer–Wolfowitz band. A tick marks the median."
+        + (points > CumulativeDrawing.maxCurves
+          ? " The first \(CumulativeDrawing.maxCurves) of \(points) points are shown." : ""))
     if points > 1 { html.legend(of: distributions.map(\.settings).distinct) }
     html += "<div class=\"charts\">\n"
     for all in drawn where Set(all.flatMap { [$0.values.first!, $0.values.last!] }).count > 1 {
@@ -109,7 +109,7 @@ package struct SweepPage {
     let rows = points.flatMap { point in
       point.expectations.map { expectation -> [Markup.Cell] in
         [
-          .text(point.settings), .text(expectation.name), .text("\(expectation.held)"),
+          .text(point.settings), .text(expectation.name), .text("\(expectation.passed)"),
           .text("\(expectation.violated)"), .text("\(expectation.inconclusive)"),
           .text(expectation.violatedShare.percentRange),
         ]
@@ -117,7 +117,7 @@ package struct SweepPage {
     }
     html.element("h3", "Expectations")
     html.table(
-      heads: ["", "", "held", "missed", "not judged", "missed, with 95 % confidence"], numbers: [2, 3, 4, 5],
+      headers: ["", "", "passed", "violated", "not checked", "violation rate (95 % interval)"], numbers: [2, 3, 4, 5],
       rows: rows)
   }
 }

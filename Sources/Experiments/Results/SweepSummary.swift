@@ -5,34 +5,36 @@ import FaultlineReports
 /// The summary of a result set, by grid point.
 package struct SweepSummary: Hashable, Sendable {
   /// One statistic of one measure over the seeds in which it was observed.
-  package struct Figure: Hashable, Sendable {
-    /// `client_latency`.
+  package struct MeasureStatistics: Hashable, Sendable {
+    /// The name of the measure, such as `client_latency`.
     package var measure: String
-    /// `p99`, or `value` if each run has a single value.
+    /// The per-run statistic, such as `p99`, or `value` if each run has a single value.
     package var statistic: String
     package var unit: String
-    /// The number of seeds in which it was observed.
+    /// The number of runs in which the measure was observed.
     package var runs: Int
-    /// By `Statistic.index`. The maximum has no bounds.
+    /// The estimates across seeds, indexed by `Statistic.index`. The maximum has no confidence interval.
     package var values: [Estimate]
 
     package subscript(statistic: Statistic) -> Estimate { values[statistic.index] }
 
-    /// `client_latency.p99`.
+    /// The qualified name of the statistic, such as `client_latency.p99`.
     package var name: String { statistic == "value" ? measure : "\(measure).\(statistic)" }
   }
 
   package struct Expectation: Hashable, Sendable, Encodable {
-    /// The name in the scenario's list. Expectations with the same name are separate entries.
+    /// The expectation's name in the scenario. Expectations with the same name are separate entries.
     package var name: String
-    package var held: Int
+    package var passed: Int
     package var violated: Int
     package var inconclusive: Int
-    /// The share of violations among the runs that are not inconclusive.
+    /// The violation rate among conclusive runs.
     package var violatedShare: Estimate
 
     private enum CodingKeys: String, CodingKey {
-      case name, held, violated, inconclusive
+      case name
+      case passed = "held"
+      case violated, inconclusive
       case violatedShare = "violated_share"
     }
   }
@@ -55,15 +57,15 @@ package struct SweepSummary: Hashable, Sendable {
 
   package struct Point: Hashable, Sendable {
     package var scenario: String
-    /// `cluster.nodes=5, …`; empty if nothing varies.
+    /// The settings of the grid point, such as `cluster.nodes=5`. Empty if nothing varies.
     package var settings: String
     /// The number of seeds that were requested.
-    package var asked: Int
+    package var requested: Int
     /// The number of seeds by verdict.
     package var verdicts: [Verdict: Int]
     package var virtualNS: Int64
     package var events: Int64
-    package var figures: [Figure] = []
+    package var figures: [MeasureStatistics] = []
     package var expectations: [Expectation] = []
     package var faults: [Fault] = []
     package var marks: [Mark] = []
@@ -78,13 +80,13 @@ package struct SweepSummary: Hashable, Sendable {
     package var verdict: Verdict
     package var fingerprint: String
     package var seeds: Int
-    /// The settings of the first of these seeds. The members below describe that seed too.
+    /// The settings of the group's first seed. The following properties also describe that seed.
     package var settings: String
     package var seed: Int64
     package var sentence: String
     package var replay: String
     package var digest = ""
-    /// The directory with the files of that seed, if they were kept.
+    /// The artifact directory of the group's first seed, if its files were kept.
     package var artifacts: String?
 
     private enum CodingKeys: String, CodingKey {
@@ -98,22 +100,21 @@ package struct SweepSummary: Hashable, Sendable {
   package struct Distribution: Sendable {
     package var scenario: String
     package var settings: String
-    /// `client_latency.p99`.
+    /// The qualified name of the statistic, such as `client_latency.p99`.
     package var name: String
     package var unit: String
-    /// Ascending; at least one.
+    /// The observed values in ascending order. Never empty.
     package var values: [Double]
   }
 
   package var version: String
   package var points: [Point]
   package var groups: [Group]
-  /// Whether the sweep that ends with this summary stopped early, so that its command continues it; nil if the results
-  /// are read later.
+  /// Whether the sweep stopped early and can be resumed. Nil if the summary was read from stored results later.
   package var isStopped: Bool?
 
   package var runs: Int { points.reduce(0) { $0 + $1.runs } }
-  package var asked: Int { points.map(\.asked).clampedSum }
+  package var requested: Int { points.map(\.requested).clampedSum }
 
   /// The number of seeds by verdict.
   package var verdicts: [Verdict: Int] { points.reduce(into: [:]) { $0.merge($1.verdicts, uniquingKeysWith: +) } }
@@ -122,41 +123,41 @@ package struct SweepSummary: Hashable, Sendable {
   /// event never occurred, the result is inconclusive at best.
   package var worst: Verdict? {
     let found = verdicts.filter { $0.value > 0 }.keys.min()
-    return found == .pass && !doubts.isEmpty ? .inconclusive : found
+    return found == .pass && !inconclusiveReasons.isEmpty ? .inconclusive : found
   }
 
-  /// What no run has shown, in one sentence each.
-  package var doubts: [String] {
+  /// Messages that describe random faults without any effect and expected events that never occurred.
+  package var inconclusiveReasons: [String] {
     idleFaults.map { "\($0): “\($1.name)” had no effect in any of \($1.runs) runs." }
-      + missedMarks.map { "\($0): never met in \(HumanFormat.count(UInt64($1.runs), "run")): \($1.name)" }
+      + missedMarks.map { "\($0): never reached in \(HumanFormat.count(UInt64($1.runs), "run")): \($1.name)" }
   }
 
   /// The verdict on the whole sweep. As long as runs are missing, it is inconclusive at best.
   package var verdict: Verdict { min(worst ?? .inconclusive, isComplete ? .pass : .inconclusive) }
 
-  /// Whether every requested run has a result. A sweep that did its part of the runs is complete too.
-  package var isComplete: Bool { isStopped == false || runs >= asked }
+  /// Whether every requested run has a result. A shard that finished its own runs also counts as complete.
+  package var isComplete: Bool { isStopped == false || runs >= requested }
 
   /// The names of the scenarios, in order.
   package var scenarios: [String] { points.map(\.scenario).distinct }
 
-  /// `leader-crash`, or `3 scenarios`.
+  /// The scenario name, or a count such as `3 scenarios` if there are several.
   package var subject: String {
     let names = scenarios
     return names.count == 1 ? names[0] : HumanFormat.count(UInt64(names.count), "scenario")
   }
 
-  /// The outcome of the runs, if there are any. Callers put it after `subject`: `failed in 4 of 200 runs`. It has no
-  /// full stop.
+  /// The outcome of a non-empty sweep, such as `failed in 4 of 200 runs`. Follows `subject`, and has no final
+  /// period.
   package var sentence: String {
     let failing = verdicts.failing
     let all = HumanFormat.count(UInt64(runs), "run")
     if failing > 0, failing == runs { return failing == 1 ? "failed" : "failed in all \(all)" }
     if failing > 0 { return "failed in \(HumanFormat.count(UInt64(failing))) of \(all)" }
-    if worst == .inconclusive { return "broke nothing, but not all of its \(all) prove something" }
+    if worst == .inconclusive { return "had no failures in \(all), but the result is inconclusive" }
     guard !isComplete else { return "passed all \(all)" }
-    let asked = HumanFormat.count(UInt64(self.asked), "run")
-    return "finished \(HumanFormat.count(UInt64(runs))) of \(asked), none of them failed"
+    let requested = HumanFormat.count(UInt64(self.requested), "run")
+    return "finished \(HumanFormat.count(UInt64(runs))) of \(requested), none of them failed"
       + (isStopped == true ? "; run the same command again to continue" : "")
   }
 

@@ -2,13 +2,14 @@ import FaultlineReports
 import FaultlineSQL
 import Foundation
 
-/// What stored results depend on. They are valid for every system under test that agrees with all of it.
+/// The inputs that stored results depend on. The results are valid for any system under test with the same inputs.
 ///
-/// It grows as runs use further files. Paths are relative to the scenario's directory, except for installed software.
+/// Inputs are added as runs access more files. Paths are relative to the scenario's directory, except for installed
+/// software.
 package struct SystemVersion: Equatable, Sendable, Codable {
   package struct Listing: Equatable, Sendable, Codable {
     package let names: Set<String>
-    /// Files to which a command has written its output. They may come and go.
+    /// The names of command output files, which are ignored when listings are compared.
     package let outputs: Set<String>
 
     package init(names: Set<String>, outputs: Set<String>) {
@@ -16,7 +17,7 @@ package struct SystemVersion: Equatable, Sendable, Codable {
       self.outputs = outputs
     }
 
-    /// The names that only one of the two has.
+    /// Returns the names that occur in only one of the two listings, excluding outputs.
     package func differences(from other: Listing) -> [String] {
       names.symmetricDifference(other.names).subtracting(outputs).subtracting(other.outputs).sorted()
     }
@@ -32,7 +33,7 @@ package struct SystemVersion: Equatable, Sendable, Codable {
 
   package var isEmpty: Bool { values.isEmpty && files.isEmpty && listings.isEmpty }
 
-  /// Names the inputs on which the two disagree, such as `store.py has changed`; nil if there are none.
+  /// Describes the inputs that differ from `other`, such as `store.py has changed`. Returns nil if none differ.
   package func change(from other: SystemVersion) -> String? {
     func differing(_ one: [String: String], _ other: [String: String]) -> [String] {
       one.filter { other[$0.key] ?? $0.value != $0.value }.map(\.key)
@@ -46,7 +47,7 @@ package struct SystemVersion: Equatable, Sendable, Codable {
     guard !changed.isEmpty else { return nil }
     let shown = changed.prefix(Self.maximumNamedChanges)
     let rest = changed.count > shown.count ? " and \(changed.count - shown.count) more" : ""
-    return "\(shown.joined(separator: ", ").harmlessLine)\(rest) \(changed.count == 1 ? "has" : "have") changed"
+    return "\(shown.joined(separator: ", ").sanitizedLine)\(rest) \(changed.count == 1 ? "has" : "have") changed"
   }
 
   private static let maximumNamedChanges = 5
@@ -62,7 +63,7 @@ package struct SystemVersion: Equatable, Sendable, Codable {
 extension ResultSet {
   private static func versionKey(_ scenario: String) -> String { "inputs of \(scenario)" }
 
-  /// nil if none is stored, as for a scenario that starts no process.
+  /// Returns a scenario's stored version, or nil if there is none, as for a scenario that starts no processes.
   package func version(of scenario: String) throws(ResultError) -> SystemVersion? {
     try read { database in
       let text = try database.first(
@@ -84,7 +85,7 @@ extension ResultSet {
     }
   }
 
-  /// Deletes the runs of a set and their version, and leaves only the seeds of `plan` requested.
+  /// Deletes a set's runs and stored version, and resets its requested seeds to those of `plan`.
   package func restart(_ set: Int64, as plan: PlannedSet) throws(ResultError) {
     try write { database in
       try database.execute("DELETE FROM runs WHERE set_id = ?", [set])

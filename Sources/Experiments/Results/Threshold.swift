@@ -4,13 +4,13 @@ import FaultlinePrimitives
 /// A limit for how much worse a measure may get: `client_latency.p99=+5%`, `availability=-0.5%`, `recovery_time=+20ms`,
 /// `leader_changes=+0.5`, `failures=+0`.
 ///
-/// `+` limits an increase, `-` a decrease. A percentage refers to the earlier value. For shares, which are percentages
-/// themselves, it is in percentage points. `failures` counts the seeds that failed only in the later set.
+/// `+` limits an increase, `-` a decrease. A percentage is relative to the earlier value, or in percentage points
+/// if the measure is itself a percentage. `failures` counts the seeds that failed only in the later set.
 package struct Threshold: Hashable, Sendable {
   package enum Amount: Hashable, Sendable {
-    /// In percent.
+    /// A relative change, in percent.
     case relative(Double)
-    /// In the measure's unit.
+    /// An absolute change, in the measure's unit.
     case absolute(Double)
     case duration(Nanoseconds)
   }
@@ -21,7 +21,7 @@ package struct Threshold: Hashable, Sendable {
   package let rises: Bool
   package let amount: Amount
 
-  /// - Parameter duration: parses a duration such as `20ms`.
+  /// Parses a threshold, using `duration` for amounts such as `20ms`. Returns nil if it is malformed.
   package init?(_ text: String, duration: (String) -> Nanoseconds?) {
     guard let equals = text.firstIndex(of: "=") else { return nil }
     let name = text[..<equals].split(separator: ".", omittingEmptySubsequences: false)
@@ -61,7 +61,7 @@ package struct Threshold: Hashable, Sendable {
       }
       throw .bad(
         path: path,
-        "--threshold \(text): nothing to compare by that name; there are \(known.joined(separator: ", "))")
+        "--threshold \(text): unknown measure; expected \(known.joined(separator: ", "))")
     }
     var gates: [SweepComparison.Gate] = []
     for difference in found { gates.append(try gate(difference, path)) }
@@ -70,18 +70,18 @@ package struct Threshold: Hashable, Sendable {
 
   private func failures(_ comparison: SweepComparison, _ path: String) throws(ResultError) -> [SweepComparison.Gate]
   {
-    guard case .absolute(let most) = amount, rises, statistic == nil else {
+    guard case .absolute(let maximum) = amount, rises, statistic == nil else {
       throw .bad(path: path, "--threshold \(text): expected a number of seeds, such as failures=+0")
     }
     return comparison.verdicts.map { found in
       SweepComparison.Gate(
-        text: text, scenario: found.scenario, settings: found.settings, holds: Double(found.broken) <= most,
-        detail: "\(HumanFormat.count(UInt64(found.broken), "seed")) failed that did not before")
+        text: text, scenario: found.scenario, settings: found.settings, holds: Double(found.newlyFailing) <= maximum,
+        detail: "\(HumanFormat.count(UInt64(found.newlyFailing), "seed")) newly failing")
     }
   }
 
-  /// The limit is exceeded if the mean difference is beyond it, and the confidence interval of the difference excludes
-  /// zero. A single pair has no interval, so its difference alone decides.
+  /// Evaluates the threshold. It fails if the mean difference exceeds it and the confidence interval excludes zero.
+  /// A single pair has no interval, so only its difference counts.
   private func gate(_ difference: SweepComparison.Difference, _ path: String) throws(ResultError)
     -> SweepComparison.Gate
   {
@@ -99,12 +99,12 @@ package struct Threshold: Hashable, Sendable {
     }
     let sign = rises ? 1.0 : -1.0
     let distance = sign * difference.mean.value
-    let surely = (rises ? difference.mean.low : difference.mean.high.map { -$0 }).map { $0 > 0 } ?? true
+    let isSignificant = (rises ? difference.mean.low : difference.mean.high.map { -$0 }).map { $0 > 0 } ?? true
     func figure(_ value: Double) -> String { HumanFormat.figure(value, unit: difference.unit) }
     let relative = difference.relative.map { " (\($0 < 0 ? "−" : "+")\(HumanFormat.percent(abs($0) * 100)))" } ?? ""
     return SweepComparison.Gate(
       text: text, scenario: difference.scenario, settings: difference.settings,
-      holds: distance <= bound || !surely,
+      holds: distance <= bound || !isSignificant,
       detail:
         "\(difference.name): \(figure(difference.before)) before, \(figure(difference.after)) after\(relative)")
   }

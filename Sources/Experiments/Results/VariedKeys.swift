@@ -2,7 +2,7 @@
 struct VariedKeys {
   let keys: [String]
 
-  /// - Parameter points: the settings of each point, such as `a=1, b=[x, y]`.
+  /// Collects the keys from the settings of each point, such as `a=1, b=[x, y]`.
   init(_ points: [String]) { keys = Set(points.flatMap { Self.settings($0).keys }).sorted() }
 
   /// One value for each of `keys`; empty if the point does not set it.

@@ -5,22 +5,25 @@ package struct DatabaseError: Error, CustomStringConvertible {
   private let code: Int32
   package let description: String
 
-  /// For content that SQLite accepts and its reader does not.
-  package init(damage: String) { (code, description) = (SQLITE_CORRUPT, damage) }
+  /// Creates a corruption error for content that SQLite accepts but the application rejects.
+  package init(damage: String) {
+    code = SQLITE_CORRUPT
+    description = damage
+  }
 
   fileprivate init(of connection: OpaquePointer?) {
     code = sqlite3_errcode(connection)
     description = String(cString: sqlite3_errmsg(connection))
   }
 
-  /// Whether the file is no database, or not the expected one.
-  package var isDamage: Bool {
+  /// Whether the file is corrupt, is not a database, or has an unexpected schema.
+  package var isCorruption: Bool {
     [SQLITE_NOTADB, SQLITE_CORRUPT, SQLITE_ERROR, SQLITE_SCHEMA, SQLITE_MISMATCH].contains(code)
   }
   package var isBusy: Bool { code == SQLITE_BUSY || code == SQLITE_LOCKED }
 }
 
-/// A file of SQLite, which threads use in turn. It is closed with the object. All methods throw `DatabaseError`.
+/// An SQLite database file with serialized access, closed on deinitialization. All methods throw `DatabaseError`.
 package final class DatabaseFile: Sendable {
   private let database: Mutex<Database>
 
@@ -35,7 +38,7 @@ package final class DatabaseFile: Sendable {
 
   package func read<Value>(_ body: (Database) throws -> Value) throws -> Value { try transaction("BEGIN", body) }
 
-  /// Nothing has changed if this throws.
+  /// Runs `body` in a write transaction, which is rolled back if it throws.
   package func write<Value>(_ body: (Database) throws -> Value) throws -> Value {
     try transaction("BEGIN IMMEDIATE", body)
   }
@@ -48,7 +51,7 @@ package final class DatabaseFile: Sendable {
         try database.execute("COMMIT")
         return value
       } catch {
-        // After some errors, SQLite has done this itself.
+        // After some errors, SQLite has already rolled back.
         try? database.execute("ROLLBACK")
         throw error
       }
@@ -56,10 +59,10 @@ package final class DatabaseFile: Sendable {
   }
 }
 
-/// A connection during a transaction. It must not be kept beyond that.
+/// An SQLite connection inside a transaction. It must not escape the transaction.
 package final class Database: @unchecked Sendable {
   private var connection: OpaquePointer?
-  /// The prepared statements that are not running, by their text.
+  /// A cache of idle prepared statements, keyed by SQL.
   private var statements: [String: OpaquePointer] = [:]
 
   fileprivate init(_ path: String, readOnly: Bool) throws {
@@ -73,10 +76,10 @@ package final class Database: @unchecked Sendable {
   }
 
   package var lastInsertedID: Int64 { sqlite3_last_insert_rowid(connection) }
-  /// The number of rows that the last statement has changed.
+  /// The number of rows that the last statement changed.
   package var changes: Int { Int(sqlite3_changes(connection)) }
 
-  /// - Parameter values: one for each `?`. Without any, the text can have several statements.
+  /// Executes SQL, binding one value to each `?`. Without values, `sql` may contain several statements.
   package func execute(_ sql: String, _ values: [any SQLValue] = []) throws {
     guard values.isEmpty else { return try forEach(sql, values) { _ in } }
     try check(sqlite3_exec(connection, sql, nil, nil, nil))
@@ -85,13 +88,13 @@ package final class Database: @unchecked Sendable {
   package func forEach(_ sql: String, _ values: [any SQLValue] = [], _ body: (Row) throws -> Void) throws {
     var statement = statements.removeValue(forKey: sql)
     if statement == nil { try check(sqlite3_prepare_v2(connection, sql, -1, &statement, nil)) }
-    guard let statement else { preconditionFailure("the text has no statement") }
+    guard let statement else { preconditionFailure("the SQL must contain a statement") }
     defer {
       sqlite3_reset(statement)
       sqlite3_finalize(statements.updateValue(statement, forKey: sql))
     }
     precondition(values.count == sqlite3_bind_parameter_count(statement), "each parameter needs a value")
-    for (place, value) in zip(Int32(1)..., values) { try check(value.bind(to: statement, at: place)) }
+    for (index, value) in zip(Int32(1)..., values) { try check(value.bind(to: statement, at: index)) }
     while case let code = sqlite3_step(statement), code != SQLITE_DONE {
       guard code == SQLITE_ROW else { throw DatabaseError(of: connection) }
       try body(Row(statement: statement))

@@ -4,30 +4,30 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
 
-/// What an expectation can say besides its name.
-struct ExpectationTerms {
+/// The parameters of an expectation.
+struct ExpectationParameters {
   var within = Nanoseconds.zero
   var operations = Scenario.Operations.all
   var kinds: [String] = []
-  var budget = Scenario.standardSearch
+  var budget = Scenario.defaultSearchBudget
   var check = EventualCheck()
 
   private static let within = Key("within", \Self.within, .positiveDuration, "The maximum time.").required
-  static let operations = Key("of", \Self.operations, .word, "The client operations that count.").written {
+  static let operations = Key("of", \Self.operations, .word, "The client operations to check.").written {
     $0.operations != .all
   }
 
-  /// The expectations with terms, and what each expects.
-  static let maps: [(name: String, explanation: String, keys: Section<ExpectationTerms>)] = [
+  /// The expectations that take parameters, with their descriptions.
+  static let maps: [(name: String, explanation: String, keys: Section<ExpectationParameters>)] = [
     (
       "linearizable", "The clients' operations are linearizable. The budget limits the search.",
-      Section("The limit of the search.", Self()) {
+      Section("The search limit.", Self()) {
         Key("budget", \.budget, .integer(1...1_000_000_000_000), "The maximum number of steps.").required
       }
     ),
     (
-      "recovers", "The group serves reads and writes again within this time after the last fault has ended.",
-      Section("The time is counted from the end of the last fault.", Self()) {
+      "recovers", "The cluster serves reads and writes again within this time after the last fault ends.",
+      Section("The time is measured from the end of the last fault.", Self()) {
         within
         operations
       }
@@ -35,36 +35,36 @@ struct ExpectationTerms {
     (
       "converges",
       "Every live node knows every rumor, change or committed entry within this time after the last fault.",
-      Section("The time is counted from the end of the last fault.", Self()) { within }
+      Section("The time is measured from the end of the last fault.", Self()) { within }
     ),
     (
       "eventually", "A command on a node succeeds after the faults have healed.",
-      Section("The time is counted from when the faults have healed and the clients have stopped.", Self()) {
+      Section("The time is measured from when the faults have healed and the clients have stopped.", Self()) {
         EventualCheck.keys.map { $0.within(\Self.check) }
       }
     ),
     (
-      "heals", "Everything that faults of these kinds affect is served again within this time, during the fault.",
-      Section("The time is counted from the beginning of each fault.", Self()) {
+      "heals", "Service is restored within this time while a fault of these kinds is still active.",
+      Section("The time is measured from the beginning of each fault.", Self()) {
         Key("kinds", \.kinds, .kinds, "The kinds of faults.").required
         within
       }
     ),
   ]
 
-  /// The expectations that are a single word.
+  /// The expectations that are written as a single keyword.
   static let words: [(name: String, explanation: String, expectation: Scenario.Expectation)] =
     [
       ("safety", "No invariant of the program is violated.", .safety),
-      ("linearizable", "The clients' operations are linearizable.", .linearizable(budget: Scenario.standardSearch)),
+      ("linearizable", "The clients' operations are linearizable.", .linearizable(budget: Scenario.defaultSearchBudget)),
       ("read_your_writes", "A client's read reflects all its completed writes.", .readYourWrites),
       ("monotonic_reads", "A client never reads an older state than it has read before.", .monotonicReads),
-      ("monotonic_writes", "A client's writes take effect in the order in which it made them.", .monotonicWrites),
+      ("monotonic_writes", "A client's writes take effect in the order in which it issued them.", .monotonicWrites),
       ("committed_reads", "Every read, even a stale one, returns a committed state.", .committedReads),
-      ("equal_replicas", "All servers give the same answers to the final reads.", .equalReplicas),
+      ("equal_replicas", "All servers return the same responses to the final reads.", .equalReplicas),
     ]
     + IsolationModel.all.map {
-      (Isolation.Demand.model($0).name, "The transactions satisfy the model \($0.name).", .isolation(.model($0)))
+      (Isolation.Criterion.model($0).name, "The transactions satisfy the model \($0.name).", .isolation(.model($0)))
     }
 
   static let anomaly = Format<IsolationAnomaly>(
@@ -78,10 +78,10 @@ struct ExpectationTerms {
       "measure", "sometimes", "without",
     ]
 
-  /// An expectation as it is written in a scenario.
+  /// Formats an expectation in scenario syntax.
   static func text(_ expectation: Scenario.Expectation) -> String {
-    func text(_ name: String, _ terms: ExpectationTerms) -> String {
-      "{\(name): \(Spelling.map(maps.first { $0.name == name }!.keys.write(terms)))}"
+    func text(_ name: String, _ terms: ExpectationParameters) -> String {
+      "{\(name): \(CanonicalYAML.map(maps.first { $0.name == name }!.keys.write(terms)))}"
     }
     switch expectation {
     case .linearizable(let budget): return text("linearizable", Self(budget: budget))
@@ -91,7 +91,7 @@ struct ExpectationTerms {
     case .heals(let kinds, let within): return text("heals", Self(within: within, kinds: kinds))
     case .eventually(let check): return text("eventually", Self(check: check))
     case .isolation(.without(let anomaly)): return "{without: \(anomaly.name)}"
-    case .sometimes(let marks): return "{sometimes: \(Spelling.list(marks.map(\.name)))}"
+    case .sometimes(let marks): return "{sometimes: \(CanonicalYAML.list(marks.map(\.name)))}"
     case .measure(let bound):
       let value =
         switch bound.bound {
@@ -100,7 +100,7 @@ struct ExpectationTerms {
         case .share(let share): Units.text(share)
         }
       let of = operations.write(Self(operations: bound.operations)).map { [("of", $0)] } ?? []
-      return Spelling.map(
+      return CanonicalYAML.map(
         [("measure", "\(bound.measure.name).\(bound.statistic.rawValue)")] + of + [
           (bound.direction.rawValue, value)
         ])
@@ -115,29 +115,29 @@ extension Format<[String]> {
       var kinds: [String] = []
       for element in try field.oneOrMore("kinds of faults, such as [crash, load]") {
         let kind = try element.word(of: Grammar.actions)
-        guard !kinds.contains(kind) else { throw element.error("'\(kind)' is there twice; expected it once") }
+        guard !kinds.contains(kind) else { throw element.error("'\(kind)' appears twice; expected it once") }
         kinds.append(kind)
       }
       return kinds
-    }, write: Spelling.list,
+    }, write: CanonicalYAML.list,
     schema: ["type": "array", "minItems": 1, "items": ["enum": .words(Grammar.actions)]])
 }
 
-// MARK: - For editors
+// MARK: - JSON Schema
 
 extension ScenarioSchema {
   static var expectation: SchemaValue {
-    let words = ExpectationTerms.words.map {
+    let words = ExpectationParameters.words.map {
       ["const": .text($0.name), "description": .text($0.explanation)] as SchemaValue
     }
-    let maps = ExpectationTerms.maps.map { map($0.explanation, required: [$0.name], [($0.name, $0.keys.schema)]) }
+    let maps = ExpectationParameters.maps.map { map($0.explanation, required: [$0.name], [($0.name, $0.keys.schema)]) }
     let mark: SchemaValue = ["enum": .words(Scenario.marks.map(\.name))]
     let sometimes = map(
-      "Rare events that must each occur with at least one seed. This is only checked from 1,000 seeds on.",
+      "Rare events that must each occur with at least one seed. Checked only with 1,000 seeds or more.",
       required: ["sometimes"], [("sometimes", ["anyOf": [mark, ["type": "array", "minItems": 1, "items": mark]]])])
     let without = map(
       "The transactions do not have this anomaly.", required: ["without"],
-      [("without", ExpectationTerms.anomaly.schema)])
+      [("without", ExpectationParameters.anomaly.schema)])
     return ["anyOf": .list(words + maps + [without, measure, sometimes])]
   }
 
@@ -153,7 +153,7 @@ extension ScenarioSchema {
     var measure = map(
       "A measure of the run is within a bound, which has the unit of the measure.", required: ["measure"],
       [
-        ("measure", name), ("of", ExpectationTerms.operations.schema), ("at_most", bound), ("at_least", bound),
+        ("measure", name), ("of", ExpectationParameters.operations.schema), ("at_most", bound), ("at_least", bound),
       ])
     measure.append("oneOf", [["required": ["at_most"]], ["required": ["at_least"]]])
     return measure

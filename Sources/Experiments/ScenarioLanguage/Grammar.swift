@@ -2,11 +2,11 @@ import FaultlineLanguage
 import FaultlineScenarios
 import FaultlineWorld
 
-/// The words of the scenario format that are not declared as a `Key`, such as those of faults and expectations.
+/// The scenario keywords that are not declared as a `Key`, such as fault and expectation names.
 enum Grammar {
   static let node = ["name", "disk"] + Scenario.variedPrograms.map { $0.section }
 
-  /// The keys of faults, and those that may stand beside them, with the fault to which they belong.
+  /// The fault action keys. `modes` lists the modifier keys, each with the action that it belongs to.
   static let actions = FaultContext.allKinds.map { $0.key }
   static let modes = FaultContext.allKinds.flatMap { modes(of: $0) }
 
@@ -16,18 +16,18 @@ enum Grammar {
 
   static let sweep = ["seeds", "vary"]
 
-  /// Words that are reserved for later versions. Using them is an error.
-  static let laterTop = ["mapek"]
+  /// Top-level keys reserved for future versions. Using them is an error.
+  static let reservedTopLevelKeys = ["mapek"]
 
-  /// Words that select the nodes of some program by their roles.
+  /// The role selectors of all programs.
   static let roleWords = Scenario.programs.flatMap { $0.about.roles.map(\.word) }
   static func roleWords(besides program: Scenario.ProgramChoice) -> [String] {
     roleWords.filter { word in !program.about.roles.contains { $0.word == word } }
   }
-  /// Words that select hosts. Nodes must not have these names.
+  /// The host selector keywords, which are not allowed as node names.
   static let selectorWords = roleWords + Selector.words.map(\.key)
-  /// The same for roles. The others are the names of clients, and those of lists in placeholders.
+  /// The names not allowed for roles: selector keywords, the client prefix, and the list names in placeholders.
   static let reservedRoles = selectorWords + ["c", "nodes", "peers"]
-  /// Words that select a zone or a rack. Zones and racks must not have these names.
+  /// The zone and rack selector keywords, which are not allowed as zone or rack names.
   static let domainWords = ["random", "leader"]
 }

@@ -14,7 +14,7 @@ package enum KeyTables {
       ("resources", ResourceProfile.keys.rows), ("telemetry", TelemetrySettings.keys.rows),
       ("identity", Scenario.identityKeys.flatMap(\.rows)),
       ("faults", FaultContext.allKinds.flatMap { rows(of: $0) }),
-      ("when", FaultPlace.keys(Hosts(nodes: [])).rows),
+      ("when", FaultTrigger.keys(Hosts(nodes: [])).rows),
       ("hunt", HuntPlan.keys.rows), ("settle", SettlePlan.keys.rows),
       ("workload", Scenario.WorkloadPlan.allKeys.rows),
     ]
@@ -22,8 +22,8 @@ package enum KeyTables {
 
   /// The rows of a fault, without the properties of links and disks that other tables explain.
   private static func rows<F: Fault>(of kind: F.Type) -> [KeyRow] {
-    let keys = kind.keys(FaultContext(hosts: Hosts(nodes: []))).enumerated().map { place, key in
-      place == 0 ? key.otherwise(key.rows.isEmpty ? "" : "below") : key
+    let keys = kind.keys(FaultContext(hosts: Hosts(nodes: []))).enumerated().map { index, key in
+      index == 0 ? key.otherwise(key.rows.isEmpty ? "" : "below") : key
     }
     let known = Set(LinkChange.keys.rows.map(\.name) + DiskChange.keys.names)
     return Section("", kind.blank) { keys }.rows.filter {
@@ -31,7 +31,7 @@ package enum KeyTables {
     }
   }
 
-  /// The tables, each with the line that stands above it in the documentation.
+  /// The tables, each with the marker line that precedes it in the documentation.
   private static var tables: [(mark: String, table: [String])] {
     sections.map { section in
       (
@@ -66,8 +66,8 @@ package enum KeyTables {
       "| `\(name)` | \(metric.kind) | \(metric.labels.map { "`\($0)`" }.joined(separator: ", ")) | \(metric.help) |"
   }
 
-  /// Replaces the text between a line such as `<!-- keys of cluster -->` and the next empty line by its table. The rest
-  /// of the document is unchanged.
+  /// Regenerates the table between each marker line, such as `<!-- keys of cluster -->`, and the next empty line.
+  /// The rest of the document is unchanged.
   package static func refreshed(_ document: String) -> String {
     let tables = tables
     var lines: [Substring] = []

@@ -4,8 +4,9 @@ import FaultlineSystem
 import FaultlineWorld
 
 extension LatencyMatrix {
-  /// Reads a CSV file with a row and a column for each node, in milliseconds. A first row and a first column with names are
-  /// optional. Names of the scenario's nodes say which node is meant; with other names, the order does.
+  /// Reads a CSV file of latencies in milliseconds, with one row and one column per node. The header row and column
+  /// are optional. Nodes are matched by name if the header uses the scenario's node names, and by position
+  /// otherwise.
   init(_ field: Field, nodes: [String]) throws(ScenarioError) {
     let data = try DataText(FieldReader(field.value, name: field.name, keys: DataFile.keys))
     var rows = data.rows[...]
@@ -32,7 +33,7 @@ extension LatencyMatrix {
       }
       if hasNames, row.cells[0] != nodes[from], nodes.contains(row.cells[0]) {
         throw data.error(
-          line: row.line, "found the row of \(quoted(row.cells[0])); expected that of '\(nodes[from])'")
+          line: row.line, "found the row of \(quoted(row.cells[0])); expected the row of '\(nodes[from])'")
       }
       for (to, cell) in zip(order, cells) where to != from {
         let expected = "a latency in milliseconds, from 0 to 86400000"

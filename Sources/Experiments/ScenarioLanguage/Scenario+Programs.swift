@@ -3,19 +3,20 @@ import FaultlineScenarios
 import FaultlineWorld
 import Synchronization
 
-/// The programs that scenarios can name. An executable adds them when it starts; the library has none.
+/// The registry of programs that scenarios can use. An executable registers them at startup; the library registers
+/// none.
 package struct Catalog: Sendable {
   fileprivate var programs: [any ProgramSettings.Type] = []
-  /// What the section `identity` describes; nil if there is no such section.
+  /// The settings type of the `identity` section; nil if the section is unavailable.
   fileprivate var companion: (any CompanionSettings.Type)?
 
-  /// nil once the tables of keys have been made from it.
+  /// The catalog while it is open for registration; nil once the key tables are built from it.
   private static let growing = Mutex<Catalog?>(Catalog())
 
   fileprivate static let complete = growing.withLock { $0.take() ?? Catalog() }
 
-  /// - Precondition: no scenario was read before.
-  /// - Returns: false if a program has this name already.
+  /// - Precondition: no scenario has been parsed yet.
+  /// - Returns: false if the program's name is already registered.
   package static func add(_ program: any ProgramSettings.Type) -> Bool {
     change { catalog in
       let taken = catalog.programs.flatMap { [$0.name, $0.section] }
@@ -25,12 +26,12 @@ package struct Catalog: Sendable {
     }
   }
 
-  /// - Precondition: no scenario was read before.
+  /// - Precondition: no scenario has been parsed yet.
   package static func add(companion: any CompanionSettings.Type) { change { $0.companion = companion } }
 
   private static func change<Result: Sendable>(_ body: (inout Catalog) -> Result) -> Result {
     growing.withLock { growing in
-      guard var catalog = growing else { preconditionFailure("programs are added before any scenario is read") }
+      guard var catalog = growing else { preconditionFailure("programs must be added before parsing scenarios") }
       defer { growing = catalog }
       return body(&catalog)
     }
@@ -40,30 +41,30 @@ package struct Catalog: Sendable {
 extension Scenario {
   /// All programs. The first one is the default.
   package static let programs = Catalog.complete.programs
-  static let variedPrograms = programs.compactMap { $0 as? any VariedSettings.Type }
+  static let variedPrograms = programs.compactMap { $0 as? any OverridableSettings.Type }
 
   /// The measures and rare events of all programs.
   package static let measures = (Measure.common + programs.flatMap { $0.about.measures } + identityMeasures)
-    .withoutRepeats
+    .withoutDuplicates
   package static let marks = programs.flatMap { $0.about.marks } + Mark.common
 }
 
 extension FaultContext {
-  /// All kinds of faults, in the order in which messages name them.
+  /// All fault types, in the order in which messages list them.
   static let allKinds =
     kinds + Scenario.programs.flatMap { $0.about.faults } + (Catalog.complete.companion?.faults ?? [])
 }
 
 extension [Scenario.Measure] {
-  /// Several programs can have the same measure.
-  fileprivate var withoutRepeats: [Scenario.Measure] {
+  /// The measures without duplicates, which occur when programs share a measure.
+  fileprivate var withoutDuplicates: [Scenario.Measure] {
     reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
   }
 }
 
 extension Scenario {
   static let identityMeasures = Catalog.complete.companion?.measures ?? []
-  /// One key, or none.
+  /// The `identity` key; empty if no companion is registered.
   static let identityKeys = Catalog.complete.companion.map { [$0.key] } ?? []
 }
 
@@ -84,12 +85,12 @@ extension ProgramSettings {
     let keys = keys(nodes)
     let field = cluster.optional(section)
     let settings = try field.map { field throws(ScenarioError) in try keys.read(field) } ?? keys.standard
-    try settings.check(field, cluster.place, nodes: nodes.count)
+    try settings.check(field, cluster.location, nodes: nodes.count)
     return Scenario.ProgramChoice(settings)
   }
 
   /// Returns the settings as YAML, with the key of their section.
-  func written(_ nodes: [String]) -> (key: String, settings: Spelling.Pairs) {
+  func written(_ nodes: [String]) -> (key: String, settings: CanonicalYAML.Pairs) {
     (Self.section, Self.keys(nodes).write(self))
   }
 
@@ -97,15 +98,15 @@ extension ProgramSettings {
   func reading(measures field: Field) throws(ScenarioError) -> Scenario.ProgramChoice {
     if case .map(let entries) = field.value.content, entries.isEmpty { return Scenario.ProgramChoice(self) }
     guard let keys = Self.measureKeys else {
-      throw field.keyError("the program '\(Self.name)' has no measures that can be defined differently")
+      throw field.keyError("the program '\(Self.name)' has no configurable measures")
     }
     return Scenario.ProgramChoice(try keys.read(field, over: self))
   }
 
   /// Returns `measures` as YAML; empty if all definitions are the default ones.
-  var writtenMeasures: Spelling.Pairs { Self.measureKeys?.write(self) ?? [] }
+  var writtenMeasures: CanonicalYAML.Pairs { Self.measureKeys?.write(self) ?? [] }
 
-  /// Whether the section stands in the place of the program's name: `program: {command: [./node]}`.
+  /// Whether the settings replace the program name, as in `program: {command: [./node]}`.
   package static var replacesName: Bool { section == "program" }
 
   /// Describes the section in the documentation and the JSON Schema.
@@ -120,8 +121,8 @@ extension ProgramSettings {
   }
 }
 
-/// The sections that a node's own entry and a variant can have, for the JSON Schema.
-extension VariedSettings {
+/// The JSON Schema properties for per-node overrides and variants.
+extension OverridableSettings {
   static var nodeProperty: (key: String, value: SchemaValue) { (section, nodeKeys.schema) }
   static var variantProperty: (key: String, value: SchemaValue) {
     (section, ScenarioSchema.map("The settings.", variantKeys.properties(hasDefaults: false)))

@@ -12,7 +12,7 @@ import FaultlineWorld
 extension Scenario {
   /// The top-level keys of a scenario, its sections included.
   static let keys = Section(
-    "A scenario: the cluster, its network and workload, the faults to inject, and what must hold.",
+    "A scenario: the cluster, its network and workload, the faults to inject, and the expectations.",
     Scenario(program: .init())
   ) {
     header
@@ -37,7 +37,7 @@ extension Scenario {
     ).page("how-to/debugging.md#one-choice-changed")
     Key(
       "measures", ScenarioSchema.map("The definitions of measures.", programs.flatMap { $0.measureProperties }),
-      "When an election begins and ends, for measures such as `election_time`: `{election: {from: loss, until: heard}}`."
+      "Defines the start and end of an election for measures such as `election_time`: `{election: {from: loss, until: heard}}`."
     ).page("reference/scenarios.md#expect")
     Key(
       "expect",
@@ -47,7 +47,7 @@ extension Scenario {
           ["type": "object", "required": ["eventually"]],
         ]
       ],
-      "What must hold for the run to pass."
+      "The checks that the run must pass."
     ).otherwise("required for simulated programs").page("reference/verdicts.md#default-expectations")
     Key("settle", \.settle, SettlePlan.keys.format, SettlePlan.keys.explanation)
       .listing(SettlePlan.keys).written { $0.settle != SettlePlan() }
@@ -57,13 +57,13 @@ extension Scenario {
     Key("hunt", HuntPlan.keys)
   } check: { scenario, fields throws(ScenarioError) in
     guard let healAt = fields.optional("heal_at") else {
-      // 80 % of the duration. It divides before it multiplies, so that long durations cannot overflow.
+      // 80 % of the duration. Divide before multiplying, so that long durations cannot overflow.
       let count = scenario.duration.count
       scenario.healAt = Instant(nanoseconds: count / 5 * 4 + count % 5 * 4 / 5)
       return
     }
     guard scenario.healAt > .zero + scenario.duration else { return }
-    throw healAt.mismatch(expected: "a moment within the duration of \(Units.text(scenario.duration))")
+    throw healAt.mismatch(expected: "a time within the duration of \(Units.text(scenario.duration))")
   }
 
   @KeyList<Scenario>
@@ -71,24 +71,24 @@ extension Scenario {
     Key("faultline", ["const": 1], "The version of the format: `1`.").required
     Key(
       "name", \.name, .name,
-      "The name of the scenario and of its directory of results. It has at most 64 characters: a to z, 0 to 9 and `-`."
+      "The name of the scenario and of its results directory. At most 64 characters: a to z, 0 to 9 and `-`."
     ).required
     Key(
       "extends", ["type": "string"],
-      "The path of another scenario, relative to this one. It supplies the top-level keys that are missing here, except `name`. A path such as `cluster.nodes: 1` changes a part of them."
+      "The path of another scenario, relative to this one. It supplies the top-level keys that are missing here, except `name`. A dotted key such as `cluster.nodes: 1` overrides a nested value."
     )
-    Key("compose", ["type": "string"], "The path of a Compose file, whose services are the cluster.").page(
+    Key("compose", ["type": "string"], "The path of a Compose file whose services form the cluster.").page(
       "how-to/compose.md")
     Key(
       "images", Format<[String: String]>.texts.schema,
-      "With `compose`: other images, by the name of a service or of its image.")
+      "With `compose`: image overrides, keyed by service name or image name.")
     Key(
       "privileges", Privileges.schema,
-      "Marks the file as untrusted, and lists the host paths that it may read: `{read: [.]}`. Files that are derived from a Compose file have it."
+      "Marks the file as untrusted, and lists the host paths that it may read: `{read: [.]}`. Scenarios derived from a Compose file include this key."
     ).page("how-to/compose.md#untrusted-projects")
     Key(
       "variables", Secrets.keys.schema,
-      "Where the values of references such as `${env:TOKEN}` are read from. Faultline writes it instead of the values."
+      "The value sources for references such as `${env:TOKEN}`. Faultline stores this key instead of the values."
     ).page("how-to/compose.md#secrets")
     Key("description", \.description, .text, "What the scenario tests. Reports include this text.").written {
       !$0.description.isEmpty
@@ -117,7 +117,7 @@ extension Scenario {
       "The order of events that are due at the same instant: as they were scheduled (`sequence`), or random (`seeded`)."
     )
     Key(
-      "schedule", \.schedule, { .schedule($0?.duration ?? Units.longestDuration) },
+      "schedule", \.schedule, { .schedule($0?.duration ?? Units.maxDuration) },
       "The order of events: `earliest` first, or with random delays that help to find rare bugs (`pct`, `delays` or `mixed`)."
     ).page("reference/search.md#schedules")
   }
@@ -131,13 +131,13 @@ extension Format<String> {
       guard ScenarioReader.isName(name, limit: 64) else { throw field.mismatch(expected: expected) }
       return name
     },
-    write: Spelling.word, schema: ["type": "string", "pattern": "^[a-z0-9][a-z0-9-]{0,63}$"])
+    write: CanonicalYAML.word, schema: ["type": "string", "pattern": "^[a-z0-9][a-z0-9-]{0,63}$"])
 }
 
 extension Format<Instant> {
   /// A point in virtual time, written as the duration since the start of the run.
   static let moment = Format(
-    read: { field throws(ScenarioError) in .zero + (try field.duration()) }, write: Spelling.moment,
+    read: { field throws(ScenarioError) in .zero + (try field.duration()) }, write: CanonicalYAML.moment,
     schema: ScenarioSchema.reference("duration"))
 }
 
@@ -154,10 +154,10 @@ extension Scenario.Cluster {
     ).otherwise("required without `roles`")
     Key(
       "roles", ScenarioSchema.roles,
-      "Groups of real nodes with settings of their own: `{db: {count: 3, server: {…}}, proxy: {server: {…}}}`."
+      "Groups of real nodes with their own settings: `{db: {count: 3, server: {…}}, proxy: {server: {…}}}`."
     ).page("how-to/clusters.md#roles")
     program
-    Scenario.programs.filter { !$0.replacesName }.map { $0.key(someNodes) }
+    Scenario.programs.filter { !$0.replacesName }.map { $0.key(placeholderNodes) }
     Key(
       "restart_after", \.restartAfter, .positiveDuration,
       "How long a process stays down after it has exited, for example because a write failed.")
@@ -173,36 +173,36 @@ extension Scenario.Cluster {
       "The racks, with the nodes in each. All nodes of a rack must be in the same zone.")
   }
 
-  /// The name of a program, or the section of one that stands in its place.
+  /// The `program` key, whose value is a program name or an inline settings map.
   private static var program: Key<Scenario.Cluster> {
     let names = Scenario.programs.filter { !$0.replacesName }.map { $0.name }
-    let usual = names.first ?? ""
+    let defaultName = names.first ?? ""
     let others = Scenario.programs.filter { $0.replacesName }
     let key = Key<Scenario.Cluster>(
       "program",
       [
         "anyOf": .list(
-          [["enum": .words(names), "default": .text(usual)]] + others.map { $0.key(someNodes).schema })
+          [["enum": .words(names), "default": .text(defaultName)]] + others.map { $0.key(placeholderNodes).schema })
       ],
-      "The program that runs on each node: the name of an included one, or the command of your own."
-    ).otherwise("`\(usual)`").page("how-to/your-own-programs.md")
-    return others.reduce(key) { $1.listed(in: $0, someNodes) }
+      "The program that runs on each node: the name of a built-in program, or your own command."
+    ).otherwise("`\(defaultName)`").page("how-to/your-own-programs.md")
+    return others.reduce(key) { $1.listed(in: $0, placeholderNodes) }
   }
 
-  /// Names for as many nodes as a cluster may have, because the keys are only described here.
-  private static let someNodes = (1...10_000).map { "n\($0)" }
+  /// Placeholder names for the maximum number of nodes, used only to document the keys.
+  private static let placeholderNodes = (1...10_000).map { "n\($0)" }
 }
 
 extension LinkChange {
-  static let networkKeys = Section("The properties of all links, with exceptions for some.", keys.standard) {
+  static let networkKeys = Section("The properties of all links, with per-link overrides.", keys.standard) {
     keys.keys
     Key(
       "codec", ["enum": ["typed", "wire"], "default": "typed"],
-      "With `wire`, every message is encoded and decoded on its way. This is slower and does not change the result."
+      "With `wire`, every message is encoded and decoded in transit. This is slower and does not change the result."
     ).otherwise("`typed`")
     Key(
       "latency_matrix", DataFile.schema("A CSV file."),
-      "The one-way latencies between all nodes in milliseconds, in the place of `latency`: `{file: latencies.csv}`."
+      "The one-way latencies between all nodes in milliseconds, replacing `latency`: `{file: latencies.csv}`."
     ).page("reference/mesh.md#files")
     Key(
       "links",
@@ -213,12 +213,12 @@ extension LinkChange {
           [("from", ScenarioSchema.reference("hosts")), ("to", ScenarioSchema.reference("hosts"))]
             + keys.properties(hasDefaults: false)),
       ],
-      "Exceptions for some links: `- {from: n1, to: [n2, n3], latency: 40ms}`. Later entries take precedence.")
+      "Per-link overrides: `- {from: n1, to: [n2, n3], latency: 40ms}`. Later entries take precedence.")
   }
 }
 
 extension DiskChange {
-  static let sectionKeys = Section("The properties of all disks, with exceptions for some hosts.", keys.standard) {
+  static let sectionKeys = Section("The properties of all disks, with per-host overrides.", keys.standard) {
     keys.keys
     Key(
       "budget", ["enum": .words(DiskBudget.allCases.map(\.rawValue)), "default": "recoverable"],
@@ -226,33 +226,33 @@ extension DiskChange {
     ).otherwise("`recoverable`").page("reference/world.md#the-budget")
     Key(
       "filesystem", ["enum": .words(FileSystemRules.allCases.map(\.rawValue)), "default": "ext4"],
-      "For real programs: the rules for what a loss of power can leave of their files. They are those of `ext4`, of `xfs`, or the weakest that `posix` allows."
+      "For real programs: the crash semantics that determine which file changes survive a power loss: `ext4`, `xfs`, or the weakest that `posix` allows."
     ).otherwise("`ext4`").page("how-to/crashes.md#the-rules")
     Key(
-      "hosts", ScenarioSchema.some(keys),
-      "Exceptions for the disks of some hosts: `- {nodes: [n2], sync: 20ms}`.")
+      "hosts", ScenarioSchema.hostOverrides(keys),
+      "Per-host disk overrides: `- {nodes: [n2], sync: 20ms}`.")
   }
 }
 
 extension ClockProfile {
   static let sectionKeys = Section(
-    "The accuracy of all clocks, including those of clients, with exceptions for some hosts.", keys.standard
+    "The accuracy of all clocks, including those of clients, with per-host overrides.", keys.standard
   ) {
     keys.keys
     Key(
       "start", ["type": "string", "pattern": #"^\d{4}-\d\d-\d\d(T\d\d:\d\d:\d\dZ)?$"#],
-      "What the wall clocks show when the run starts: `2027-03-01` or `2027-03-01T12:00:00Z`, from 1980 to 2199. Traces and metrics keep their own times."
+      "The wall-clock time at the start of the run: `2027-03-01` or `2027-03-01T12:00:00Z`, from 1980 to 2199. Trace and metric timestamps are unaffected."
     ).otherwise("`2000-01-01`")
     Key(
-      "hosts", ScenarioSchema.some(hostKeys),
-      "Exceptions for the clocks of some hosts: `- {nodes: [n1], fast: 2%}`. Each needs `fast`, `slow` or `drift`, and can have an `offset`."
+      "hosts", ScenarioSchema.hostOverrides(hostKeys),
+      "Per-host clock overrides: `- {nodes: [n1], fast: 2%}`. Each needs `fast`, `slow` or `drift`, and can have an `offset`."
     )
   }
 }
 
 extension ScenarioSchema {
-  /// A list of maps, each with settings for some hosts.
-  fileprivate static func some<Settings>(_ section: Section<Settings>) -> SchemaValue {
+  /// Returns the schema for a list of per-host overrides.
+  fileprivate static func hostOverrides<Settings>(_ section: Section<Settings>) -> SchemaValue {
     [
       "type": "array",
       "items": map(

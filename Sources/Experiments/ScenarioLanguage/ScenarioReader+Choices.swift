@@ -3,8 +3,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineWorld
 
-/// Reads random choices whose results the scenario fixes: `{message: VoteReply, from: n2, to: n1, number: 0, drop:
-/// true}`.
+/// Parses pinned random choices, such as `{message: VoteReply, from: n2, to: n1, number: 0, drop: true}`.
 extension ScenarioReader {
   static func choices(
     _ field: Field?, _ hosts: Hosts, _ faults: [PlannedFault], workload: Bool
@@ -16,7 +15,7 @@ extension ScenarioReader {
       for choice in try reader.choices(element) {
         // The same choice with any value counts as a duplicate.
         let name = NamedChoice(choice.subject, number: choice.number, choice.purpose, .truth(true))
-        guard made.insert(name).inserted else { throw element.error("this choice is made twice; expected it once") }
+        guard made.insert(name).inserted else { throw element.error("this choice appears twice; expected it once") }
         choices.append(choice)
       }
     }
@@ -46,20 +45,20 @@ private struct ChoiceReader {
     }
     let subjects = Grammar.choiceSubjects
     guard let subject = entries.map(\.key).first(where: subjects.contains) else {
-      throw element.error("this choice is about nothing; expected one of \(alternatives(subjects))")
+      throw element.error("this choice has no subject; expected one of \(alternatives(subjects))")
     }
     let words = Grammar.choiceWords(subject, hosts.program)
     let others = subject == "message" ? ["from", "to", "number"] : subject == "operation" ? [] : ["number"]
     let fields = try FieldReader(
-      element.value, name: element.name, keys: [subject] + others + words.map(NamedChoice.Words.word))
+      element.value, name: element.name, keys: [subject] + others + words.map(NamedChoice.Purposes.word))
     let (about, number) = try self.subject(subject, fields)
     var choices: [NamedChoice] = []
     for purpose in words {
-      guard let field = fields.optional(NamedChoice.Words.word(purpose)) else { continue }
+      guard let field = fields.optional(NamedChoice.Purposes.word(purpose)) else { continue }
       choices.append(NamedChoice(about, number: number, purpose, try value(field, purpose)))
     }
     guard !choices.isEmpty else {
-      throw element.error("nothing is chosen here; expected \(alternatives(words.map(NamedChoice.Words.word)))")
+      throw element.error("this choice has no value; expected \(alternatives(words.map(NamedChoice.Purposes.word)))")
     }
     return choices
   }
@@ -97,7 +96,7 @@ private struct ChoiceReader {
   }
 
   private func value(_ field: Field, _ purpose: Purpose) throws(ScenarioError) -> FixedChoice.Value {
-    switch NamedChoice.Words.sample(purpose) {
+    switch NamedChoice.Purposes.sample(purpose) {
     case .truth: .truth(try field.flag())
     case .number: .number(try field.integer(in: 0...1_000_000))
     case .length: .length(try field.duration())
@@ -108,13 +107,13 @@ private struct ChoiceReader {
 extension Grammar {
   static let choiceSubjects = ["message", "node", "fault", "operation"]
 
-  /// Returns the choices that can be fixed for a subject, in the order in which they are written.
+  /// Returns the choices that can be pinned for a subject, in the order in which they are written.
   static func choiceWords(_ subject: String, _ program: ProgramTraits) -> [Purpose] {
     switch subject {
-    case "message": NamedChoice.Words.message
-    case "node": program.lengths + NamedChoice.Words.node
-    case "fault": NamedChoice.Words.fault
-    default: NamedChoice.Words.operation
+    case "message": NamedChoice.Purposes.message
+    case "node": program.lengths + NamedChoice.Purposes.node
+    case "fault": NamedChoice.Purposes.fault
+    default: NamedChoice.Purposes.operation
     }
   }
 }

@@ -10,11 +10,11 @@ extension ScenarioReader {
     let field: Field
   }
 
-  /// The names of the nodes, with the settings of single nodes.
+  /// The node names and their per-node overrides.
   private struct Nodes {
     var names: [String] = []
     var disks: [NodeDisk] = []
-    /// Settings of the program.
+    /// The per-node program settings.
     var program: [(node: NodeID, field: Field)] = []
   }
 
@@ -25,7 +25,7 @@ extension ScenarioReader {
   ) throws(ScenarioError) -> (value: Scenario.Cluster, disks: [NodeDisk]) {
     let fields = try FieldReader(field.value, name: field.name, keys: Scenario.Cluster.keys.names)
     if let roles = fields.optional("roles"), fields.optional("nodes") != nil {
-      throw roles.keyError("the roles name the nodes; expected no 'nodes' beside them")
+      throw roles.keyError("found both 'roles' and 'nodes'; expected only one of them")
     }
     let nodes: Nodes
     if let roles = fields.optional("roles") {
@@ -46,24 +46,25 @@ extension ScenarioReader {
     }
     try readVariants(fields.optional("variants"), of: &program)
     var cluster = try Scenario.Cluster.keys.read(fields)
-    (cluster.nodes, cluster.program) = (nodes.names, program)
+    cluster.nodes = nodes.names
+    cluster.program = program
     cluster.zones = try domains(.zone, fields.optional("zones"), nodes: nodes.names)
     cluster.racks = try domains(.rack, fields.optional("racks"), nodes: nodes.names)
-    try refuseScatteredRacks(cluster.racks, cluster.zones, fields.optional("racks"))
+    try rejectScatteredRacks(cluster.racks, cluster.zones, fields.optional("racks"))
     return (cluster, nodes.disks)
   }
 
-  private static let mostNodes: UInt64 = 10_000
+  private static let maxNodes: UInt64 = 10_000
 
   private static func nodes(_ field: Field, of program: any ProgramSettings.Type) throws(ScenarioError) -> Nodes {
     let expected = "a number from 1 to 10000, or a list of names"
     switch field.value.content {
     case .text(let text, plain: true):
-      guard let count = try? Units.integer(text), count >= 1, count <= mostNodes else {
+      guard let count = try? Units.integer(text), count >= 1, count <= maxNodes else {
         throw field.mismatch(expected: expected)
       }
       return Nodes(names: program.nodeNames(count: Int(count)))
-    case .list(let elements) where !elements.isEmpty && elements.count <= Int(mostNodes):
+    case .list(let elements) where !elements.isEmpty && elements.count <= Int(maxNodes):
       var nodes = Nodes()
       var seen: Set<String> = []
       for element in elements {
@@ -79,7 +80,7 @@ extension ScenarioReader {
         }
         let text = try nodeName(name)
         guard seen.insert(text).inserted else {
-          throw name.error("a second node is called \(quoted(text)); expected another name")
+          throw name.error("found the duplicate node name \(quoted(text)); expected another name")
         }
         nodes.names.append(text)
       }
@@ -120,17 +121,17 @@ extension ScenarioReader {
     if name.utf8.first == UInt8(ascii: "c"), name.utf8.count > 1,
       name.utf8.dropFirst().allSatisfy({ (48...57).contains($0) })
     {
-      throw field.mismatch(expected: "another name: 'c' and a number is a client's")
+      throw field.mismatch(expected: "another name: 'c' followed by a number is reserved for clients")
     }
     guard !Grammar.selectorWords.contains(name) else {
-      throw field.mismatch(expected: "another name: this word selects hosts in faults")
+      throw field.mismatch(expected: "another name: this one is a reserved selector")
     }
     return name
   }
 
   // MARK: Programs
 
-  /// The program whose section stands in the place of its name; nil if the cluster names its program.
+  /// Returns the program type for an inline `program` map; nil if the program is given by name.
   private static func ownProgram(_ fields: FieldReader, _ programs: [any ProgramSettings.Type])
     -> (any ProgramSettings.Type)?
   {
@@ -164,9 +165,9 @@ extension ScenarioReader {
 }
 
 extension Field {
-  /// The error for a section of another program.
+  /// Returns the error for a section that belongs to a different program.
   fileprivate func foreign(to program: String) -> ScenarioError {
     ScenarioError(
-      at: keyPlace, "\(name) does not belong to the program '\(program)'; remove it or change the program")
+      at: keyLocation, "\(name) does not belong to the program '\(program)'; remove it or change the program")
   }
 }

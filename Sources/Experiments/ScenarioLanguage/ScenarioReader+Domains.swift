@@ -18,22 +18,22 @@ extension ScenarioReader {
     for entry in entries {
       guard isName(entry.key, limit: 32) else {
         throw ScenarioError(
-          at: entry.place,
+          at: entry.location,
           "\(field.name): found the name \(quoted(entry.key)); expected a name of a to z, 0 to 9 and '-', "
             + "not beginning with '-', of at most 32 characters")
       }
       guard !Grammar.domainWords.contains(entry.key) else {
         throw ScenarioError(
-          at: entry.place,
-          "\(field.name): found the name \(quoted(entry.key)); expected another name: this word selects in faults")
+          at: entry.location,
+          "\(field.name): found the name \(quoted(entry.key)); expected another name: this one is a reserved selector")
       }
-      let members = Field(name: "\(field.name).\(entry.key)", keyPlace: entry.place, value: entry.value)
+      let members = Field(name: "\(field.name).\(entry.key)", keyLocation: entry.location, value: entry.value)
       let found = try hosts.hosts(members, nodesOnly: true)
       for host in found {
         if let other = homes.updateValue(entry.key, forKey: host) {
           throw members.error(
-            "\(quoted(nodes[host.index])) is in the \(domain.rawValue) \(quoted(other)) too; "
-              + "expected it in one")
+            "\(quoted(nodes[host.index])) is also in the \(domain.rawValue) \(quoted(other)); "
+              + "expected it in only one")
         }
       }
       domains.append(HostGroup(name: entry.key, hosts: found.sorted()))
@@ -41,8 +41,8 @@ extension ScenarioReader {
     return domains
   }
 
-  /// Rejects a rack whose nodes are in different zones, or of which only some are in a zone.
-  static func refuseScatteredRacks(
+  /// Rejects a rack that spans several zones or is only partly in a zone.
+  static func rejectScatteredRacks(
     _ racks: [HostGroup], _ zones: [HostGroup], _ field: Field?
   ) throws(ScenarioError) {
     guard let field, !zones.isEmpty else { return }
@@ -52,13 +52,13 @@ extension ScenarioReader {
       let found = Set(rack.hosts.map { homes[$0] })
       guard found.count > 1, let home = found.compactMap(\.self).min() else { continue }
       throw field.error(
-        "the rack \(quoted(rack.name)) is in \(quoted(zones[home].name)) with a part of its nodes only; "
-          + "expected a rack to stand in one zone")
+        "the rack \(quoted(rack.name)) is only partly in \(quoted(zones[home].name)); "
+          + "expected all of its nodes in one zone")
     }
   }
 }
 
-extension Spelling {
+extension CanonicalYAML {
   static func domains(_ domains: [HostGroup], _ hosts: Hosts) -> String {
     map(domains.map { (word($0.name), list($0.hosts.map { word(hosts.name(of: $0)) })) })
   }

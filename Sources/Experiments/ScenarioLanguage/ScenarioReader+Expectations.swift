@@ -7,16 +7,17 @@ import FaultlineWorkloads
 import FaultlineWorld
 
 extension ScenarioReader {
-  /// What real programs have to satisfy if a scenario has no `expect`: the strongest consistency that the workload can check.
+  /// Returns the expectations for real programs without `expect`: safety, and the strongest consistency model that
+  /// the workload can check.
   static func defaultExpectations(for workload: (any Workload)?) -> [Scenario.Expectation] {
     let name =
       workload is RandomTransactions ? "strict_serializable" : workload?.model != nil ? "linearizable" : nil
-    return [.safety] + ExpectationTerms.words.filter { $0.name == name }.map(\.expectation)
+    return [.safety] + ExpectationParameters.words.filter { $0.name == name }.map(\.expectation)
   }
 
   /// - Parameters:
   ///   - workload: whether the run has operations.
-  ///   - operations: what its clients do; nil if it has none.
+  ///   - operations: the client workload; nil if there are no clients.
   static func expectations(
     _ field: Field, _ program: Scenario.ProgramChoice, workload: Bool, _ operations: (any Workload)?,
     identity: Bool,
@@ -28,39 +29,40 @@ extension ScenarioReader {
       let expectation = try expectation(element, program, workload: workload)
       _ = try element.inner("eventually")?.inner("node")?.word(of: nodes)
       if !identity, case .measure(let bound) = expectation, Scenario.identityMeasures.contains(bound.measure) {
-        throw ScenarioError(at: element.value.place, "'\(bound.measure.name)' needs `identity`, and there is none")
+        throw ScenarioError(at: element.value.location, "'\(bound.measure.name)' needs `identity`, and there is none")
       }
       if let type = operations?.name, operations.map(expectation.fits) == false {
         throw ScenarioError(
-          at: element.value.place,
-          "this is about \(expectation.subject), which the workload '\(type)' does not use; remove it")
+          at: element.value.location,
+          "this expectation applies to \(expectation.subject), which the workload '\(type)' does not use; remove it")
       }
       guard seen.insert(expectation).inserted else {
-        throw ScenarioError(at: element.value.place, "this expectation is there twice; expected it once")
+        throw ScenarioError(at: element.value.location, "this expectation appears twice; expected it once")
       }
       expectations.append(expectation)
     }
     guard !expectations.isEmpty else {
       throw ScenarioError(
-        at: field.value.place, "expect: found an empty list; expected at least one expectation, such as safety")
+        at: field.value.location, "expect: found an empty list; expected at least one expectation, such as safety")
     }
     let checked = expectations.filter { if case .sometimes = $0 { false } else { true } }
     guard !checked.isEmpty else {
       throw ScenarioError(
-        at: field.value.place,
-        "'sometimes' judges many runs together and none by itself; expected something of each run too, such as safety"
+        at: field.value.location,
+        "'sometimes' is only checked across many runs; expected a per-run expectation too, such as safety"
       )
     }
     guard !(operations is RandomTransactions) || !expectations.compactMap(\.demand).isEmpty else {
       throw ScenarioError(
-        at: field.value.place,
-        "nothing says what the transactions promise; expected a model such as serializable, snapshot_isolation or read_committed"
+        at: field.value.location,
+        "the transactions have no isolation expectation; expected a model such as serializable, snapshot_isolation or read_committed"
       )
     }
-    // The included store does nothing without clients. For real processes, safety says that they start and keep running.
-    if program.about.client?.standard != nil, !workload, checked == [.safety] {
+    // The built-in store is idle without clients. For real processes, safety means that they start and keep
+    // running.
+    if program.about.client?.defaultWorkload != nil, !workload, checked == [.safety] {
       throw ScenarioError(
-        at: field.value.place,
+        at: field.value.location,
         "without a workload, safety alone proves little; expected a measured expectation too, "
           + "such as {measure: leader_changes, at_least: 1}"
       )
@@ -73,14 +75,14 @@ extension ScenarioReader {
   ) throws(ScenarioError) -> Scenario.Expectation {
     guard case .map = element.value.content else {
       // A list of all models would hide the other expectations.
-      let models = ExpectationTerms.words.filter { $0.expectation.demand != nil }.map(\.name)
+      let models = ExpectationParameters.words.filter { $0.expectation.demand != nil }.map(\.name)
       let expected = alternatives(
-        ExpectationTerms.names.filter { !models.contains($0) } + ["a model such as serializable"])
+        ExpectationParameters.names.filter { !models.contains($0) } + ["a model such as serializable"])
       let word = try element.text(expected)
-      guard ExpectationTerms.names.contains(word) else {
-        throw element.mismatch(expected: expected + suggestion(for: word, among: ExpectationTerms.names))
+      guard ExpectationParameters.names.contains(word) else {
+        throw element.mismatch(expected: expected + suggestion(for: word, among: ExpectationParameters.names))
       }
-      guard let plain = ExpectationTerms.words.first(where: { $0.name == word })?.expectation else {
+      guard let plain = ExpectationParameters.words.first(where: { $0.name == word })?.expectation else {
         let sample =
           switch word {
           case "measure": "{measure: elections, at_most: 5}"
@@ -95,31 +97,31 @@ extension ScenarioReader {
       if plain == .safety { return plain }
       guard program.about.client != nil else {
         throw ScenarioError(
-          at: element.keyPlace,
-          "'\(word)' is about a key-value store; expected the program 'raft-kv', found '\(program.name)'")
+          at: element.keyLocation,
+          "'\(word)' applies to a key-value store; expected the program 'raft-kv', found '\(program.name)'")
       }
       try requireWorkload(element, workload)
       return plain
     }
-    let maps = ExpectationTerms.maps
+    let maps = ExpectationParameters.maps
     let names = maps.map(\.name) + ["without", "sometimes", "measure"]
     let fields = try FieldReader(element.value, name: element.name, keys: names + ["of", "at_most", "at_least"])
     let (key, field) = try fields.exactlyOne(of: names)
     if key == "measure" { return .measure(try measure(field, fields, program, workload: workload)) }
     if let bound = fields.optional("at_most") ?? fields.optional("at_least") ?? fields.optional("of") {
-      throw ScenarioError(at: bound.keyPlace, "\(bound.name) belongs to a measure; expected '\(key)' alone")
+      throw ScenarioError(at: bound.keyLocation, "\(bound.name) belongs to a measure; expected '\(key)' alone")
     }
     if key == "without" {
       try requireWorkload(field, workload)
-      return .isolation(.without(try ExpectationTerms.anomaly.read(field)))
+      return .isolation(.without(try ExpectationParameters.anomaly.read(field)))
     }
     guard let keys = maps.first(where: { $0.name == key })?.keys else {
       return .sometimes(try marks(field, program, workload: workload))
     }
     if key == "heals", !program.about.heals || !workload {
       throw ScenarioError(
-        at: field.keyPlace,
-        "'heals' is about the requests of a mesh; expected the program 'mesh' with 'requests', found '\(program.name)'"
+        at: field.keyLocation,
+        "'heals' applies to mesh requests; expected the program 'mesh' with 'requests', found '\(program.name)'"
       )
     }
     if key == "eventually" {
@@ -129,8 +131,8 @@ extension ScenarioReader {
       }
       return .eventually(try keys.read(field).check)
     }
-    let judgesHealth = key == "recovers" && program.processes?.hasHealthChecks == true
-    if key != "converges", !judgesHealth { try requireWorkload(field, workload) }
+    let checksHealth = key == "recovers" && program.processes?.hasHealthChecks == true
+    if key != "converges", !checksHealth { try requireWorkload(field, workload) }
     _ = try operations(field.inner("of"), program)
     let terms = try keys.read(field)
     switch key {
@@ -138,7 +140,7 @@ extension ScenarioReader {
     case "recovers": return .recovers(within: terms.within, of: terms.operations)
     case "converges": return .converges(within: terms.within)
     case "heals": return .heals(kinds: terms.kinds, within: terms.within)
-    default: preconditionFailure("each entry of `ExpectationTerms.maps` has a case")
+    default: preconditionFailure("each entry of `ExpectationParameters.maps` must have a case")
     }
   }
 
@@ -152,12 +154,12 @@ extension ScenarioReader {
       let name = try element.word(of: Scenario.marks.map(\.name))
       guard let mark = possible.first(where: { $0.name == name }) else {
         throw ScenarioError(
-          at: element.value.place,
-          "no run of this scenario can meet '\(name)'; expected \(alternatives(possible.map(\.name)))")
+          at: element.value.location,
+          "no run of this scenario can reach '\(name)'; expected \(alternatives(possible.map(\.name)))")
       }
       guard !marks.contains(mark) else {
         throw ScenarioError(
-          at: element.value.place, "\(field.name): '\(name)' is there twice; expected it once")
+          at: element.value.location, "\(field.name): '\(name)' appears twice; expected it once")
       }
       marks.append(mark)
     }
@@ -167,7 +169,7 @@ extension ScenarioReader {
   private static func requireWorkload(_ field: Field, _ workload: Bool) throws(ScenarioError) {
     guard !workload else { return }
     throw ScenarioError(
-      at: field.keyPlace, "this is judged over client operations; expected a workload in the scenario")
+      at: field.keyLocation, "this expectation checks client operations; expected a workload in the scenario")
   }
 
   private static func measure(
@@ -180,14 +182,14 @@ extension ScenarioReader {
       let reason =
         key.map { "needs \($0), and there is none" } ?? "is not measured for the program '\(program.name)'"
       throw ScenarioError(
-        at: field.value.place, "'\(measure.name)' \(reason); expected \(alternatives(possible.map(\.name)))")
+        at: field.value.location, "'\(measure.name)' \(reason); expected \(alternatives(possible.map(\.name)))")
     }
     let (key, bound) = try fields.exactlyOne(of: ["at_most", "at_least"])
     let of = fields.optional("of")
-    if let of, !measure.isOfOperations {
-      let names = Scenario.measures.filter(\.isOfOperations).map(\.name)
+    if let of, !measure.supportsOperationFilter {
+      let names = Scenario.measures.filter(\.supportsOperationFilter).map(\.name)
       throw of.keyError(
-        "'\(measure.name)' is no measure of client operations; expected it beside \(alternatives(names))"
+        "'\(measure.name)' does not measure client operations; expected this key with \(alternatives(names))"
       )
     }
     return Scenario.MeasureBound(
@@ -200,7 +202,7 @@ extension ScenarioReader {
   ) throws(ScenarioError) -> Scenario.Operations {
     guard let field else { return .all }
     guard program.about.client != nil else {
-      throw field.keyError("the program '\(program.name)' has one kind of operation; expected none to be named")
+      throw field.keyError("the program '\(program.name)' has only one kind of operation; remove this key")
     }
     return try field.word(Scenario.Operations.self)
   }
@@ -239,7 +241,7 @@ extension ScenarioReader {
 }
 
 extension Scenario.Expectation {
-  /// Whether it can judge the history of this workload.
+  /// Whether this expectation can check the history of `workload`.
   fileprivate func fits(_ workload: any Workload) -> Bool {
     switch self {
     case .linearizable: workload.model != nil
@@ -259,13 +261,13 @@ extension Scenario.Expectation {
 
 extension ScenarioReader {
   /// Rejects `heals` for a kind of fault that the scenario does not have.
-  static func refuseAbsentKinds(
+  static func rejectAbsentKinds(
     _ expectations: [Scenario.Expectation], _ faults: [PlannedFault], _ expect: Field
   ) throws(ScenarioError) {
     for case .heals(let kinds, _) in expectations {
       let there = Set(faults.flatMap { $0.actions.map(\.kind) })
       guard let absent = kinds.first(where: { !there.contains($0) }) else { continue }
-      throw ScenarioError(at: expect.value.place, "'heals': no fault of this scenario is of the kind '\(absent)'")
+      throw ScenarioError(at: expect.value.location, "'heals': the scenario has no fault of kind '\(absent)'")
     }
   }
 }

@@ -13,17 +13,17 @@ extension ScenarioReader {
   /// Reads one fault, such as `{at: 1s, crash: n1}`.
   package static func fault(text: String, _ context: FaultContext) throws(ScenarioError) -> PlannedFault? {
     guard let tree = try YAMLTree.read(text: text, file: "<fault>") else { return nil }
-    let field = Field(name: "fault", keyPlace: tree.place, value: tree)
-    return try fault(field, FaultTerms.once(context.hosts), context, position: 1)
+    let field = Field(name: "fault", keyLocation: tree.location, value: tree)
+    return try fault(field, FaultParameters.once(context.hosts), context, position: 1)
   }
 
-  /// The faults that earlier points of a sweep had. Most points have the same ones.
-  struct KnownFaults {
+  /// A cache of parsed faults, which most points of a sweep share.
+  struct FaultCache {
     fileprivate static let limit = 32
     fileprivate var all: [(text: Tree?, context: FaultContext, faults: [PlannedFault], needsLinks: Bool)] = []
   }
 
-  static func faults(_ field: Field?, _ context: FaultContext, _ known: inout KnownFaults) throws(ScenarioError)
+  static func faults(_ field: Field?, _ context: FaultContext, _ known: inout FaultCache) throws(ScenarioError)
     -> [PlannedFault]
   {
     let same = known.all.last { text, old, _, needsLinks in
@@ -33,21 +33,21 @@ extension ScenarioReader {
     if let same { return same.faults }
     let faults = try faults(field, context)
     let needsLinks = faults.flatMap(\.actions).contains { $0.fault is LinkFault }
-    known.all = known.all.suffix(KnownFaults.limit) + [(field?.value, context, faults, needsLinks)]
+    known.all = known.all.suffix(FaultCache.limit) + [(field?.value, context, faults, needsLinks)]
     return faults
   }
 
   private static func faults(_ field: Field?, _ context: FaultContext) throws(ScenarioError) -> [PlannedFault] {
     var faults: [PlannedFault] = []
     var seen: Set<UInt32> = []
-    let single = FaultTerms.once(context.hosts)
+    let single = FaultParameters.once(context.hosts)
     for (index, element) in try (field?.list("a list of faults") ?? []).enumerated() {
       let fault = try fault(element, single, context, position: index + 1)
       guard seen.insert(fault.id).inserted else {
         throw ScenarioError(
-          at: (element.inner("id") ?? element).value.place,
-          "\(element.name): a second fault has the id \(fault.id); expected ids of their own "
-            + "(without one, it is the position in the list)")
+          at: (element.inner("id") ?? element).value.location,
+          "\(element.name): a second fault has the id \(fault.id); expected unique ids "
+            + "(the default is the list position)")
       }
       faults.append(fault)
     }
@@ -55,7 +55,7 @@ extension ScenarioReader {
   }
 
   private static func fault(
-    _ element: Field, _ single: Section<FaultTerms>, _ context: FaultContext, position: Int
+    _ element: Field, _ single: Section<FaultParameters>, _ context: FaultContext, position: Int
   ) throws(ScenarioError) -> PlannedFault {
     guard case .map(let entries) = element.value.content else {
       throw element.mismatch(expected: "a map such as {at: 10s, for: 5s, crash: leader}")
@@ -71,31 +71,31 @@ extension ScenarioReader {
     }
     if repeats, let at = entries.first(where: { $0.key == "at" || $0.key == "when" }) {
       throw ScenarioError(
-        at: at.place,
+        at: at.location,
         "\(element.name): '\(at.key)' is for a fault that happens once, 'every' for one that repeats; expected one of them"
       )
     }
     let fields = try FieldReader(
       element.value, name: element.name,
       keys: repeats
-        ? FaultTerms.repeating.names : single.names + Grammar.actions + Grammar.modes.map(\.mode))
+        ? FaultParameters.repeating.names : single.names + Grammar.actions + Grammar.modes.map(\.mode))
     if let field = fields.optional("when") { try context.requireRealPrograms(field) }
-    var terms = try (repeats ? FaultTerms.repeating : single).read(fields)
+    var terms = try (repeats ? FaultParameters.repeating : single).read(fields)
     let schedule = repeats ? try repeating(terms, fields, context) : try once(terms, fields, context)
-    if terms.place?.nodes.isEmpty == true, case .once(_, _, let action) = schedule {
+    if terms.trigger?.nodes.isEmpty == true, case .once(_, _, let action) = schedule {
       let all = context.hosts.nodes.indices.map { NodeID(UInt32($0)) }
       let named = all.filter((action.sides.first ?? []).contains)
-      terms.place?.nodes = named.isEmpty ? all : named
+      terms.trigger?.nodes = named.isEmpty ? all : named
     }
-    let name = terms.name ?? context.hosts.name(schedule, at: terms.place)
-    var fault = PlannedFault(id: terms.id ?? UInt32(position), name: name, schedule: schedule, place: terms.place)
+    let name = terms.name ?? context.hosts.name(schedule, at: terms.trigger)
+    var fault = PlannedFault(id: terms.id ?? UInt32(position), name: name, schedule: schedule, trigger: terms.trigger)
     fault.choiceKey = terms.choiceKey
     if let length = terms.length, length != .constant(length.limit) { fault.length = length }
     return fault
   }
 
   /// Rejects faults that could begin at `heal_at` or later, for scenarios with `heal: core`.
-  static func refuseLateFaults(_ faults: [PlannedFault], _ field: Field?, _ span: FaultSpan) throws(ScenarioError) {
+  static func rejectLateFaults(_ faults: [PlannedFault], _ field: Field?, _ span: FaultSpan) throws(ScenarioError) {
     guard let field, let elements = try? field.list("a list of faults") else { return }
     for (fault, element) in zip(faults, elements) {
       let last: Instant
@@ -105,65 +105,66 @@ extension ScenarioReader {
       }
       guard last >= span.healAt else { continue }
       throw ScenarioError(
-        at: element.value.place,
-        "\(field.name): with 'heal: core' nothing begins after heal_at, \(Units.text(span.healAt - .zero)), and this "
-          + "fault could; expected its beginning before")
+        at: element.value.location,
+        "\(field.name): with 'heal: core' no fault may start after heal_at, \(Units.text(span.healAt - .zero)), but this "
+          + "fault could; expected an earlier start")
     }
   }
 
   // MARK: Once
 
   private static func once(
-    _ terms: FaultTerms, _ fields: FieldReader, _ context: FaultContext
+    _ terms: FaultParameters, _ fields: FieldReader, _ context: FaultContext
   ) throws(ScenarioError) -> PlannedFault.Schedule {
-    let (span, end) = (context.span, Instant.zero + context.span.duration)
+    let span = context.span
+    let end = Instant.zero + span.duration
     let atField = try fields.required(fields.optional("at") == nil ? "when" : "at")
     guard terms.at < end else {
-      throw atField.mismatch(expected: "a moment before the end of the run, at \(Units.text(span.duration))")
+      throw atField.mismatch(expected: "a time before the end of the run, at \(Units.text(span.duration))")
     }
     let (action, field) = try action(fields, context)
     if try isInstant(action, fields) { return .once(at: terms.at, until: terms.at, action) }
-    if terms.place != nil, terms.length == nil {
-      throw try fields.required("when").keyError("the fault has no length; expected 'for' beside 'when'")
+    if terms.trigger != nil, terms.length == nil {
+      throw try fields.required("when").keyError("the fault has no duration; expected 'for' with 'when'")
     }
-    if terms.place == nil, action.fault is HoldThread {
-      throw field.keyError("this fault stops the thread that reaches a place; expected 'when' beside it")
+    if terms.trigger == nil, action.fault is HoldThread {
+      throw field.keyError("this fault stops the thread that reaches a trigger; expected a 'when' key")
     }
     guard terms.length != nil || terms.at < span.healAt else {
       throw atField.mismatch(
         expected:
-          "a moment before heal_at, \(Units.text(span.healAt - .zero)), because a fault without 'for' lasts until then"
+          "a time before heal_at, \(Units.text(span.healAt - .zero)), because a fault without 'for' lasts until then"
       )
     }
     let until = terms.length.map { terms.at + $0.limit } ?? span.healAt
     if let lasting = fields.optional("for"), until > end {
       throw lasting.error(
-        "the fault would end at \(Spelling.moment(until)); "
-          + "expected its end within the duration of \(Units.text(span.duration))")
+        "the fault would end at \(CanonicalYAML.moment(until)); "
+          + "expected it to end within the duration of \(Units.text(span.duration))")
     }
     try action.fault.check(lasting: terms.length?.minimum ?? until - terms.at, field, context)
     return .once(at: terms.at, until: until, action)
   }
 
-  /// Whether the action is over at once. Rejects `for` if it is.
+  /// Whether the action is instantaneous. Rejects `for` if it is.
   private static func isInstant(_ action: FaultAction, _ fields: FieldReader) throws(ScenarioError) -> Bool {
     guard let name = action.fault.instantName else { return false }
     guard let lasting = fields.optional("for") else { return true }
-    throw lasting.keyError("\(name) is over at once; expected no 'for'")
+    throw lasting.keyError("\(name) is instantaneous; expected no 'for'")
   }
 
   // MARK: Repeating
 
   private static func repeating(
-    _ terms: FaultTerms, _ fields: FieldReader, _ context: FaultContext
+    _ terms: FaultParameters, _ fields: FieldReader, _ context: FaultContext
   ) throws(ScenarioError) -> PlannedFault.Schedule {
     guard terms.every.minimum >= .milliseconds(1) else {
       throw try fields.required("every").error(
-        "the shortest interval is \(Units.text(terms.every.minimum)); expected none below 1ms")
+        "the shortest interval is \(Units.text(terms.every.minimum)); expected at least 1ms")
     }
     let actions = try fields.required("one_of")
     var branches: [PlannedFault.Branch] = []
-    // The time limit of an operator's action, if it names none.
+    // The default timeout of an operator action.
     let limit = min(.seconds(30), context.span.duration - terms.between.upperBound)
     for element in try actions.list("a list of actions") { branches.append(try branch(element, limit, context)) }
     guard !branches.isEmpty else { throw actions.error("found an empty list; expected at least one action") }
@@ -173,7 +174,7 @@ extension ScenarioReader {
     guard end <= context.span.duration else {
       throw try fields.required("between").error(
         "the last fault could end at \(Units.text(end)); "
-          + "expected its end within the duration of \(Units.text(context.span.duration))")
+          + "expected it to end within the duration of \(Units.text(context.span.duration))")
     }
     return .repeating(
       PlannedFault.Nemesis(
@@ -184,9 +185,10 @@ extension ScenarioReader {
   static func branch(_ element: Field, _ limit: Nanoseconds, _ context: FaultContext) throws(ScenarioError)
     -> PlannedFault.Branch
   {
-    let keys = FaultTerms.branch.names + Grammar.actions + Grammar.modes.map(\.mode)
+    let keys = FaultParameters.branch.names + Grammar.actions + Grammar.modes.map(\.mode)
     let fields = try FieldReader(element.value, name: element.name, keys: keys)
-    let (terms, (action, field)) = (try FaultTerms.branch.read(fields), try action(fields, context))
+    let terms = try FaultParameters.branch.read(fields)
+    let (action, field) = try action(fields, context)
     if try isInstant(action, fields) {
       return PlannedFault.Branch(action: action, duration: .zero, weight: terms.weight)
     }
@@ -199,14 +201,14 @@ extension ScenarioReader {
 
   // MARK: Actions
 
-  /// Reads the action of a fault or of a branch, which has exactly one. Also returns the field that names it.
+  /// Parses the single action of a fault or branch, and returns it with its field.
   private static func action(
     _ fields: FieldReader, _ context: FaultContext
   ) throws(ScenarioError) -> (FaultAction, Field) {
     let (key, field) = try fields.exactlyOne(of: Grammar.actions)
     for (mode, action) in Grammar.modes where action != key {
       guard let field = fields.optional(mode) else { continue }
-      throw ScenarioError(at: field.keyPlace, "\(field.name) belongs to a \(action); found it beside '\(key)'")
+      throw ScenarioError(at: field.keyLocation, "\(field.name) belongs to a \(action); found it with '\(key)'")
     }
     guard let kind = FaultContext.allKinds.first(where: { $0.key == key }) else {
       throw field.mismatch(expected: alternatives(Grammar.actions))

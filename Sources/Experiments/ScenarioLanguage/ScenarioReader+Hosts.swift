@@ -4,7 +4,7 @@ import FaultlineScenarios
 import FaultlineWorld
 
 extension ScenarioReader {
-  /// Reads a list of settings that differ on some hosts: `- {nodes: [n2], sync: 20ms}`.
+  /// Parses a list of per-host overrides, such as `- {nodes: [n2], sync: 20ms}`.
   static func exceptions<Settings>(
     _ field: Field?, _ section: Section<Settings>, over base: Settings, _ hosts: Hosts, nodesOnly: Bool,
     _ expected: String
@@ -25,7 +25,7 @@ extension ScenarioReader {
     clocks.base = try ClockProfile.keys.read(fields)
     for exception in try exceptions(
       fields.optional("hosts"), ClockProfile.hostKeys, over: clocks.base, hosts, nodesOnly: false,
-      "a list of maps with 'nodes' and how their clocks run")
+      "a list of maps with 'nodes' and clock settings")
     {
       clocks.exceptions.append(.init(hosts: exception.hosts, profile: exception.settings))
     }
@@ -45,7 +45,7 @@ extension ScenarioReader {
       budget = try fields.optional("budget")?.word(DiskBudget.self) ?? budget
       for exception in try exceptions(
         fields.optional("hosts"), DiskChange.keys, over: DiskChange(), hosts, nodesOnly: true,
-        "a list of maps with 'nodes' and what is different there")
+        "a list of maps with 'nodes' and the settings to override")
       {
         disks.exceptions.append(.init(hosts: exception.hosts, profile: exception.settings.applied(to: disks.base)))
       }

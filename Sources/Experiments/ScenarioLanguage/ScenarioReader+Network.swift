@@ -9,14 +9,14 @@ extension ScenarioReader {
     let fields = try FieldReader(field.value, name: field.name, keys: LinkChange.networkKeys.names)
     let change = try LinkChange.keys.read(fields, over: LinkChange())
     plan.base = change.applied(to: .standard)
-    try change.refuseContradiction(fields, over: [.standard])
+    try change.rejectContradiction(fields, over: [.standard])
     plan.encodesMessages = try fields.optional("codec")?.word(of: ["typed", "wire"]) == "wire"
     if let matrix = fields.optional("latency_matrix") {
       plan.matrix = try LatencyMatrix(matrix, nodes: hosts.nodes)
     }
     var profiles = LinkKinds(plan)
     for element in try fields.optional("links")?.list(
-      "a list of maps with 'from', 'to' and what is different there")
+      "a list of maps with 'from', 'to' and the settings to override")
       ?? []
     {
       plan.exceptions.append(try exception(element, hosts, over: profiles.all))
@@ -25,7 +25,7 @@ extension ScenarioReader {
     return plan
   }
 
-  /// The link profiles to which a later change may apply, one for each case that `refuseContradiction` distinguishes.
+  /// The link profiles to which a later change may apply, one for each case that `rejectContradiction` distinguishes.
   /// Every exception is checked against all profiles before it, so duplicates would only cost time.
   package struct LinkKinds {
     private struct Traits: Hashable {
@@ -34,8 +34,10 @@ extension ScenarioReader {
 
       init(_ profile: LinkProfile) {
         transport = profile.transport
-        (duplicates, reorders) = (!profile.duplication.isZero, !profile.reordering.isZero)
-        (hasSetup, failsSetup) = (profile.setup != .constant(.zero), !profile.setupFailure.isZero)
+        duplicates = !profile.duplication.isZero
+        reorders = !profile.reordering.isZero
+        hasSetup = profile.setup != .constant(.zero)
+        failsSetup = !profile.setupFailure.isZero
         isLimited = profile.bandwidth != nil
       }
     }
@@ -60,8 +62,8 @@ extension ScenarioReader {
     let from = try hosts.hosts(fields.required("from"))
     let to = try hosts.hosts(fields.required("to"))
     let change = try LinkChange.keys.read(fields, over: LinkChange())
-    try change.refuseEmpty(fields)
-    try change.refuseContradiction(fields, over: profiles)
+    try change.rejectEmpty(fields)
+    try change.rejectContradiction(fields, over: profiles)
     return NetworkPlan.Exception(from: from, to: to, change: change)
   }
 }

@@ -3,24 +3,25 @@ import FaultlineScenarios
 import FaultlineSystem
 
 extension ScenarioReader {
-  /// Reads the section, and the scenario of every point of its grid, so that errors are found before anything runs.
+  /// Parses the `sweep` section and the scenario of every grid point, so that errors are found before anything
+  /// runs.
   ///
   /// - Parameters:
   ///   - tree: the whole scenario file.
-  ///   - takePoint: called with the scenario of each point.
+  ///   - onPoint: called with the scenario of each point.
   static func sweep(
-    _ field: Field?, of tree: Tree, _ takePoint: (Scenario) -> Void
+    _ field: Field?, of tree: Tree, _ onPoint: (Scenario) -> Void
   ) throws(ScenarioError) -> SweepPlan? {
     guard let field else { return nil }
     let fields = try FieldReader(field.value, name: field.name, keys: Grammar.sweep)
     let seeds = try fields.optional("seeds").map { field throws(ScenarioError) in try seedRange(field) }
     let variations =
       try fields.optional("vary").map { field throws(ScenarioError) in try self.variations(field) } ?? []
-    try readPoints(variations, of: tree, takePoint)
+    try readPoints(variations, of: tree, onPoint)
     return SweepPlan(
       seeds: seeds,
       variations: variations.map { variation in
-        SweepPlan.Variation(key: variation.key, alternatives: variation.alternatives.map { Spelling.flow($0) })
+        SweepPlan.Variation(key: variation.key, alternatives: variation.alternatives.map { CanonicalYAML.flow($0) })
       })
   }
 
@@ -29,7 +30,7 @@ extension ScenarioReader {
     let text = try field.text(expected)
     let ends = text.split(separator: ".", omittingEmptySubsequences: false)
     guard ends.count == 3, ends[1].isEmpty, let low = try? Units.integer(String(ends[0])),
-      let high = try? Units.integer(String(ends[2])), low <= high, high <= SweepPlan.greatestSeed,
+      let high = try? Units.integer(String(ends[2])), low <= high, high <= SweepPlan.maxSeed,
       high - low < SweepPlan.seedLimit
     else { throw field.mismatch(expected: expected) }
     return low...high
@@ -37,7 +38,7 @@ extension ScenarioReader {
 
   private struct Variation {
     let key: String
-    let place: Place
+    let location: FileLocation
     let alternatives: [Tree]
   }
 
@@ -51,43 +52,43 @@ extension ScenarioReader {
       let firsts = entry.key.split(separator: "+").map { String($0.prefix { $0 != "." }) }
       guard Set(firsts).isDisjoint(with: ["faultline", "name", "seed", "sweep"]) else {
         throw ScenarioError(
-          at: entry.place, "\(field.name): \(quoted(entry.key)) is the same at every point of a sweep")
+          at: entry.location, "\(field.name): \(quoted(entry.key)) cannot be varied in a sweep")
       }
-      // The printed command has `--set KEY=VALUE`, which must not mean more than what is checked here.
+      // Printed commands use `--set KEY=VALUE`, which must not have more effect than what is validated here.
       let changesMeaning = entry.key.utf8.contains(UInt8(ascii: "=")) || entry.key == Privileges.grantKey
-      if changesMeaning, !TrustBoundary.current.trusts(entry.place) {
+      if changesMeaning, !TrustBoundary.current.trusts(entry.location) {
         throw ScenarioError(
-          at: entry.place,
-          "\(field.name): found \(quoted(entry.key)); expected a key that is no grant and has no '='")
+          at: entry.location,
+          "\(field.name): found \(quoted(entry.key)); expected a key that grants no privileges and has no '='")
       }
-      let alternatives = Field(name: "\(field.name).\(entry.key)", keyPlace: entry.place, value: entry.value)
+      let alternatives = Field(name: "\(field.name).\(entry.key)", keyLocation: entry.location, value: entry.value)
       let trees = try alternatives.oneOrMore("at least one alternative").map(\.value)
       guard case .list = entry.value.content else {
         throw alternatives.mismatch(expected: "a list of alternatives, such as [3, 5, 7]")
       }
       var seen: Set<String> = []
-      for tree in trees where !seen.insert(Spelling.flow(tree)).inserted {
-        throw ScenarioError(at: tree.place, "\(alternatives.name): found \(tree.found) twice; expected it once")
+      for tree in trees where !seen.insert(CanonicalYAML.flow(tree)).inserted {
+        throw ScenarioError(at: tree.location, "\(alternatives.name): found \(tree.found) twice; expected it once")
       }
       points *= trees.count
       guard points <= SweepPlan.pointLimit else {
         throw ScenarioError(
-          at: entry.place, "\(field.name): found more than 1,000 points; a grid has at most 1,000")
+          at: entry.location, "\(field.name): found more than 1,000 points; a grid has at most 1,000")
       }
-      variations.append(Variation(key: entry.key, place: entry.place, alternatives: trees))
+      variations.append(Variation(key: entry.key, location: entry.location, alternatives: trees))
     }
     return variations
   }
 
-  /// A sweep prints commands with its alternatives as `--set` options, in which paths are grants and relative to the working
-  /// directory. An untrusted alternative is therefore checked with its paths relative to that directory.
+  /// Reparses an untrusted alternative with its paths relative to the working directory. A sweep prints
+  /// alternatives as `--set` options, in which paths grant access and are resolved against that directory.
   private static func asSetting(_ alternative: Tree) throws(ScenarioError) -> Tree {
-    guard !TrustBoundary.current.trusts(alternative.place) else { return alternative }
-    return try YAMLTree.read(text: Spelling.flow(alternative), file: "<sweep.vary>") ?? alternative
+    guard !TrustBoundary.current.trusts(alternative.location) else { return alternative }
+    return try YAMLTree.read(text: CanonicalYAML.flow(alternative), file: "<sweep.vary>") ?? alternative
   }
 
   private static func readPoints(
-    _ variations: [Variation], of tree: Tree, _ takePoint: (Scenario) -> Void
+    _ variations: [Variation], of tree: Tree, _ onPoint: (Scenario) -> Void
   ) throws(ScenarioError) {
     guard !variations.isEmpty, case .map(let entries) = tree.content else { return }
     var base = tree
@@ -98,20 +99,20 @@ extension ScenarioReader {
       for point in points {
         for alternative in variation.alternatives {
           var tree = point.tree
-          try tree.set(variation.key, at: variation.place, to: asSetting(alternative))
-          next.append((tree, point.settings + ["\(variation.key)=\(Spelling.flow(alternative))"]))
+          try tree.set(variation.key, at: variation.location, to: asSetting(alternative))
+          next.append((tree, point.settings + ["\(variation.key)=\(CanonicalYAML.flow(alternative))"]))
         }
       }
       points = next
     }
-    var known = KnownFaults()
+    var known = FaultCache()
     for point in points {
       do throws(ScenarioError) {
-        takePoint(try scenario(point.tree, &known))
+        onPoint(try scenario(point.tree, &known))
       } catch {
-        let place = Place(file: error.file, line: error.line, column: error.column)
+        let location = FileLocation(file: error.file, line: error.line, column: error.column)
         throw ScenarioError(
-          at: place, "\(error.message); so it is at the sweep's point \(point.settings.joined(separator: ", "))")
+          at: location, "\(error.message); at sweep point \(point.settings.joined(separator: ", "))")
       }
     }
   }

@@ -1,7 +1,7 @@
 import FaultlineLanguage
 import FaultlineScenarios
 
-/// Reads variants, which are other settings with which nodes may be restarted.
+/// Parses variants, which are alternative settings with which nodes can be restarted.
 extension ScenarioReader {
   static func readVariants(_ field: Field?, of program: inout Scenario.ProgramChoice) throws(ScenarioError) {
     guard let field else { return }
@@ -16,9 +16,9 @@ extension ScenarioReader {
     for entry in entries {
       guard isName(entry.key, limit: 32), entry.key != Scenario.baseVariant else {
         throw ScenarioError(
-          at: entry.place,
+          at: entry.location,
           "\(field.name): found the name \(quoted(entry.key)); expected a name of a to z, 0 to 9 and '-', not beginning "
-            + "with '-', of at most 32 characters, and not 'base', which is how every node begins")
+            + "with '-', of at most 32 characters, and not 'base', which is the initial variant")
       }
       let fields = try FieldReader(entry.value, name: "\(field.name).\(entry.key)", keys: [section])
       try settings.read(fields.required(section), ofVariant: entry.key)

@@ -5,68 +5,68 @@ import FaultlineStorage
 import FaultlineSystem
 import FaultlineWorld
 
-/// Parses and validates scenarios, and fills in all defaults. Only the first problem is reported. Unknown keys come
-/// before missing ones. Then follow the sections in the order cluster, measures, workload, network, disks, clocks, faults,
+/// Parses and validates scenarios, and fills in all defaults. Reports only the first error, and unknown keys before
+/// missing ones. Sections are parsed in the order cluster, measures, workload, network, disks, clocks, faults,
 /// expectations, because later sections refer to hosts that earlier ones define.
 package enum ScenarioReader {
-  /// Reads a scenario from a file. The parameters are those of `read(text:file:settings:takePoint:guest:)`,
+  /// Reads a scenario from a file. The parameters are those of `read(text:file:settings:onPoint:guest:)`,
   /// but the settings come from the user, and can grant privileges.
   ///
-  /// - Throws: the first problem with the file, which may be that it cannot be read.
+  /// - Throws: the first read, syntax or validation error.
   package static func read(
-    path: String, settings: [(key: String, value: String)] = [], takePoint: (Scenario) -> Void = { _ in }
+    path: String, settings: [(key: String, value: String)] = [], onPoint: (Scenario) -> Void = { _ in }
   ) throws(ScenarioError) -> Scenario {
     try TrustBoundary.enclose { () throws(ScenarioError) in
       TrustBoundary.current.trust(source: Tree.settingSource)
-      return try read(checked: SourceText.read(path: path), file: path, settings, takePoint)
+      return try read(checked: SourceText.read(path: path), file: path, settings, onPoint)
     }
   }
 
   /// - Parameters:
-  ///   - file: the name of the file in errors.
+  ///   - file: the file name for error messages.
   ///   - settings: paths and YAML values that replace those of the file, such as `cluster.raft.heartbeat` and `40ms`.
   ///     List elements are addressed by their index from 0, as in `faults.0.at`.
-  ///   - takePoint: called with the scenario of each point of the sweep's grid, in the order of `SweepPlan.points`.
+  ///   - onPoint: called with the scenario of each point of the sweep's grid, in the order of `SweepPlan.points`.
   ///   - guest: a program that is not in `Scenario.programs`.
-  /// - Throws: the first problem. For an error in a setting, the file is `--set`, the line is 1, and the column is that
-  ///   in `key=value`.
+  /// - Throws: the first error. An error in a setting is located in the file `--set`, on line 1, at its column in
+  ///   `key=value`.
   package static func read(
     text: String, file: String, settings: [(key: String, value: String)] = [],
-    takePoint: (Scenario) -> Void = { _ in },
+    onPoint: (Scenario) -> Void = { _ in },
     guest: (any ProgramSettings.Type)? = nil
   ) throws(ScenarioError) -> Scenario {
     try TrustBoundary.enclose { () throws(ScenarioError) in
-      try read(checked: SourceText.checked(bytes: text.utf8, file: file), file: file, settings, takePoint, guest)
+      try read(checked: SourceText.checked(bytes: text.utf8, file: file), file: file, settings, onPoint, guest)
     }
   }
 
   private static func read(
-    checked text: String, file: String, _ settings: [(key: String, value: String)], _ takePoint: (Scenario) -> Void,
+    checked text: String, file: String, _ settings: [(key: String, value: String)], _ onPoint: (Scenario) -> Void,
     _ guest: (any ProgramSettings.Type)? = nil
   ) throws(ScenarioError) -> Scenario {
     guard var tree = try YAMLTree.read(text: text, file: file) else {
       throw ScenarioError(
-        at: Place(file: file), "the file is empty; expected a scenario, which begins with 'faultline: 1'")
+        at: FileLocation(file: file), "the file is empty; expected a scenario, which begins with 'faultline: 1'")
     }
     try tree.admit(isNamedByUser: true)
-    if TrustBoundary.current.trusts(tree.place) { TrustBoundary.current.trust(source: Tree.settingSource) }
+    if TrustBoundary.current.trusts(tree.location) { TrustBoundary.current.trust(source: Tree.settingSource) }
     if !tree.isCompose { try tree.extend() }
     try tree.applyGrants(settings)
     for setting in try tree.importCompose(settings) { try tree.set(setting.key, to: setting.value) }
-    var known = KnownFaults()
-    return try scenario(tree, &known, takePoint, guest)
+    var known = FaultCache()
+    return try scenario(tree, &known, onPoint, guest)
   }
 
   static func scenario(
-    _ tree: Tree, _ known: inout KnownFaults, _ takePoint: (Scenario) -> Void = { _ in },
+    _ tree: Tree, _ known: inout FaultCache, _ onPoint: (Scenario) -> Void = { _ in },
     _ guest: (any ProgramSettings.Type)? = nil
   ) throws(ScenarioError) -> Scenario {
-    try refuseOtherVersion(tree)
-    let fields = try FieldReader(tree, name: "", keys: Scenario.keys.names, later: Grammar.laterTop)
+    try rejectOtherVersion(tree)
+    let fields = try FieldReader(tree, name: "", keys: Scenario.keys.names, later: Grammar.reservedTopLevelKeys)
     if let field = fields.optional("extends") ?? fields.optional("compose") ?? fields.optional("privileges") {
-      throw field.keyError("only the file itself can have this key")
+      throw field.keyError("this key can only be set in the scenario file")
     }
-    if let field = fields.optional("images") { throw field.keyError("expected `compose` beside it") }
+    if let field = fields.optional("images") { throw field.keyError("this key requires `compose`") }
     var scenario = try Scenario.keys.read(fields)
     let span = FaultSpan(duration: scenario.duration, healAt: scenario.healAt)
 
@@ -95,7 +95,7 @@ package enum ScenarioReader {
     scenario.clocks = try clocks(fields.optional("clocks"), hosts)
     if let start = fields.optional("clocks")?.inner("start") { scenario.clockStart = try StartDate.read(start) }
     if fields.optional("telemetry")?.inner("sampler") == nil,
-      let sampler = scenario.cluster.program.settings.usualSampler(lasting: scenario.duration)
+      let sampler = scenario.cluster.program.settings.defaultSampler(lasting: scenario.duration)
     {
       scenario.telemetry.sampler = sampler
     }
@@ -107,13 +107,13 @@ package enum ScenarioReader {
     let context = faultContext(of: scenario, hosts)
     scenario.faults = try self.faults(faults, context, &known)
     if let hunt = fields.optional("hunt") { scenario.hunt = try HuntPlan(hunt, context) }
-    if cluster.program.kind.usesRealProcesses { try refuseMisdirection(scenario, fields) }
+    if cluster.program.kind.usesRealProcesses { try rejectMisdirection(scenario, fields) }
     if let processes = cluster.program.processes, let faults { try check(scenario.faults, faults, for: processes) }
     if let workload, var plan = scenario.workload {
       plan.planFinalReads(workload, in: scenario)
       scenario.workload = plan
     }
-    if scenario.heals == .core { try refuseLateFaults(scenario.faults, faults, span) }
+    if scenario.heals == .core { try rejectLateFaults(scenario.faults, faults, span) }
     scenario.choices = try choices(
       fields.optional("choices"), hosts, scenario.faults, workload: scenario.workload != nil)
     if let settle = fields.optional("settle") { try context.requireRealPrograms(settle) }
@@ -124,14 +124,14 @@ package enum ScenarioReader {
       scenario.expectations = try expectations(
         expect, cluster.program, workload: scenario.operationWindow != nil, scenario.workload?.operations.base,
         identity: scenario.identity != nil, nodes: cluster.nodes)
-      try refuseAbsentKinds(scenario.expectations, scenario.faults, expect)
+      try rejectAbsentKinds(scenario.expectations, scenario.faults, expect)
     }
-    scenario.sweep = try sweep(fields.optional("sweep"), of: tree, takePoint)
+    scenario.sweep = try sweep(fields.optional("sweep"), of: tree, onPoint)
     try confine(&scenario.cluster.program, fields)
     return scenario
   }
 
-  /// Gives the program its privileges and secrets. This comes last, when all of the user's grants are known.
+  /// Assigns the program's privileges and secrets. Must run last, when all of the user's grants are known.
   private static func confine(_ program: inout Scenario.ProgramChoice, _ fields: FieldReader) throws(ScenarioError)
   {
     let variables = fields.optional("variables")
@@ -149,18 +149,18 @@ package enum ScenarioReader {
     throws(ScenarioError)
   {
     for (fault, field) in zip(faults, try list.list("a list of faults")) {
-      if let place = fault.place { try processes.check(place, field.inner("when") ?? field) }
+      if let trigger = fault.trigger { try processes.check(trigger, field.inner("when") ?? field) }
     }
     let impossible = ["pause", "power", "wipe", "clock", "disk", "damage", "hold_thread", "io_error"]
     guard processes.isRealTime, let fault = faults.flatMap(\.actions).first(where: { impossible.contains($0.kind) })
     else { return }
     throw list.error(
       "'\(fault.kind)' has no effect on a process that runs in real time"
-        + (processes.realTimeReason.map { ", as it has to here: \($0)" } ?? "") + "; remove it")
+        + (processes.realTimeReason.map { ", which is required here: \($0)" } ?? "") + "; remove it")
   }
 
   /// Rejects misdirected writes if the nodes are real processes, since their files do not consist of records.
-  private static func refuseMisdirection(_ scenario: Scenario, _ fields: FieldReader) throws(ScenarioError) {
+  private static func rejectMisdirection(_ scenario: Scenario, _ fields: FieldReader) throws(ScenarioError) {
     let message = "writes to the files of external programs cannot be misdirected"
     let misdirects = scenario.faults.flatMap(\.actions).contains {
       ($0.fault as? DiskFault)?.change.misdirected != nil
@@ -173,16 +173,16 @@ package enum ScenarioReader {
   }
 
   /// Checks the version of the format. This comes first, so that keys of other versions are not reported as unknown.
-  private static func refuseOtherVersion(_ tree: Tree) throws(ScenarioError) {
+  private static func rejectOtherVersion(_ tree: Tree) throws(ScenarioError) {
     guard case .map(let entries) = tree.content, let entry = entries.first(where: { $0.key == "faultline" }) else {
       return
     }
-    let version = Field(name: entry.key, keyPlace: entry.place, value: entry.value)
+    let version = Field(name: entry.key, keyLocation: entry.location, value: entry.value)
     let expected = "1, the only version of the format"
     guard try version.text(expected) == "1" else { throw version.mismatch(expected: expected) }
   }
 
-  /// Whether a text matches `[a-z0-9][a-z0-9-]*` and has at most `limit` characters.
+  /// Whether a string matches `[a-z0-9][a-z0-9-]*` and has at most `limit` characters.
   package static func isName(_ text: String, limit: Int) -> Bool {
     let bytes = text.utf8
     return !bytes.isEmpty && bytes.count <= limit && bytes.first != UInt8(ascii: "-")

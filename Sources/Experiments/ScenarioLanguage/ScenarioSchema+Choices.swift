@@ -4,7 +4,7 @@ import FaultlineScenarios
 import FaultlineWorld
 
 extension ScenarioSchema {
-  /// One fixed choice, or several for the same subject.
+  /// The schema for one or more pinned choices with the same subject.
   static var choice: SchemaValue {
     let host: SchemaValue = ["type": "string"]
     let number = integer(0...Int.max, "The number of earlier choices of this kind. The default is 0.")
@@ -19,16 +19,16 @@ extension ScenarioSchema {
       "anyOf": [
         about(
           "a message", [("message", kinds), ("from", host), ("to", host), ("number", number)],
-          NamedChoice.Words.message),
+          NamedChoice.Purposes.message),
         about(
           "a process or its disk", [("node", host), ("number", number)],
-          Scenario.programs.flatMap { $0.lengths } + NamedChoice.Words.node),
+          Scenario.programs.flatMap { $0.lengths } + NamedChoice.Purposes.node),
         about(
           "a fault", [("fault", integer(1...4_000_000_000, "The id of the fault.")), ("number", number)],
-          NamedChoice.Words.fault),
+          NamedChoice.Purposes.fault),
         about(
           "an operation of the workload", [("operation", integer(0...Int.max, "The number of the operation."))],
-          NamedChoice.Words.operation),
+          NamedChoice.Purposes.operation),
       ]
     ]
   }
@@ -36,12 +36,12 @@ extension ScenarioSchema {
   private static func words(_ purposes: [Purpose]) -> [(key: String, value: SchemaValue)] {
     purposes.map { purpose in
       let value: SchemaValue =
-        switch NamedChoice.Words.sample(purpose) {
+        switch NamedChoice.Purposes.sample(purpose) {
         case .truth: ["type": "boolean"]
         case .number: ["type": "integer", "minimum": 0]
         case .length: reference("duration")
         }
-      return (NamedChoice.Words.word(purpose), value)
+      return (NamedChoice.Purposes.word(purpose), value)
     }
   }
 }

@@ -34,24 +34,24 @@ extension ScenarioSchema {
       "distribution": distribution,
       "nodeName": [
         "type": "string", "pattern": "^[a-z0-9][a-z0-9-]{0,31}$",
-        "description": "The name of a node. Client names (c1, c2, …) and words that select hosts are not allowed.",
+        "description": "The name of a node. Client names (c1, c2, …) and selector keywords are not allowed.",
       ],
       "hostName": ["type": "string", "description": "The name of a node or of a client (c1, c2, …)."],
       "hosts": [
-        "description": "One host or several.",
+        "description": "One or more hosts.",
         "anyOf": [reference("hostName"), ["type": "array", "minItems": 1, "items": reference("hostName")]],
       ],
       "selector": [
-        "description": "Names of hosts, or a word such as leader, which is resolved when the fault begins.",
+        "description": "Host names, or a keyword such as leader, which is resolved when the fault begins.",
         "anyOf": [
           ["enum": .words(Grammar.selectorWords)], reference("hosts"), domain(.zone), domain(.rack),
-          map("Random live nodes.", required: ["random"], [("random", integer(1...10_000, "How many nodes."))]),
+          map("Random live nodes.", required: ["random"], [("random", integer(1...10_000, "The node count."))]),
           map(
             "Nodes of a role.", required: ["role"],
             [("role", ["type": "string"]), ("select", reference("selector"))]),
         ],
       ],
-      "timedFault": fault(FaultTerms.once()), "repeatingFault": FaultTerms.repeating.schema,
+      "timedFault": fault(FaultParameters.once()), "repeatingFault": FaultParameters.repeating.schema,
     ]
   }
 
@@ -64,8 +64,8 @@ extension ScenarioSchema {
     return Section("", kind.blank) { keys }.properties(hasDefaults: false)
   }
 
-  /// A map with one of the actions beside the keys of a section.
-  static func fault(_ section: Section<FaultTerms>) -> SchemaValue {
+  /// Returns the schema for a map with the keys of `section` and exactly one action.
+  static func fault(_ section: Section<FaultParameters>) -> SchemaValue {
     oneOf(
       Grammar.actions,
       in: map(

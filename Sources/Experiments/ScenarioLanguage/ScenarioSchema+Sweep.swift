@@ -17,7 +17,7 @@ extension ScenarioSchema {
           [
             "type": "object", "minProperties": 1,
             "description":
-              "Lists of alternative values by dotted path, as in --set, or by several paths with + between them. Every combination is run.",
+              "Lists of alternative values by dotted path, as in --set, or by several paths joined by +. Every combination is run.",
             "additionalProperties": ["type": "array", "minItems": 1],
           ]
         ),

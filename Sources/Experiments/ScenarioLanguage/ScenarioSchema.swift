@@ -5,7 +5,7 @@ import FaultlineWorld
 /// The scenario format as a JSON Schema (draft 2020-12), for editors. It checks keys, types and syntax. Rules that
 /// involve several values, such as that a mix adds up to 100 %, are only checked by `ScenarioReader`.
 extension ScenarioSchema {
-  /// Returns the schema as JSON. The text is always the same.
+  /// Returns the schema as JSON. The output is deterministic.
   package static func json() -> String { schema.json() + "\n" }
 
   private static var schema: SchemaValue {
@@ -17,7 +17,7 @@ extension ScenarioSchema {
     let required: SchemaValue = [
       .map(sections.filter { $0.key == "required" }), ["required": ["name", "extends"]], ["required": ["compose"]],
     ]
-    let paths: SchemaValue = [#"\."#: ["description": "With `extends`: a value that differs, by its dotted path."]]
+    let paths: SchemaValue = [#"\."#: ["description": "With `extends`: overrides the value at this dotted path."]]
     let tail = [("patternProperties", paths), ("anyOf", required), ("$defs", definitions)]
     return .map(head + sections.filter { $0.key != "required" } + tail)
   }
@@ -34,12 +34,12 @@ extension ScenarioSchema {
             "anyOf": [
               reference("nodeName"),
               map(
-                "A node with settings of its own.", required: ["name"],
+                "A node with its own settings.", required: ["name"],
                 [
                   ("name", reference("nodeName")),
                   (
                     "disk",
-                    map("The properties that differ for its disk.", DiskChange.keys.properties(hasDefaults: false))
+                    map("Overrides for the node's disk.", DiskChange.keys.properties(hasDefaults: false))
                   ),
                 ] + Scenario.variedPrograms.map { $0.nodeProperty }),
             ]
@@ -51,7 +51,7 @@ extension ScenarioSchema {
 
   static var roles: SchemaValue {
     let count = (
-      "count", integer(1...250, "The number of nodes. Without it, there is one that has the role's name.")
+      "count", integer(1...250, "The number of nodes. The default is one node, named after the role.")
     )
     return [
       "type": "object", "minProperties": 1,
@@ -85,7 +85,7 @@ extension ScenarioSchema {
           domain.rawValue,
           [
             "type": "string",
-            "description": "Its name, random for a random one, or leader for the one with the leader.",
+            "description": "A zone or rack name, random, or leader for the one that contains the leader.",
           ]
         )
       ])

@@ -8,7 +8,7 @@ extension ScenarioWriter {
   ///
   /// - Parameters:
   ///   - comments: comment lines for the beginning of the file, without `#`.
-  ///   - directory: where the file will be, if its paths are to be relative to that directory.
+  ///   - directory: the output directory, to which paths are made relative; nil to keep them unchanged.
   package static func brief(_ scenario: Scenario, comments: [String] = [], in directory: String? = nil) -> String {
     let head = comments.map(commentLine).joined()
     var portable = scenario
@@ -32,7 +32,8 @@ extension ScenarioWriter {
     return text
   }
 
-  /// Comments quote programs. A line break would end the comment, and other characters could make the file unreadable.
+  /// Formats a sanitized YAML comment. The text may quote program output, whose line breaks or control characters
+  /// would corrupt the file.
   private static func commentLine(_ text: String) -> String {
     let scalars = text.unicodeScalars.map { scalar -> Unicode.Scalar in
       if scalar.properties.isWhitespace { return " " }
@@ -68,7 +69,7 @@ extension ScenarioWriter {
         let isProgram = line.hasPrefix("  program:") && !line.hasSuffix(" \(Scenario.programs[0].name)")
         return line.hasPrefix("  nodes:") || isProgram
       }
-      // Another workload than `register` has another default mix.
+      // Workloads other than `register` have a different default mix.
       if line.hasPrefix("  mix:"), hasType { return true }
       return isRequired || first.hasPrefix("workload") && (line.hasPrefix("  rate:") || line.hasPrefix("  think:"))
     }

@@ -4,12 +4,12 @@ import FaultlineScenarios
 import FaultlineWorld
 
 extension Format<Scenario.Schedule> {
-  /// `earliest`, `mixed`, or a strategy with its settings, as in `{pct: {depth: 3, window: 5ms}}`.
+  /// The format of `schedule`: `earliest`, `mixed`, or a strategy such as `{pct: {depth: 3, window: 5ms}}`.
   ///
   /// - Parameter duration: the duration of the run, which limits the durations in the settings.
   static func schedule(_ duration: Nanoseconds) -> Format {
-    let pct = Priorities.keys(duration)
-    let delays = Delays.keys(duration)
+    let pct = PrioritySchedule.keys(duration)
+    let delays = DelaySchedule.keys(duration)
     let kinds = ["pct", "delays"]
     return Format(
       read: { field throws(ScenarioError) in
@@ -30,9 +30,9 @@ extension Format<Scenario.Schedule> {
         case .mixed: "mixed"
         case .plan(.earliest): "earliest"
         case .plan(.priorities(let depth, let window, let holder)):
-          "{pct: \(Spelling.map(pct.write(Priorities(depth: depth, window: window, holder: holder))))}"
+          "{pct: \(CanonicalYAML.map(pct.write(PrioritySchedule(depth: depth, window: window, holder: holder))))}"
         case .plan(.delays(let bound, let time)):
-          "{delays: \(Spelling.map(delays.write(Delays(bound: bound, time: time))))}"
+          "{delays: \(CanonicalYAML.map(delays.write(DelaySchedule(bound: bound, time: time))))}"
         }
       },
       schema: [
@@ -48,17 +48,17 @@ extension Format<Scenario.Schedule> {
   }
 }
 
-private struct Priorities {
+private struct PrioritySchedule {
   var depth = 3
   var window = Nanoseconds.milliseconds(5)
   var holder = SchedulePlan.PriorityHolder.links
 
   var plan: SchedulePlan { .priorities(depth: depth, window: window, of: holder) }
 
-  static func keys(_ duration: Nanoseconds) -> Section<Priorities> {
+  static func keys(_ duration: Nanoseconds) -> Section<PrioritySchedule> {
     Section(
       "Probabilistic concurrency testing, within a window of virtual time.",
-      Priorities(window: min(.milliseconds(5), duration))
+      PrioritySchedule(window: min(.milliseconds(5), duration))
     ) {
       Key(
         "depth", \.depth, .integer(1...100),
@@ -66,20 +66,20 @@ private struct Priorities {
       Key("window", \.window, .duration(within: duration), "The maximum delay of an event.")
       Key(
         "priorities", \.holder, .word,
-        "What has its own priority: each link and each process (`links`), or each process together with the links to it (`processes`)."
+        "The priority granularity: each link and each process (`links`), or each process together with the links to it (`processes`)."
       )
     }
   }
 }
 
-private struct Delays {
+private struct DelaySchedule {
   var bound = 5
   var time = Nanoseconds.milliseconds(10)
 
   var plan: SchedulePlan { .delays(bound: bound, by: time) }
 
-  static func keys(_ duration: Nanoseconds) -> Section<Delays> {
-    Section("Delay-bounded scheduling.", Delays(time: min(.milliseconds(10), duration))) {
+  static func keys(_ duration: Nanoseconds) -> Section<DelaySchedule> {
+    Section("Delay-bounded scheduling.", DelaySchedule(time: min(.milliseconds(10), duration))) {
       Key("bound", \.bound, .integer(1...1_000), "The maximum number of delays in a run.")
       Key("by", \.time, .duration(within: duration), "How long a link or process is delayed each time.")
     }

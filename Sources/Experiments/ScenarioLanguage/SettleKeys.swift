@@ -7,10 +7,10 @@ extension SettlePlan {
     "For real programs: how long the run waits for them after the faults. See [verdicts.md](../reference/verdicts.md).",
     SettlePlan()
   ) {
-    Key("within", \.limit, .positiveDuration, "The virtual time that the system has to come back.")
+    Key("within", \.limit, .positiveDuration, "The recovery timeout, in virtual time.")
     Key(
       "skip", \.skipped, checks,
-      "Default checks that do not apply: \(alternatives(DefaultCheck.allCases.map { "`\($0.rawValue)`" }))."
+      "Default checks to skip: \(alternatives(DefaultCheck.allCases.map { "`\($0.rawValue)`" }))."
     ).written { !$0.skipped.isEmpty }.otherwise("none")
   }
 
@@ -18,15 +18,15 @@ extension SettlePlan {
     let name: SchemaValue = ["enum": .words(DefaultCheck.allCases.map(\.rawValue))]
     return Format(
       read: { field throws(ScenarioError) in
-        try field.oneOrMore("names of checks").map { name throws(ScenarioError) in try name.word(DefaultCheck.self)
+        try field.oneOrMore("check names").map { name throws(ScenarioError) in try name.word(DefaultCheck.self)
         }
-      }, write: { Spelling.list($0.map(\.rawValue)) }, schema: ["anyOf": [name, ["type": "array", "items": name]]])
+      }, write: { CanonicalYAML.list($0.map(\.rawValue)) }, schema: ["anyOf": [name, ["type": "array", "items": name]]])
   }
 }
 
 extension EventualCheck {
   static let keys: [Key<EventualCheck>] = [
-    Key("command", \.command, commandFormat, "A shell command, or a list of words. It has to exit with 0.")
+    Key("command", \.command, commandFormat, "A shell command or an argument list. It must exit with code 0.")
       .required,
     Key("within", \.within, .positiveDuration, "How long the command is retried.").required,
     Key("node", \.node, Format<String>.text, "The node that runs the command. The default is the first one."),
@@ -35,15 +35,15 @@ extension EventualCheck {
   private static var commandFormat: Format<Command> {
     Format(
       read: { field throws(ScenarioError) in
-        let expected = "a command, as a string or a list of words"
+        let expected = "a command, as a string or a list of arguments"
         let words = try field.oneOrMore(expected).map { word throws(ScenarioError) in try word.text(expected) }
         guard !words[0].allSatisfy(\.isWhitespace) else { throw field.mismatch(expected: expected) }
         return if case .list = field.value.content { .words(words) } else { .shell(words[0]) }
       },
       write: { command in
         switch command {
-        case .shell(let text): Spelling.quoted(text)
-        case .words(let words): Spelling.list(words.map(Spelling.quoted))
+        case .shell(let text): CanonicalYAML.quoted(text)
+        case .words(let words): CanonicalYAML.list(words.map(CanonicalYAML.quoted))
         }
       }, schema: ["anyOf": [["type": "string"], ["type": "array", "minItems": 1]]])
   }

@@ -16,7 +16,7 @@ package enum SourceText {
 
   /// - Throws: an error at 1:1 if the file cannot be read, or an error of `checked(bytes:file:)`.
   package static func read(path: String) throws(ScenarioError) -> String {
-    let start = Place(file: path)
+    let start = FileLocation(file: path)
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else { throw ScenarioError(at: start, "cannot open the file: \(lastError())") }
     defer { _ = close(descriptor) }
@@ -54,11 +54,11 @@ package enum SourceText {
 
   private static func lastError() -> String { String(cString: strerror(errno)) }
 
-  /// - Throws: an error if there are too many bytes, or at the first one that is not allowed.
+  /// - Throws: an error if the input is too large or contains an invalid byte.
   package static func checked(bytes: some Collection<UInt8>, file: String) throws(ScenarioError) -> String {
     guard bytes.count <= limit else {
       throw ScenarioError(
-        at: Place(file: file), "the file has more than 1 MiB; a scenario has at most 1,048,576 bytes")
+        at: FileLocation(file: file), "the file is larger than 1 MiB; expected at most 1,048,576 bytes")
     }
     var text = String.UnicodeScalarView()
     var decoder = UTF8()
@@ -68,21 +68,21 @@ package enum SourceText {
     var first = true
     var afterReturn = false
     while true {
-      let place = Place(file: file, line: line, column: column)
+      let location = FileLocation(file: file, line: line, column: column)
       switch decoder.decode(&iterator) {
       case .emptyInput: return String(text)
-      case .error: throw ScenarioError(at: place, "this byte is not UTF-8; expected a text file in UTF-8")
+      case .error: throw ScenarioError(at: location, "this byte is not UTF-8; expected a text file in UTF-8")
       case .scalarValue(let scalar):
         defer { first = false }
         if first, scalar == "\u{FEFF}" { continue }
         guard isText(scalar) else {
           let code = String(scalar.value, radix: 16, uppercase: true)
           let padded = String(repeating: "0", count: max(0, 4 - code.count)) + code
-          throw ScenarioError(at: place, "the character U+\(padded) is not allowed; expected a text file in UTF-8")
+          throw ScenarioError(at: location, "the character U+\(padded) is not allowed; expected a text file in UTF-8")
         }
         // Scenarios need no directives, and the parser's time is quadratic in the number of `%TAG` lines.
         guard scalar != "%" || column > 1 else {
-          throw ScenarioError(at: place, "a line that begins with '%' is a YAML directive; scenarios have none")
+          throw ScenarioError(at: location, "a line that begins with '%' is a YAML directive, which is not supported")
         }
         text.append(scalar)
         // These are the line breaks of YAML 1.1, so that positions agree with the parser's.
@@ -98,7 +98,7 @@ package enum SourceText {
     }
   }
 
-  /// Whether YAML allows the character. The private ones that `YAMLTree` uses as placeholders are excluded.
+  /// Whether YAML allows the character. Excludes the private-use characters that `YAMLTree` uses as placeholders.
   static func isText(_ scalar: Unicode.Scalar) -> Bool {
     switch scalar.value {
     case 0x09, 0x0A, 0x0D, 0x20...0x7E, 0x85, 0xA0...0xD7FF, 0xE000...0xFEFE, 0xFF00...0xFFFD: true

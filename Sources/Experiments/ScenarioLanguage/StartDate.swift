@@ -2,7 +2,7 @@ import FaultlineLanguage
 import FaultlinePrimitives
 import Foundation
 
-/// The value of `clocks.start`, as the time since the beginning of the year 2000.
+/// Parses and formats `clocks.start`, which is stored as an offset from 2000-01-01.
 enum StartDate {
   private static let year2000 = Date(timeIntervalSince1970: 946_684_800)
 

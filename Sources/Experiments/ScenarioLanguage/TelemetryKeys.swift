@@ -4,10 +4,10 @@ import FaultlineTelemetry
 import FaultlineWorld
 
 extension TelemetrySettings {
-  /// More samples would take gigabytes.
-  package static func mostSamples(nodes: Int) -> Int64 { Int64(max(20, 15_000 / max(5, nodes))) }
+  /// Returns the maximum number of metric samples in a run. More samples would take gigabytes.
+  package static func maxSamples(nodes: Int) -> Int64 { Int64(max(20, 15_000 / max(5, nodes))) }
 
-  static let keys = Section("How spans and metrics are recorded. It does not change the run.", TelemetrySettings())
+  static let keys = Section("Settings for spans and metrics. They do not affect the run.", TelemetrySettings())
   {
     Key("sampler", \.sampler, .sampler, "Which spans are recorded.")
       .otherwise("all spans, except in a mesh with many requests").page("reference/telemetry.md#sampling")
@@ -15,42 +15,42 @@ extension TelemetrySettings {
       "all traces")
     Key(
       "propagation", \.propagation, .propagation,
-      "The formats of trace headers, for all hosts or for each: `{n1: b3, n2: none, others: tracecontext}`."
+      "The trace header formats, globally or per host: `{n1: b3, n2: none, others: tracecontext}`."
     ).page("reference/telemetry.md#propagation")
-    Key("header_loss", \.headerLoss, .percentage, "The share of spans whose headers do not reach a receiver.")
+    Key("header_loss", \.headerLoss, .percentage, "The percentage of spans whose headers do not reach a receiver.")
     Key(
       "trace_state", \.traceState, .traceState,
-      "The `tracestate` header with which operations begin: `vendor=value`."
+      "The initial `tracestate` header of operations: `vendor=value`."
     )
     .written { !$0.traceState.header.isEmpty }.otherwise("none")
     Key(
       "baggage", \.baggage, .baggage,
-      "The baggage with which operations begin. Each span that it reaches has it as attributes.")
+      "The initial baggage of operations. It is added as attributes to every span that it reaches.")
     Key(
       "interval", \.interval, .positiveDuration,
-      "The time between two samples of the metrics, in whole milliseconds."
+      "The metrics sampling interval, in whole milliseconds."
     )
     .otherwise("`1s`, or more in long runs and large clusters")
     Key(
       "series_limit", \.seriesLimit, .integer(1...1_000_000),
-      "The maximum number of series of one metric. Further ones are summed up in a series with the label `otel_metric_overflow`."
+      "The maximum number of series per metric. Excess series are aggregated into a series with the label `otel_metric_overflow`."
     )
     Key(
       "histograms", \.histogramsAreExponential, .word(["explicit": false, "exponential": true]),
       "The buckets of histograms in OTLP: `explicit` or `exponential`.")
   }
 
-  /// Applies the rules that depend on other sections.
+  /// Validates the settings that depend on other sections.
   func check(_ field: Field, _ hosts: Hosts, lasting duration: Nanoseconds) throws(ScenarioError) {
     for (name, entry) in field.inner("propagation")?.entries ?? []
     where name != "others" && hosts.number(of: name) == nil {
       throw entry.keyError("there is no such host; expected the name of a node or a client, or 'others'")
     }
     guard let interval, let field = field.inner("interval") else { return }
-    let most = Self.mostSamples(nodes: hosts.nodes.count)
-    guard interval.count % 1_000_000 == 0, duration.count / interval.count <= most else {
+    let limit = Self.maxSamples(nodes: hosts.nodes.count)
+    guard interval.count % 1_000_000 == 0, duration.count / interval.count <= limit else {
       throw field.mismatch(
-        expected: "whole milliseconds that divide the run into at most \(most) samples")
+        expected: "whole milliseconds that divide the run into at most \(limit) samples")
     }
   }
 }
@@ -63,24 +63,24 @@ extension TailSampler {
     Key("violations", \.keepsViolations, .flag, "Whether violations are kept, with the traces that they link to.")
     Key(
       "slowest", \.slowest, .percentage,
-      "The share of the longest traces that is kept, for each type of first span.")
-    Key("ratio", \.ratio, .percentage, "The share of all other traces that is kept.")
+      "The percentage of the slowest traces to keep, per root span type.")
+    Key("ratio", \.ratio, .percentage, "The percentage of all other traces to keep.")
   }
 }
 
 extension Sampler {
   fileprivate static let words = ["always_on", "always_off"]
   private static let kinds = ["ratio", "rate", "parent_based", "by_name"]
-  /// The schema does not descend into nested samplers.
+  /// The format of a nested sampler, whose contents the schema does not validate.
   private static let inner = Format(
     read: Sampler.init, write: \.text, schema: ["anyOf": [["enum": .words(words)], ["type": "object"]]])
 
   private static let branches = Section("A sampler for each kind of parent.", Branches()) {
-    Key("root", \.root, inner, "For spans without a parent.")
-    Key("remote_sampled", \.remoteSampled, inner, "For a sampled parent in another process.")
-    Key("remote_not_sampled", \.remoteNotSampled, inner, "For another parent in another process.")
-    Key("local_sampled", \.localSampled, inner, "For a sampled parent in the same process.")
-    Key("local_not_sampled", \.localNotSampled, inner, "For another parent in the same process.")
+    Key("root", \.root, inner, "The sampler for spans without a parent.")
+    Key("remote_sampled", \.remoteSampled, inner, "The sampler for a sampled remote parent.")
+    Key("remote_not_sampled", \.remoteNotSampled, inner, "The sampler for an unsampled remote parent.")
+    Key("local_sampled", \.localSampled, inner, "The sampler for a sampled local parent.")
+    Key("local_not_sampled", \.localNotSampled, inner, "The sampler for an unsampled local parent.")
   }
 
   fileprivate static var schema: SchemaValue {
@@ -96,10 +96,10 @@ extension Sampler {
   fileprivate init(_ field: Field) throws(ScenarioError) {
     guard field.entries != nil else {
       let expected = "always_on, always_off, or a map with \(alternatives(Self.kinds))"
-      guard let place = Self.words.firstIndex(of: try field.text(expected)) else {
+      guard let index = Self.words.firstIndex(of: try field.text(expected)) else {
         throw field.mismatch(expected: expected)
       }
-      self = place == 0 ? .alwaysOn : .alwaysOff
+      self = index == 0 ? .alwaysOn : .alwaysOff
       return
     }
     let (kind, value) = try FieldReader(field.value, name: field.name, keys: Self.kinds).exactlyOne(of: Self.kinds)
@@ -133,9 +133,9 @@ extension Sampler {
     case .alwaysOff: "always_off"
     case .ratio(let ratio): "{ratio: \(Units.text(ratio))}"
     case .rate(let rate): "{rate: \(Format.rate.write(rate))}"
-    case .parentBased(let branches): "{parent_based: \(Spelling.map(Self.branches.write(branches)))}"
+    case .parentBased(let branches): "{parent_based: \(CanonicalYAML.map(Self.branches.write(branches)))}"
     case .byName(let rules, let others):
-      "{by_name: \(Spelling.map(rules.map { (Spelling.quoted($0.name), $0.sampler.text) } + [("others", others.text)]))}"
+      "{by_name: \(CanonicalYAML.map(rules.map { (CanonicalYAML.quoted($0.name), $0.sampler.text) } + [("others", others.text)]))}"
     }
   }
 }
@@ -155,7 +155,7 @@ extension Format<[Propagator]> {
       }
       return all
     },
-    write: { $0.isEmpty ? "none" : Spelling.list($0.map(\.rawValue)) },
+    write: { $0.isEmpty ? "none" : CanonicalYAML.list($0.map(\.rawValue)) },
     schema: ["anyOf": [["enum": .words(words)], ["type": "array", "items": ["enum": .words(words)]]]])
 }
 
@@ -170,9 +170,9 @@ extension Format<TelemetrySettings.Propagation> {
       return propagation
     },
     write: { propagation in
-      let hosts = propagation.hosts.sorted { $0.key < $1.key }.map { (Spelling.word($0.key), list.write($0.value)) }
+      let hosts = propagation.hosts.sorted { $0.key < $1.key }.map { (CanonicalYAML.word($0.key), list.write($0.value)) }
       let others = list.write(propagation.others)
-      return hosts.isEmpty ? others : Spelling.map(hosts + [("others", others)])
+      return hosts.isEmpty ? others : CanonicalYAML.map(hosts + [("others", others)])
     },
     schema: ["anyOf": [list.schema, ["type": "object", "additionalProperties": list.schema]]])
 }
@@ -180,11 +180,11 @@ extension Format<TelemetrySettings.Propagation> {
 extension Format<TraceState> {
   fileprivate static let traceState = Format(
     read: { field throws(ScenarioError) in
-      let expected = "up to 32 members such as vendor=value, with commas between them and different lowercase keys"
+      let expected = "up to 32 members such as vendor=value, comma-separated and with unique lowercase keys"
       guard let state = TraceState(try field.text(expected)) else { throw field.mismatch(expected: expected) }
       return state
     },
-    write: { Spelling.quoted($0.header) }, schema: ["type": "string"])
+    write: { CanonicalYAML.quoted($0.header) }, schema: ["type": "string"])
 }
 
 extension Format<Baggage> {
@@ -192,12 +192,12 @@ extension Format<Baggage> {
     read: { field throws(ScenarioError) in
       guard let entries = field.entries else { throw field.mismatch(expected: "a map such as {tenant: blue}") }
       var baggage = Baggage()
-      for (key, entry) in entries where !baggage.append(key, try entry.text("a text")) {
+      for (key, entry) in entries where !baggage.append(key, try entry.text("a string")) {
         throw entry.keyError(
-          "expected a key without spaces and separators, and at most 180 members of 8192 bytes in all")
+          "expected a key without spaces and separators, and at most 180 members of 8192 bytes in total")
       }
       return baggage
     },
-    write: { Spelling.map($0.members.map { (Spelling.quoted($0.key), Spelling.quoted($0.value)) }) },
+    write: { CanonicalYAML.map($0.members.map { (CanonicalYAML.quoted($0.key), CanonicalYAML.quoted($0.value)) }) },
     schema: Format<[String: String]>.texts.schema)
 }

@@ -1,7 +1,7 @@
 import FaultlineLanguage
 
 extension Tree {
-  /// The file name of the values that settings give.
+  /// The pseudo file name in the source locations of command-line settings.
   static let settingSource = "--set"
 
   /// Replaces or adds the value at a path of keys. This does not check whether the keys are valid; the reader does that
@@ -12,41 +12,41 @@ extension Tree {
     let file = Self.settingSource
     let width = path.unicodeScalars.count + 1
     let text = try SourceText.checked(bytes: value.utf8, file: file)
-    let place = Place(file: file, column: width + 1)
+    let location = FileLocation(file: file, column: width + 1)
     let tree =
       try YAMLTree.read(text: text, file: file, indent: width)
-      ?? Tree(place: place, content: .text("", plain: true))
-    try set(path, at: Place(file: file), to: tree)
+      ?? Tree(location: location, content: .text("", plain: true))
+    try set(path, at: FileLocation(file: file), to: tree)
   }
 
   /// - Parameters:
-  ///   - paths: one, or several with `+` between them. The tree is then a list of their values.
-  ///   - start: the position of the paths, for errors.
-  mutating func set(_ paths: String, at start: Place, to tree: Tree) throws(ScenarioError) {
+  ///   - paths: one key path, or several joined by `+`, in which case `tree` must be a list of their values.
+  ///   - start: the source location of the paths, for error messages.
+  mutating func set(_ paths: String, at start: FileLocation, to tree: Tree) throws(ScenarioError) {
     let parts = paths.split(separator: "+").map(String.init)
     guard parts.count > 1 else { return try set(path: paths, at: start, to: tree) }
     guard case .list(let values) = tree.content, values.count == parts.count else {
       throw ScenarioError(
-        at: tree.place,
+        at: tree.location,
         "\(quoted(paths)): found \(tree.found); expected a list of \(parts.count) values, one for each key")
     }
-    var place = start
+    var location = start
     for (path, value) in zip(parts, values) {
-      try set(path: path, at: place, to: value)
-      place = Place(file: place.file, line: place.line, column: place.column + path.unicodeScalars.count + 1)
+      try set(path: path, at: location, to: value)
+      location = FileLocation(file: location.file, line: location.line, column: location.column + path.unicodeScalars.count + 1)
     }
   }
 
-  private mutating func set(path: String, at start: Place, to tree: Tree) throws(ScenarioError) {
-    var steps: [(key: String, place: Place)] = []
+  private mutating func set(path: String, at start: FileLocation, to tree: Tree) throws(ScenarioError) {
+    var steps: [(key: String, location: FileLocation)] = []
     var column = start.column
     for key in path.unicodeScalars.split(separator: ".", omittingEmptySubsequences: false) {
-      let place = Place(file: start.file, line: start.line, column: column)
+      let location = FileLocation(file: start.file, line: start.line, column: column)
       guard !key.isEmpty else {
         throw ScenarioError(
-          at: place, "found \(quoted(path)); expected keys with dots between them, such as cluster.nodes")
+          at: location, "found \(quoted(path)); expected dot-separated keys, such as cluster.nodes")
       }
-      steps.append((String(key), place))
+      steps.append((String(key), location))
       column += key.count + 1
     }
     // `replace` recurses once for each key. Files have the same limit for nesting.
@@ -57,7 +57,7 @@ extension Tree {
   }
 
   private mutating func replace(
-    _ steps: ArraySlice<(key: String, place: Place)>, with value: Tree
+    _ steps: ArraySlice<(key: String, location: FileLocation)>, with value: Tree
   ) throws(ScenarioError) {
     guard let step = steps.first else {
       self = value
@@ -75,26 +75,26 @@ extension Tree {
     case .list(var elements):
       guard let index = Int(step.key), elements.indices.contains(index) else {
         throw ScenarioError(
-          at: step.place,
-          "\(quoted(step.key)) is no element of this list of \(elements.count); expected a number from 0")
+          at: step.location,
+          "\(quoted(step.key)) is not an index into this list of \(elements.count); expected a number from 0")
       }
       try elements[index].replace(rest, with: value)
       content = .list(elements)
     case .text:
-      guard isNothing else {
+      guard isNull else {
         throw ScenarioError(
-          at: step.place, "\(quoted(step.key)) is a key of nothing: there is \(found) instead of a map")
+          at: step.location, "\(quoted(step.key)) cannot be set: found \(found); expected a map")
       }
-      self = Tree(place: place, content: .map([try Self.entry(step, rest, value)]))
+      self = Tree(location: location, content: .map([try Self.entry(step, rest, value)]))
     }
   }
 
   private static func entry(
-    _ step: (key: String, place: Place), _ rest: ArraySlice<(key: String, place: Place)>, _ value: Tree
+    _ step: (key: String, location: FileLocation), _ rest: ArraySlice<(key: String, location: FileLocation)>, _ value: Tree
   ) throws(ScenarioError) -> Entry {
-    guard let next = rest.first else { return Entry(key: step.key, place: step.place, value: value) }
-    var inner = Tree(place: next.place, content: .map([]))
+    guard let next = rest.first else { return Entry(key: step.key, location: step.location, value: value) }
+    var inner = Tree(location: next.location, content: .map([]))
     try inner.replace(rest, with: value)
-    return Entry(key: step.key, place: step.place, value: inner)
+    return Entry(key: step.key, location: step.location, value: inner)
   }
 }

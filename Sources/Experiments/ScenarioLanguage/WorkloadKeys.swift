@@ -5,23 +5,23 @@ import FaultlineScenarios
 import FaultlineWorkloads
 
 extension Scenario.WorkloadPlan {
-  /// The keys that only some clients have.
+  /// The keys that only some clients support.
   private static let clientKeys = ["reads", "value_size", "sessions", "retry"]
-  /// The keys that clients which choose their operations do not have.
+  /// The keys that apply only to generated workloads, not to clients that choose their own operations.
   private static let generatorKeys = ["rate", "think", "in_flight", "timeout", "final_reads", "only"]
 
   /// The keys of all workloads and clients, for the documentation and the JSON Schema.
-  static let allKeys = keys(Register(), Units.longestDuration, ownKeys: AnyWorkload.all.flatMap { $0.erasedKeys })
+  static let allKeys = keys(Register(), Units.maxDuration, ownKeys: AnyWorkload.all.flatMap { $0.erasedKeys })
 
   /// Reads the section `workload`.
   init(_ field: Field, _ program: ProgramDescription, _ duration: Nanoseconds) throws(ScenarioError) {
     guard let client = program.client else {
       throw ScenarioError(
-        at: field.keyPlace, "the program '\(program.name)' has no clients, and so takes no workload; remove it")
+        at: field.keyLocation, "the program '\(program.name)' has no clients, so it takes no workload; remove it")
     }
     let fields = try FieldReader(field.value, name: field.name, keys: Self.allKeys.names)
     let types = client.workloads.map { $0.name } + client.aliases.keys.sorted()
-    guard let type = try fields.optional("type")?.word(of: types) ?? client.standard,
+    guard let type = try fields.optional("type")?.word(of: types) ?? client.defaultWorkload,
       let workload = client.workloads.first(where: { $0.name == client.aliases[type] ?? type })
     else { throw field.error("there is no `type`; expected \(alternatives(types))") }
     let keys = Self.keys(workload, duration, ownKeys: workload.erasedKeys)
@@ -37,10 +37,10 @@ extension Scenario.WorkloadPlan {
   }
 
   /// Returns the section as YAML.
-  func written(for client: ClientDescription) -> Spelling.Pairs {
+  func written(for client: ClientDescription) -> CanonicalYAML.Pairs {
     let workload = operations.base
-    let type = workload.name == client.standard ? [] : [(key: "type", value: Spelling.word(workload.name))]
-    let keys = Self.keys(workload, Units.longestDuration, ownKeys: workload.erasedKeys)
+    let type = workload.name == client.defaultWorkload ? [] : [(key: "type", value: CanonicalYAML.word(workload.name))]
+    let keys = Self.keys(workload, Units.maxDuration, ownKeys: workload.erasedKeys)
     return type + keys.write(self).filter { Self.has($0.key, workload, client) }
   }
 
@@ -48,7 +48,7 @@ extension Scenario.WorkloadPlan {
     clientKeys.contains(key) ? client.keys.contains(key) : workload.isGenerated || !generatorKeys.contains(key)
   }
 
-  /// - Parameter ownKeys: the keys that belong to workloads. Of several with one name, the first counts.
+  /// - Parameter ownKeys: the workload-specific keys. For duplicate names, the first key wins.
   private static func keys(_ workload: any Workload, _ duration: Nanoseconds, ownKeys: [Key<AnyWorkload>])
     -> Section<Self>
   {
@@ -62,7 +62,7 @@ extension Scenario.WorkloadPlan {
     ) {
       Key(
         "type", ["enum": .words(types)],
-        "What the clients do, such as `register`, `counter` or `broadcast`. A program can run each workload whose operations its client has."
+        "The workload type, such as `register`, `counter` or `broadcast`. A program can run any workload whose operations its client supports."
       ).otherwise("`register` for `raft-kv`").page("reference/workloads.md")
       Key(
         "clients", \.clients, .integer(1...1_000),
@@ -82,16 +82,16 @@ extension Scenario.WorkloadPlan {
       ownKeys.map { $0.within(\Self.operations) }
       Key(
         "reads", \.reads, .reads,
-        "How servers of `raft-kv` answer a read: one kind of read, or a map with the shares of several kinds."
+        "The read mode for `raft-kv`: a single mode, or a map from modes to percentages."
       ).page("reference/scenarios.md#operations")
       Key("value_size", \.valueSize, .size(8...65_536), "The size of each value that is written to `raft-kv`.")
       Key(
         "timeout", \.timeout, .positiveDuration,
-        "The time limit of an operation, including its retries. If no answer arrives in time, the outcome is unknown."
+        "The timeout of an operation, including its retries. If no response arrives in time, the outcome is unknown."
       )
       Key(
         "sessions", \.usesSessions, .flag,
-        "Whether clients of `raft-kv` write within sessions, so that a repeated request is applied only once.")
+        "Whether clients of `raft-kv` write within sessions, so that a retried request is applied only once.")
       Key(
         "retry", \.calls, { CallPolicy.keys(within: $0?.timeout ?? .seconds(1)).format },
         "How clients of `raft-kv` retry operations."
@@ -104,15 +104,15 @@ extension Scenario.WorkloadPlan {
         "The time at which clients stop sending new operations, counted from the start of the run."
       ).otherwise("`duration`; for simulated programs, early enough for final reads")
       Key(
-        "final_reads", \Self.finalReads, { _ in Format<Instant>.moment.orNothing("none") },
-        "The time at which clients begin to read everything, or `none`. It must not be before `stop`. Real programs ignore the time, and read when they have settled."
-      ).written { $0.finalReads != nil || ![.never, .afterSettling].contains($0.usualFinalReads) }.otherwise(
+        "final_reads", \Self.finalReads, { _ in Format<Instant>.moment.orNil("none") },
+        "The time at which clients start to read back all data, or `none`. It must not be before `stop`. Real programs ignore the time, and read when they have settled."
+      ).written { $0.finalReads != nil || ![.never, .afterSettling].contains($0.finalReadPolicy) }.otherwise(
         "depends on the workload"
       )
       .page("reference/workloads.md#final-reads")
       Key(
         "only", \.only, .numbers,
-        "The numbers of the operations that clients send, in ascending order. All others are left out."
+        "The numbers of the operations that clients send, in ascending order. All others are skipped."
       ).otherwise("all")
     } check: { workload, fields throws(ScenarioError) in
       try workload.check(fields, duration)
@@ -123,7 +123,7 @@ extension Scenario.WorkloadPlan {
     if isGenerated, try fields.exactlyOne(of: ["rate", "think"]).key == "rate",
       let inFlight = fields.optional("in_flight")
     {
-      throw ScenarioError(at: inFlight.keyPlace, "\(inFlight.name) goes with 'think'; found it beside 'rate'")
+      throw ScenarioError(at: inFlight.keyLocation, "\(inFlight.name) requires 'think'; found it with 'rate'")
     }
     if let field = fields.optional("final_reads"), let finalReads {
       guard !operations.base.finalReads.isEmpty else {
@@ -131,7 +131,7 @@ extension Scenario.WorkloadPlan {
       }
       guard finalReads >= stop, finalReads < .zero + duration else {
         throw field.mismatch(
-          expected: "a moment from `stop`, \(Spelling.moment(stop)), to before the end of the run")
+          expected: "a time from `stop`, \(CanonicalYAML.moment(stop)), to before the end of the run")
       }
     }
     if fields.optional("timeout") == nil, operations.base is TestRuns { timeout = .seconds(600) }
@@ -139,15 +139,15 @@ extension Scenario.WorkloadPlan {
     let first = fields.optional("start")
     let last = fields.optional("stop")
     if let last, stop > .zero + duration {
-      throw last.mismatch(expected: "a moment within the duration of \(Units.text(duration))")
+      throw last.mismatch(expected: "a time within the duration of \(Units.text(duration))")
     }
     guard start >= stop else { return }
     throw ScenarioError(
-      at: (first ?? last)?.value.place ?? fields.place,
-      "\(fields.name): the start, \(Spelling.moment(start)), is not before the stop, \(Spelling.moment(stop))")
+      at: (first ?? last)?.value.location ?? fields.location,
+      "\(fields.name): the start, \(CanonicalYAML.moment(start)), is not before the stop, \(CanonicalYAML.moment(stop))")
   }
 
-  /// Gives the final reads their time: after the operations and the faults, and a pause for recovery.
+  /// Schedules the final reads after the workload, the faults and a recovery period.
   ///
   /// - Parameter field: the section `workload`.
   mutating func planFinalReads(_ field: Field, in scenario: Scenario) {
@@ -156,34 +156,34 @@ extension Scenario.WorkloadPlan {
     let ofProgram = scenario.cluster.program.settings.finalReads(of: workload)
     if ofProgram == .afterSettling {
       let isTurnedOff = field.inner("final_reads") != nil && finalReads == nil
-      usualFinalReads = !isTurnedOff ? .afterSettling : workload.needsFinalReads ? .always : .ifThereIsTime
+      finalReadPolicy = !isTurnedOff ? .afterSettling : workload.needsFinalReads ? .always : .ifTimeAllows
       finalReads = nil
       return
     }
-    usualFinalReads = workload.needsFinalReads ? .always : ofProgram
+    finalReadPolicy = workload.needsFinalReads ? .always : ofProgram
     let end = Instant.zero + scenario.duration
     defer { spreadFinalReads(until: end) }
     guard field.inner("final_reads") == nil else { return }
-    let lastFault = scenario.faults.reduce(Instant.zero) { calm, fault in
+    let lastFault = scenario.faults.reduce(Instant.zero) { quietFrom, fault in
       switch fault.schedule {
-      case .once(_, let until, _): max(calm, until)
-      case .repeating(let nemesis): max(calm, nemesis.to + (nemesis.branches.map(\.duration).max() ?? .zero))
+      case .once(_, let until, _): max(quietFrom, until)
+      case .repeating(let nemesis): max(quietFrom, nemesis.to + (nemesis.branches.map(\.duration).max() ?? .zero))
       }
     }
-    switch usualFinalReads {
+    switch finalReadPolicy {
     case .never, .afterSettling: break
-    case .ifThereIsTime:
-      let first = end - longestReading(through: scenario.cluster.nodes.count)
+    case .ifTimeAllows:
+      let first = end - maxFinalReadDuration(through: scenario.cluster.nodes.count)
       let last = field.inner("stop") == nil ? first - timeout : stop
-      // The operations keep most of their time, and show the recovery from the last fault.
+      // The workload must keep most of its time, so that it shows the recovery from the last fault.
       let keepsOperations = field.inner("stop") != nil || end - last <= (end - max(start, min(lastFault, end))) / 3
       guard keepsOperations, last <= first, lastFault <= first - timeout else { return }
       stop = last
       finalReads = first
     case .always:
       if field.inner("stop") == nil { stop = end - (end - start) / 5 }
-      let calm = max(stop, lastFault)
-      if calm < end { finalReads = calm + (end - calm) / 2 }
+      let quietFrom = max(stop, lastFault)
+      if quietFrom < end { finalReads = quietFrom + (end - quietFrom) / 2 }
     }
   }
 
@@ -212,19 +212,19 @@ extension Format<[UInt64]> {
   fileprivate static let numbers = Format(
     read: { field throws(ScenarioError) in
       var numbers: [UInt64] = []
-      for element in try field.list("a list of operations' numbers") {
+      for element in try field.list("a list of operation numbers") {
         let number = try element.integer(in: 0...UInt64.max)
         guard numbers.last.map({ $0 < number }) ?? true else {
-          throw element.mismatch(expected: "numbers in ascending order, each once")
+          throw element.mismatch(expected: "unique numbers in ascending order")
         }
         numbers.append(number)
       }
       return numbers
     },
-    write: { Spelling.list($0.map { "\($0)" }) },
+    write: { CanonicalYAML.list($0.map { "\($0)" }) },
     schema: ["type": "array", "items": ["type": "integer", "minimum": 0]])
 
-  /// The shares of the read modes, in thousandths of a percent.
+  /// The format of read mode weights, which are stored in thousandths of a percent.
   fileprivate static var reads: Format {
     let names = ReadMode.allCases.map(\.name.description)
     let shares = shares(names)

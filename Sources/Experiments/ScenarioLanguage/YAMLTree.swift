@@ -1,8 +1,8 @@
 import FaultlineLanguage
 import Yams
 
-/// Parses YAML with Yams. Every text results in a `Tree` or an error, and the use of memory is proportional to the
-/// text.
+/// Parses YAML with Yams. Every input yields a `Tree` or an error, and memory use is proportional to the input
+/// size.
 ///
 /// Yams expands aliases without a limit and compares mapping keys in depth, so that a few lines with aliases in keys
 /// could keep it busy for years. Therefore the characters that begin aliases (`*`) and complex keys (`?`) are replaced,
@@ -21,7 +21,7 @@ package struct YAMLTree {
   private let file: String
   /// The number of columns before the text.
   private let indent: Int
-  /// The column after the end of a text of one line; nil if the text has several lines.
+  /// The column just past the end of single-line input; nil for multiline input.
   private let end: Int?
   private var anchors: [String: Tree] = [:]
   private var expansions = 0
@@ -32,9 +32,9 @@ package struct YAMLTree {
     end = text.utf8.contains(UInt8(ascii: "\n")) ? nil : indent + text.unicodeScalars.count + 1
   }
 
-  /// Parses a text that `SourceText` has checked. Returns its only document; nil if there is none.
+  /// Parses input validated by `SourceText`, and returns its single document; nil if there is none.
   ///
-  /// - Parameter indent: the number of columns before the text in the user's input, for texts of one line.
+  /// - Parameter indent: the number of columns before the text in the user's input, for single-line input.
   /// - Throws: an error at the first position that is not valid YAML, or that uses a feature that scenarios do not
   ///   allow.
   package static func read(text: String, file: String, indent: Int = 0) throws(ScenarioError) -> Tree? {
@@ -46,7 +46,7 @@ package struct YAMLTree {
       parser = try Parser(yaml: masked, resolver: .basic, encoding: .utf8)
       root = try parser.singleRoot()
     } catch {
-      throw reading.complaint(about: error, in: masked)
+      throw reading.scenarioError(about: error, in: masked)
     }
     // The nodes have weak references to anchors that the parser owns.
     defer { withExtendedLifetime(parser) {} }
@@ -81,41 +81,41 @@ package struct YAMLTree {
 
   // MARK: Nodes
 
-  private func place(_ mark: Mark?) -> Place {
-    guard let mark else { return Place(file: file) }
+  private func location(_ mark: Mark?) -> FileLocation {
+    guard let mark else { return FileLocation(file: file) }
     // If the last line has no line break, libyaml adds one, and reports a missing end on the line after it.
-    if let end, mark.line > 1 { return Place(file: file, column: end) }
-    return Place(file: file, line: mark.line, column: mark.line == 1 ? mark.column + indent : mark.column)
+    if let end, mark.line > 1 { return FileLocation(file: file, column: end) }
+    return FileLocation(file: file, line: mark.line, column: mark.line == 1 ? mark.column + indent : mark.column)
   }
 
   private mutating func tree(_ node: Node, depth: Int) throws(ScenarioError) -> Tree {
-    let place = place(node.mark)
-    try refuseTag(node.tag.rawValue, at: place)
+    let location = location(node.mark)
+    try rejectTag(node.tag.rawValue, at: location)
     var tree: Tree
     switch node {
     case .scalar(let scalar):
       let plain = scalar.style == .plain
-      if plain { try refuseComplexKey(scalar, at: place) }
+      if plain { try rejectComplexKey(scalar, at: location) }
       if plain, scalar.string.unicodeScalars.first == Self.aliasMark {
-        tree = try expansion(of: String(scalar.string.unicodeScalars.dropFirst()), at: place, depth: depth)
+        tree = try expansion(of: String(scalar.string.unicodeScalars.dropFirst()), at: location, depth: depth)
       } else {
-        tree = Tree(place: place, content: .text(Self.unmasked(scalar.string), plain: plain))
+        tree = Tree(location: location, content: .text(Self.unmasked(scalar.string), plain: plain))
       }
     case .sequence(let sequence):
-      try refuseDepth(depth + 1, at: place)
+      try checkDepth(depth + 1, at: location)
       var elements: [Tree] = []
       for element in sequence { elements.append(try self.tree(element, depth: depth + 1)) }
-      tree = Tree(place: place, content: .list(elements))
+      tree = Tree(location: location, content: .list(elements))
       tree.height = 1 + (elements.map(\.height).max() ?? 0)
       tree.aliases = elements.reduce(0) { $0 + $1.aliases }
     case .mapping(let mapping):
-      try refuseDepth(depth + 1, at: place)
+      try checkDepth(depth + 1, at: location)
       let entries = try entries(mapping, depth: depth + 1)
-      tree = Tree(place: place, content: .map(entries))
+      tree = Tree(location: location, content: .map(entries))
       tree.height = 1 + (entries.map(\.value.height).max() ?? 0)
       tree.aliases = entries.reduce(0) { $0 + $1.value.aliases }
     case .alias:
-      throw ScenarioError(at: place, "this alias cannot be read; expected a value")
+      throw ScenarioError(at: location, "this alias cannot be read; expected a value")
     }
     // The anchor is only defined after its value is complete, so a value cannot contain itself.
     if let anchor = node.anchor { anchors[anchor.rawValue] = tree }
@@ -127,90 +127,90 @@ package struct YAMLTree {
     var inherited: [Tree.Entry] = []
     var seen: Set<String> = []
     for (key, value) in mapping {
-      let place = place(key.mark)
+      let location = location(key.mark)
       guard case .scalar(let scalar) = key, scalar.string.unicodeScalars.first != Self.aliasMark else {
-        throw ScenarioError(at: place, "found a list, a map or an alias as a key; expected a word")
+        throw ScenarioError(at: location, "found a list, a map or an alias as a key; expected a string")
       }
-      try refuseTag(scalar.tag.rawValue, at: place)
-      if scalar.style == .plain { try refuseComplexKey(scalar, at: place) }
+      try rejectTag(scalar.tag.rawValue, at: location)
+      if scalar.style == .plain { try rejectComplexKey(scalar, at: location) }
       let name = Self.unmasked(scalar.string)
       guard name != "<<" else {
-        let merged = Field(name: name, keyPlace: place, value: try tree(value, depth: depth))
+        let merged = Field(name: name, keyLocation: location, value: try tree(value, depth: depth))
         for source in try merged.oneOrMore("maps") {
           guard case .map(let more) = source.value.content else { throw source.mismatch(expected: "a map") }
           inherited += more
-          // Each of its values can be copied again through this map.
+          // Count the merge, because the merged values can be copied again through this map.
           if !more.isEmpty { inherited[inherited.count - 1].value.aliases += 1 }
         }
         continue
       }
-      guard seen.insert(name).inserted else { throw duplicate(name, at: place) }
-      entries.append(Tree.Entry(key: name, place: place, value: try tree(value, depth: depth)))
+      guard seen.insert(name).inserted else { throw duplicate(name, at: location) }
+      entries.append(Tree.Entry(key: name, location: location, value: try tree(value, depth: depth)))
     }
     return entries + inherited.filter { seen.insert($0.key).inserted }
   }
 
-  private mutating func expansion(of name: String, at place: Place, depth: Int) throws(ScenarioError) -> Tree {
+  private mutating func expansion(of name: String, at location: FileLocation, depth: Int) throws(ScenarioError) -> Tree {
     guard let target = anchors[name] else {
       throw ScenarioError(
-        at: place,
-        "found alias \(quoted("*" + Self.unmasked(name))); expected one of an anchor that is complete before it")
+        at: location,
+        "found alias \(quoted("*" + Self.unmasked(name))); expected a previously defined anchor")
     }
     expansions += 1 + target.aliases
     guard expansions <= Self.aliasLimit else {
-      throw ScenarioError(at: place, "more than 1,000 alias expansions; a scenario has at most 1,000")
+      throw ScenarioError(at: location, "more than 1,000 alias expansions; expected at most 1,000")
     }
-    try refuseDepth(depth + target.height, at: place)
+    try checkDepth(depth + target.height, at: location)
     var tree = target
     tree.aliases = 1 + target.aliases
     return tree
   }
 
-  private func refuseDepth(_ depth: Int, at place: Place) throws(ScenarioError) {
+  private func checkDepth(_ depth: Int, at location: FileLocation) throws(ScenarioError) {
     guard depth <= Self.nestingLimit else {
-      throw ScenarioError(at: place, "lists and maps are nested more than \(Self.nestingLimit) deep")
+      throw ScenarioError(at: location, "lists and maps are nested more than \(Self.nestingLimit) deep")
     }
   }
 
-  private func refuseComplexKey(_ scalar: Node.Scalar, at place: Place) throws(ScenarioError) {
+  private func rejectComplexKey(_ scalar: Node.Scalar, at location: FileLocation) throws(ScenarioError) {
     guard scalar.string.unicodeScalars.first != Self.keyMark else {
-      throw ScenarioError(at: place, "found '?', which begins a complex key; expected a word as a key")
+      throw ScenarioError(at: location, "found '?', which begins a complex key; expected a string as a key")
     }
   }
 
-  private func refuseTag(_ tag: String, at place: Place) throws(ScenarioError) {
+  private func rejectTag(_ tag: String, at location: FileLocation) throws(ScenarioError) {
     let prefix = "tag:yaml.org,2002:"
     if tag.isEmpty || tag == "!" || ["str", "seq", "map"].contains(where: { tag == prefix + $0 }) { return }
     let short = tag.hasPrefix(prefix) ? "!!" + tag.dropFirst(prefix.count) : tag
-    throw ScenarioError(at: place, "the tag \(quoted(short)) is not allowed; scenarios have no tags")
+    throw ScenarioError(at: location, "the tag \(quoted(short)) is not allowed; scenarios do not support tags")
   }
 
-  private func duplicate(_ key: String, at place: Place) -> ScenarioError {
-    ScenarioError(at: place, "key \(quoted(key)) is there twice; expected it once")
+  private func duplicate(_ key: String, at location: FileLocation) -> ScenarioError {
+    ScenarioError(at: location, "key \(quoted(key)) appears twice; expected it once")
   }
 
   // MARK: Yams errors
 
-  private func complaint(about error: any Error, in masked: String) -> ScenarioError {
-    guard let error = error as? YamlError else { return ScenarioError(at: Place(file: file), "this is not YAML") }
+  private func scenarioError(about error: any Error, in masked: String) -> ScenarioError {
+    guard let error = error as? YamlError else { return ScenarioError(at: FileLocation(file: file), "invalid YAML") }
     switch error {
     case .scanner(let context, let problem, let mark, _), .parser(let context, let problem, let mark, _):
       if problem.hasPrefix("Maximum nesting level") {
-        return ScenarioError(at: place(mark), "lists and maps are nested more than \(Self.nestingLimit) deep")
+        return ScenarioError(at: location(mark), "lists and maps are nested more than \(Self.nestingLimit) deep")
       }
       let words = [context?.text, problem].compactMap { $0 }.joined(separator: ", ")
-      return ScenarioError(at: place(mark), "this is not YAML: \(words)")
+      return ScenarioError(at: location(mark), "invalid YAML: \(words)")
     case .composer(_, let problem, let mark, _):
       if problem.contains("another document") {
-        return ScenarioError(at: place(mark), "a second document begins here; a scenario file holds one")
+        return ScenarioError(at: location(mark), "a second document begins here; expected a single document")
       }
-      return ScenarioError(at: place(mark), "this is not YAML: \(problem)")
+      return ScenarioError(at: location(mark), "invalid YAML: \(problem)")
     case .duplicatedKeysInMapping(let keys, let context):
       let key = keys.first ?? ""
-      let second = secondPlace(of: key, after: context.mark, in: masked) ?? context.mark
-      return duplicate(Self.unmasked(key), at: place(second))
+      let second = secondOccurrence(of: key, after: context.mark, in: masked) ?? context.mark
+      return duplicate(Self.unmasked(key), at: location(second))
     default:
-      return ScenarioError(at: Place(file: file), "this is not YAML")
+      return ScenarioError(at: FileLocation(file: file), "invalid YAML")
     }
   }
 
@@ -218,7 +218,7 @@ package struct YAMLTree {
   /// overwritten, and the text is parsed again. Either the second key is now unique in the map that contains the
   /// overwritten one, or Yams reports it as the first of several. If Yams reports another duplicate key, that is
   /// overwritten as well. This is tried a few times only, because it merely improves the position in the error.
-  private func secondPlace(of key: String, after first: Mark, in masked: String) -> Mark? {
+  private func secondOccurrence(of key: String, after first: Mark, in masked: String) -> Mark? {
     var text = masked
     var mark = first
     // Each overwritten key gets a different letter, so that two of them cannot become duplicates.
@@ -227,7 +227,7 @@ package struct YAMLTree {
       do {
         let parser = try Parser(yaml: text, resolver: .basic, encoding: .utf8)
         guard let root = try parser.singleRoot() else { return nil }
-        return twin(of: key, at: first, in: root)
+        return duplicateMark(of: key, at: first, in: root)
       } catch YamlError.duplicatedKeysInMapping(let keys, let context) {
         if keys.first == key { return context.mark }
         mark = context.mark
@@ -261,7 +261,7 @@ package struct YAMLTree {
     return String(result)
   }
 
-  private func twin(of key: String, at first: Mark, in node: Node) -> Mark? {
+  private func duplicateMark(of key: String, at first: Mark, in node: Node) -> Mark? {
     switch node {
     case .mapping(let mapping):
       let marks = mapping.keys.compactMap(\.mark)
@@ -270,9 +270,9 @@ package struct YAMLTree {
       {
         return second.mark
       }
-      for (_, value) in mapping { if let found = twin(of: key, at: first, in: value) { return found } }
+      for (_, value) in mapping { if let found = duplicateMark(of: key, at: first, in: value) { return found } }
     case .sequence(let sequence):
-      for element in sequence { if let found = twin(of: key, at: first, in: element) { return found } }
+      for element in sequence { if let found = duplicateMark(of: key, at: first, in: element) { return found } }
     default: break
     }
     return nil

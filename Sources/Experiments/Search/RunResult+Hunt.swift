@@ -4,7 +4,8 @@ import FaultlineScenarios
 import FaultlineWorld
 
 extension Scenario {
-  /// A fault is bound to change measures such as availability, and what is owed for a kind of fault needs that kind.
+  /// The expectations that remain valid under arbitrary faults. Excludes measures such as availability, and
+  /// expectations that require specific faults.
   var expectationsUnderAnyFault: [Expectation] {
     let kept = expectations.filter {
       switch $0 {
@@ -16,7 +17,7 @@ extension Scenario {
     return kept.isEmpty ? [.safety] : kept
   }
 
-  /// Says which of its expectations a derived scenario does not check; nil if it checks all.
+  /// Returns a notice that lists the expectations missing from a derived scenario; nil if there are none.
   package func notice(ofExpectationsMissingIn derived: Scenario) -> String? {
     let names = expectations.filter { !derived.expectations.contains($0) }.map { "`\($0.name)`" }
     return names.isEmpty ? nil : "Not checked, because added faults change the result: \(names.listed)."
@@ -24,13 +25,13 @@ extension Scenario {
 }
 
 extension RunResult {
-  /// What a failure looks like, more roughly than its fingerprint says; nil if the run has not failed. Which operation shows a wrong
-  /// history is a matter of chance, but the reason that a program gives for its end is not.
+  /// A coarser failure classification than the fingerprint; nil if the run did not fail. It ignores which operation
+  /// revealed a bad history, but keeps the reason that a program gave for exiting.
   package var symptom: String? {
-    guard let promise = violations.first?.invariant.description else {
+    guard let check = violations.first?.invariant.description else {
       return findings.first { $0.outcome == .violated }?.name ?? fingerprint?.description
     }
-    guard startedFiles != nil, proof == nil else { return promise }
-    return FailureFingerprint(promise: promise, role: "", detail: violations[0].detail).description
+    guard startedFiles != nil, proof == nil else { return check }
+    return FailureFingerprint(check: check, role: "", detail: violations[0].detail).description
   }
 }

@@ -2,24 +2,24 @@ import FaultlineExperiments
 import FaultlineScenarios
 import FaultlineWorld
 
-/// Complete runs of one scenario, one for each seed, by whether the expectations held.
+/// The outcomes of running one scenario to completion with each seed of a range.
 package struct RunTally: Hashable, Sendable {
-  package enum Ending: Hashable, Sendable {
-    /// All expectations held.
-    case held
+  package enum Outcome: Hashable, Sendable {
+    /// All expectations passed.
+    case passed
     /// An expectation failed, but no invariant was violated.
     case missed
     /// An invariant was violated, or the run was inconclusive.
     case other
   }
 
-  /// One for each seed, in ascending order of the seeds.
-  package let endings: [Ending]
+  /// The outcome for each seed, in ascending seed order.
+  package let endings: [Outcome]
 
   /// The sum of a measure over all runs.
   package let total: Double
 
-  package var held: Int { endings.count { $0 == .held } }
+  package var passed: Int { endings.count { $0 == .passed } }
 
   /// Runs the scenario with each seed, on up to `jobs` threads. Returns nil if it was stopped.
   ///
@@ -32,7 +32,7 @@ package struct RunTally: Hashable, Sendable {
   ) {
     let runs = concurrently(seeds: seeds, jobs: jobs, slice: 1, finished: finished) { seed in
       let run = Run(scenario, seed: seed, telemetry: .off, digests: false)
-      guard let result = try? run.perform() else { return (ending: Ending.other, sum: 0.0) }
+      guard let result = try? run.perform() else { return (ending: Outcome.other, sum: 0.0) }
       return (Self.ending(result), result.figures.first { $0.measure.name == measure }?.values.reduce(0, +) ?? 0)
     }
     guard let runs else { return nil }
@@ -40,10 +40,10 @@ package struct RunTally: Hashable, Sendable {
     total = runs.reduce(0) { $0 + $1.sum }
   }
 
-  private static func ending(_ result: RunResult) -> Ending {
+  private static func ending(_ result: RunResult) -> Outcome {
     guard result.stop == .reached, result.violations.isEmpty,
       !result.findings.contains(where: { $0.outcome == .inconclusive }), !result.isVacuous
     else { return .other }
-    return result.findings.contains { $0.outcome == .violated } ? .missed : .held
+    return result.findings.contains { $0.outcome == .violated } ? .missed : .passed
   }
 }

@@ -6,16 +6,16 @@ import FaultlineScenarios
 import FaultlineWorld
 
 extension RunResult {
-  /// The scenario with random choices of this run as fixed choices: election timeouts, what crashes left of unsynced
-  /// writes, and which client made each operation.
+  /// The scenario with some of this run's random choices pinned: election timeouts, the unsynced writes that
+  /// survived crashes, and the client of each operation.
   var withFixedChoices: Scenario {
     let program = scenario.cluster.program
     let distributions = program.drawn?.lengths(seed: seed) ?? []
     guard !distributions.isEmpty else { return scenario }
     let drawn = Choices(seed: seed, fixed: scenario.choices.map(\.fixed))
     var choices = ChoiceList(scenario.choices)
-    for (place, draws) in recording.draws.enumerated().prefix(scenario.cluster.nodes.count) {
-      let node = NodeID(UInt32(place))
+    for (index, draws) in recording.draws.enumerated().prefix(scenario.cluster.nodes.count) {
+      let node = NodeID(UInt32(index))
       for ((purpose, distribution), count) in zip(zip(program.kind.lengths, distributions), draws.lengths) {
         let key = Entities(Endpoint(node).word)
         for number in 0..<count {
@@ -40,13 +40,13 @@ extension RunResult {
     return scenario.changed { $0.choices = choices.all }
   }
 
-  /// Also fixes the random choices for every message and every sync. Links and disks then make no other random choices.
-  /// If faults changed links or disks, or if some of them differ from the others, the original choices are not known
-  /// and the run may differ.
+  /// Like `withFixedChoices`, but also pins the choices for every message and sync, and disables other link and
+  /// disk randomness. If faults or overrides changed links or disks, the original choices are unknown and the run
+  /// may differ.
   ///
-  /// - Parameter isPlain: whether choices that have no name, and so cannot be fixed, take a constant 1 ms instead of a
-  ///   random time.
-  func withFixedWorld(isPlain: Bool) -> Scenario {
+  /// - Parameter isPlain: whether unnamed choices, which cannot be pinned, take a constant 1 ms instead of a random
+  ///   time.
+  func withFixedEnvironment(isPlain: Bool) -> Scenario {
     let drawn = Choices(seed: seed, fixed: scenario.choices.map(\.fixed))
     var choices = ChoiceList(withFixedChoices.choices)
     let profile = scenario.network.base
@@ -74,8 +74,8 @@ extension RunResult {
         }
       }
     }
-    for (place, draws) in recording.draws.enumerated().prefix(scenario.cluster.nodes.count) {
-      let node = NodeID(UInt32(place))
+    for (index, draws) in recording.draws.enumerated().prefix(scenario.cluster.nodes.count) {
+      let node = NodeID(UInt32(index))
       for number in 0..<draws.syncs {
         let time = drawn.choose(.diskSync, Entities(Endpoint(node).word), number, from: scenario.disks.base.sync)
         choices.fix(.node(node), number, .diskSync, .length(time))
@@ -87,41 +87,41 @@ extension RunResult {
       $0.network.base.drop = .zero
       $0.network.base.reordering = .zero
       $0.network.base.duplication = .zero
-      if $0.network.base.setup == .constant(.zero) { $0.network.base = $0.network.base.openingAtOnce }
+      if $0.network.base.setup == .constant(.zero) { $0.network.base = $0.network.base.connectingInstantly }
       $0.network.base.setupFailure = .zero
       guard isPlain else { return }
       $0.network.base.latency = .constant(.milliseconds(1))
-      $0.network.base = $0.network.base.openingAtOnce
+      $0.network.base = $0.network.base.connectingInstantly
       $0.disks.base.sync = .constant(.milliseconds(1))
     }
   }
 }
 
-/// A list of fixed choices without repeats. Choices that were fixed before stay unchanged.
+/// A list of pinned choices without duplicates. Existing entries are never overwritten.
 private struct ChoiceList {
   private(set) var all: [NamedChoice]
   private var known: Set<NamedChoice>
 
   init(_ choices: [NamedChoice]) {
     all = choices
-    known = Set(choices.map(Self.question))
+    known = Set(choices.map(Self.identity))
   }
 
   mutating func fix(
     _ subject: NamedChoice.Subject, _ number: UInt64, _ purpose: Purpose, _ value: FixedChoice.Value
   ) {
     let choice = NamedChoice(subject, number: number, purpose, value)
-    if known.insert(Self.question(choice)).inserted { all.append(choice) }
+    if known.insert(Self.identity(choice)).inserted { all.append(choice) }
   }
 
-  private static func question(_ choice: NamedChoice) -> NamedChoice {
+  private static func identity(_ choice: NamedChoice) -> NamedChoice {
     NamedChoice(choice.subject, number: choice.number, choice.purpose, .number(0))
   }
 }
 
 extension Scenario {
   /// The scenario without random jitter in the clients' retries. The clients wait longer then, so the run is extended.
-  var withEvenRetries: Scenario {
+  var withoutRetryJitter: Scenario {
     changed {
       guard let backoff = $0.workload?.calls.backoff, !backoff.jitter.isZero else { return }
       $0.duration = $0.duration + backoff.longest

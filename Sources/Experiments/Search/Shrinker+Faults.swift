@@ -7,51 +7,51 @@ extension Shrinker {
   /// Replaces the scenario's faults by their individual occurrences, with the times and hosts of the run. After that,
   /// one occurrence can be removed without moving the others.
   ///
-  /// The run can differ if a fault has waited for its target, because it began within the event that brought the target. So this is
-  /// tried again when there are fewer faults.
+  /// The run can differ if a fault waited for its target, because it then started within the event that produced
+  /// the target. In that case this step is retried when fewer faults remain.
   mutating func resolveFaults() {
     guard !hasResolvedFaults else { return }
     let resolved = best.withResolvedFaults
-    hasResolvedFaults = resolved == best.scenario || take([resolved], "faults resolved") != nil
+    hasResolvedFaults = resolved == best.scenario || acceptFirst([resolved], "faults resolved") != nil
   }
 
-  /// Lets the run begin shortly before its last faults. Without everything before them the random choices differ, so
-  /// other seeds are tried too.
-  mutating func beginLate() {
+  /// Tries to start the run shortly before its last faults. This changes the random choices, so other seeds are
+  /// tried too.
+  mutating func trimStart() {
     let failure = Instant.zero + best.scenario.duration
-    for kept in [1, 2, 3, 4, 6, 8] where kept < best.scenario.faults.count && goesOn {
+    for kept in [1, 2, 3, 4, 6, 8] where kept < best.scenario.faults.count && shouldContinue {
       let last = best.scenario.faults.filter { $0.moment < failure }.suffix(kept)
       guard let first = last.first?.moment, first > .zero + .seconds(2) else { continue }
       let late = best.scenario.with(faults: Array(last)).beginning(at: first - .seconds(1))
-      if take([late] + reseeded(late, 48), "the beginning") != nil { return }
+      if acceptFirst([late] + reseeded(late, 48), "start time") != nil { return }
     }
   }
 
-  mutating func minimiseFaults() {
-    // A failure mostly needs only one or two kinds of faults, whose occurrences are spread over the run.
+  mutating func minimizeFaults() {
+    // A failure usually needs only one or two fault kinds, whose occurrences are spread over the run.
     let all = best.scenario.faults
     let kinds = Set(all.map { $0.actions[0].kind }).sorted()
     if usesRealProcesses, kinds.count < all.count {
-      _ = minimise(kinds, "kinds of faults") { scenario, kept in
+      _ = minimize(kinds, "fault kinds") { scenario, kept in
         scenario.with(faults: all.filter { kept.contains($0.actions[0].kind) })
       }
     }
-    _ = minimise(best.scenario.faults, "faults") { $0.with(faults: $1) }
-    minimiseBranches()
+    _ = minimize(best.scenario.faults, "faults") { $0.with(faults: $1) }
+    minimizeBranches()
   }
 
   /// Removes unnecessary branches of repeating faults that could not be resolved.
-  private mutating func minimiseBranches() {
-    for place in best.scenario.faults.indices {
-      guard case .repeating(let nemesis) = best.scenario.faults[place].schedule, nemesis.branches.count > 1 else {
+  private mutating func minimizeBranches() {
+    for index in best.scenario.faults.indices {
+      guard case .repeating(let nemesis) = best.scenario.faults[index].schedule, nemesis.branches.count > 1 else {
         continue
       }
-      _ = minimise(nemesis.branches, "branches") { scenario, branches in
+      _ = minimize(nemesis.branches, "branches") { scenario, branches in
         var scenario = scenario
         var nemesis = nemesis
         guard !branches.isEmpty else { return scenario }
         nemesis.branches = branches
-        scenario.faults[place].schedule = .repeating(nemesis)
+        scenario.faults[index].schedule = .repeating(nemesis)
         return scenario
       }
     }
@@ -59,33 +59,33 @@ extension Shrinker {
 
   /// Tries fewer hosts, shorter faults and round times.
   mutating func simplifyFaults() {
-    for place in best.scenario.faults.indices where goesOn {
-      guard case .once(let at, let until, let action) = best.scenario.faults[place].schedule else { continue }
+    for index in best.scenario.faults.indices where shouldContinue {
+      guard case .once(let at, let until, let action) = best.scenario.faults[index].schedule else { continue }
       func change(_ schedule: PlannedFault.Schedule) -> (Scenario) -> Scenario {
         { scenario in
           var scenario = scenario
-          scenario.faults[place].schedule = schedule
+          scenario.faults[index].schedule = schedule
           return scenario.with(faults: scenario.faults)
         }
       }
-      takeEach(action.smaller.map { change(.once(at: at, until: until, $0)) }, "hosts of a fault")
-      guard case .once(let at, let until, let action) = best.scenario.faults[place].schedule, until > at else {
+      tryEach(action.smaller.map { change(.once(at: at, until: until, $0)) }, "fault targets")
+      guard case .once(let at, let until, let action) = best.scenario.faults[index].schedule, until > at else {
         continue
       }
       let length = until - at
-      takeEach(
+      tryEach(
         [length / 8, length / 2].filter { $0.count > 1_000_000 }.map {
           change(.once(at: at, until: at + $0, action))
         },
-        "a fault's length")
+        "fault durations")
     }
-    takeEach(
-      [1_000_000_000, 100_000_000, 10_000_000, 1_000_000].map { unit in { $0.rounded(to: unit) } }, "round moments")
-    takeEach([100_000_000, 10_000_000, 1_000_000].map { unit in { $0.ending(onMultipleOf: unit) } }, "a round end")
+    tryEach(
+      [1_000_000_000, 100_000_000, 10_000_000, 1_000_000].map { unit in { $0.rounded(to: unit) } }, "fault times")
+    tryEach([100_000_000, 10_000_000, 1_000_000].map { unit in { $0.ending(onMultipleOf: unit) } }, "end time")
   }
 
-  mutating func minimiseChoices() {
-    _ = minimise(best.scenario.choices, "choices") { scenario, choices in
+  mutating func minimizeChoices() {
+    _ = minimize(best.scenario.choices, "choices") { scenario, choices in
       var scenario = scenario
       scenario.choices = choices
       return scenario
@@ -104,13 +104,13 @@ extension RunResult {
     let injections = recording.faults.flatMap { fault in
       fault.occurrences.compactMap { occurrence -> PlannedFault? in
         guard let action = occurrence.action else { return nil }
-        // The duration of an operator's action is its time limit, and not the time that it has taken.
+        // The duration of an operator action is its timeout, not its elapsed time.
         let last = action.fault is any Action ? occurrence.due : occurrence.until ?? occurrence.due
         let until = action.isInstant ? occurrence.from : min(last ?? end, end)
         let at = (occurrence.trigger?.since ?? occurrence.from) - delay
         let schedule = PlannedFault.Schedule.once(at: at, until: at + (until - occurrence.from), action)
-        var injection = PlannedFault(id: 0, name: "", schedule: schedule, place: occurrence.trigger?.place)
-        injection.place?.patience = nil
+        var injection = PlannedFault(id: 0, name: "", schedule: schedule, trigger: occurrence.trigger?.definition)
+        injection.trigger?.timeout = nil
         // These faults make random choices besides their hosts, which must stay the same.
         if action.fault.makesChoices { injection.choiceKey = occurrence.choiceKey }
         return injection
@@ -140,10 +140,10 @@ extension Scenario {
     }
   }
 
-  /// The scenario with the positions of its faults as their ids, which then need not be written.
+  /// The scenario with fault IDs set to their list positions, so that they can be omitted from YAML.
   var withFaultsNumbered: Scenario {
     changed {
-      for place in faults.indices { $0.faults[place].id = UInt32(place + 1) }
+      for index in faults.indices { $0.faults[index].id = UInt32(index + 1) }
       $0.nameFaults()
     }
   }
@@ -160,9 +160,9 @@ extension Scenario {
         $0.workload?.stop = max(moved(workload.stop), moved(workload.start) + Nanoseconds(1))
         $0.workload?.only = nil
       }
-      for place in $0.faults.indices {
-        guard case .once(let at, let until, let action) = $0.faults[place].schedule else { continue }
-        $0.faults[place].schedule = .once(at: moved(at), until: moved(until), action)
+      for index in $0.faults.indices {
+        guard case .once(let at, let until, let action) = $0.faults[index].schedule else { continue }
+        $0.faults[index].schedule = .once(at: moved(at), until: moved(until), action)
       }
       $0.nameFaults()
     }
@@ -182,10 +182,10 @@ extension Scenario {
   fileprivate func rounded(to unit: Int64) -> Scenario {
     var scenario = self
     func round(_ time: Instant) -> Instant { Instant(nanoseconds: (time.nanoseconds + unit / 2) / unit * unit) }
-    for place in faults.indices {
-      guard case .once(let at, let until, let action) = faults[place].schedule else { continue }
+    for index in faults.indices {
+      guard case .once(let at, let until, let action) = faults[index].schedule else { continue }
       let length = max((until - at).count / unit * unit, until > at ? unit : 0)
-      scenario.faults[place].schedule = .once(
+      scenario.faults[index].schedule = .once(
         at: round(at), until: min(round(at) + Nanoseconds(length), .zero + duration), action)
     }
     return scenario.with(faults: scenario.faults)

@@ -11,7 +11,7 @@ extension Shrinker {
   // MARK: Expectations
 
   /// Keeps only the expectation that failed.
-  mutating func keepPromise() {
+  mutating func keepFailedExpectation() {
     let broken = best.findings.firstIndex { $0.outcome == .violated }
     var scenario = best.scenario
     // A default check has no expectation of its own.
@@ -20,7 +20,7 @@ extension Shrinker {
     } else {
       scenario.expectations = [.safety]
     }
-    _ = take([scenario], "expectations")
+    _ = acceptFirst([scenario], "expectations")
   }
 
   private var isMeasured: Bool {
@@ -30,12 +30,12 @@ extension Shrinker {
   // MARK: Time
 
   /// Ends the run right after the failure.
-  mutating func cutTail() {
+  mutating func truncateAfterFailure() {
     guard !isMeasured else { return }
     let duration = best.scenario.duration
     let seen = best.failedAt.map { max(.zero, $0 - best.recording.readyAt) }
-    // If the time of the failure is not known, fractions of the duration are tried.
-    // That also holds for a failure in the verify phase, which moves with the end.
+    // Try fractions of the duration if the failure time is unknown, or lies in the verify phase, which moves with
+    // the end of the run.
     let isInVerification = usesRealProcesses && seen ?? .zero >= duration
     let ends =
       (isInVerification ? nil : seen).map { [$0 + .milliseconds(1)] } ?? [
@@ -45,13 +45,13 @@ extension Shrinker {
       let cut = best.scenario.cut(to: end)
       // Clients that would start after the new end may not be needed.
       let isIdle = best.scenario.workload.map { $0.start >= .zero + end } ?? false
-      if take((isIdle ? [cut.withoutWorkload] : []) + [cut], "the end") != nil { return }
+      if acceptFirst((isIdle ? [cut.withoutWorkload] : []) + [cut], "duration") != nil { return }
     }
   }
 
   // MARK: Operations
 
-  mutating func minimiseOperations() {
+  mutating func minimizeOperations() {
     // A measured expectation depends on all operations.
     guard best.scenario.workload != nil, !isMeasured else { return }
     keepProof()
@@ -59,17 +59,18 @@ extension Shrinker {
     guard !made.isEmpty else { return }
     let before = best
     if best.scenario.workload?.only != made {
-      guard take([best.scenario.with(operations: made)], "operations by number") != nil else { return }
+      guard acceptFirst([best.scenario.with(operations: made)], "operations by number") != nil else { return }
     }
-    let left = minimise(made, "operations") { $0.with(operations: $1) }
-    // The time has run out. A list of all operations, which can be thousands, would only make the scenario harder to read.
-    if left == made, !goesOn { best = before }
+    let left = minimize(made, "operations") { $0.with(operations: $1) }
+    // The time budget is exhausted. Listing all operations, possibly thousands, would only make the scenario harder
+    // to read.
+    if left == made, !shouldContinue { best = before }
     // If no operation is needed, the clients may not be needed either.
-    if left.isEmpty { _ = take([best.scenario.changed { $0.workload = nil }], "clients") }
+    if left.isEmpty { _ = acceptFirst([best.scenario.changed { $0.workload = nil }], "clients") }
   }
 
-  /// Tries the operations of the proof alone, then with the final reads, then with those around them. Halving would need hundreds of
-  /// runs to get there.
+  /// Tries only the operations in the anomaly proof, then adds the final reads, then nearby operations. Bisection
+  /// would need hundreds of runs for the same result.
   private mutating func keepProof() {
     guard let proof = best.proof, let end = proof.end, let start = proof.operations.map(\.call).min() else {
       return
@@ -82,16 +83,16 @@ extension Shrinker {
         invocations.filter { (start - factor * (end - start)...end).contains($0.at.nanoseconds) }.map(\.operation))
     }
     let candidates = ([own, final] + wider).filter { $0.count < invocations.count }
-    _ = take(candidates.map { best.scenario.with(operations: $0.sorted()) }, "the operations of the proof")
+    _ = acceptFirst(candidates.map { best.scenario.with(operations: $0.sorted()) }, "proof operations")
   }
 
   // MARK: Parameters
 
   /// Replaces settings that the seed chose for the whole run by their values, so that other seeds use the same ones.
-  mutating func settleDraws() {
+  mutating func pinRandomizedSettings() {
     let seed = best.scenario.seed
     let drifts = best.recording.clockDrifts
-    takeEach(
+    tryEach(
       [
         { scenario in
           scenario.changed {
@@ -112,14 +113,14 @@ extension Shrinker {
               })
           }
         },
-      ], "what the seed drew")
+      ], "randomized settings")
   }
 
   mutating func simplifyParameters() {
     let ofProgram = best.scenario.cluster.program.drawn.map { type(of: $0).scenarioSimplifications } ?? []
     let ofWorkload: [(Scenario) -> Scenario] = (best.scenario.workload?.operations.base.erasedSimplifications ?? [])
       .map { change in { $0.changed { if $0.workload != nil { change(&$0.workload!.operations) } } } }
-    takeEach(
+    tryEach(
       [
         { $0.changed { $0.network = NetworkPlan() } },
         { $0.changed { $0.network.exceptions = [] } },
@@ -128,14 +129,19 @@ extension Shrinker {
         { $0.changed { $0.network.base.duplication = .zero } },
         { $0.changed { $0.network.base.reordering = .zero } },
         { $0.changed { $0.network.base.loss = .zero } }, { $0.changed { $0.network.base.drop = .zero } },
-        { $0.changed { $0.network.base = $0.network.base.openingAtOnce } },
+        { $0.changed { $0.network.base = $0.network.base.connectingInstantly } },
         { $0.changed { $0.network.encodesMessages = false } },
         { $0.changed { $0.disks = .init(base: .standard) } },
         { $0.changed { $0.disks.base.sync = .constant(.milliseconds(1)) } },
         { $0.changed { $0.disks.exceptions = [] } },
         { $0.changed { $0.clocks = .init(base: .exact) } }, { $0.changed { $0.clocks.exceptions = [] } },
         { $0.changed { $0.ties = .sequence } }, { $0.changed { $0.heals = .all } },
-        { $0.changed { ($0.cluster.zones, $0.cluster.racks) = ([], []) } },
+        {
+          $0.changed {
+            $0.cluster.zones = []
+            $0.cluster.racks = []
+          }
+        },
         { $0.changed { $0.schedule = .plan(.earliest) } },
         { scenario in scenario.changed { $0.schedule = .plan(scenario.schedule.plan(seed: scenario.seed)) } },
         { $0.changed { $0.cluster.restartAfter = .seconds(1) } },
@@ -149,14 +155,14 @@ extension Shrinker {
         },
       ] + ofWorkload + [
         { $0.changed { $0.workload?.valueSize = 8 } },
-        { $0.changed { $0.workload?.reads = ReadMode.readIndex.alone } },
+        { $0.changed { $0.workload?.reads = ReadMode.readIndex.exclusiveWeights } },
         { $0.changed { $0.setFinalReads(nil) } },
       ], "parameters", seeds: 4)
-    _ = minimise(best.scenario.clocks.exceptions, "clocks") { scenario, exceptions in
+    _ = minimize(best.scenario.clocks.exceptions, "clocks") { scenario, exceptions in
       scenario.changed { $0.clocks.exceptions = exceptions }
     }
     let clients = best.scenario.workload?.clients ?? 0
-    takeEach(
+    tryEach(
       [1, 2, clients / 2].filter { $0 >= 1 && $0 < clients }.map { count in
         { $0.changed { $0.workload?.clients = count } }
       }, "clients", seeds: 8)
@@ -164,17 +170,17 @@ extension Shrinker {
 
   /// Tries to remove each node, beginning with the last one.
   mutating func removeNodes() {
-    var place = best.scenario.cluster.nodes.count - 1
-    while place >= 0, best.scenario.cluster.nodes.count > 1, goesOn {
-      let node = place
-      takeEach([{ $0.without(node: node) }], "nodes", seeds: 8)
-      place -= 1
+    var index = best.scenario.cluster.nodes.count - 1
+    while index >= 0, best.scenario.cluster.nodes.count > 1, shouldContinue {
+      let node = index
+      tryEach([{ $0.without(node: node) }], "nodes", seeds: 8)
+      index -= 1
     }
   }
 }
 
 extension RunResult {
-  /// The invocations that `workload.only` can leave out. Those of the settle and verify phases always happen.
+  /// The invocations that `workload.only` can exclude. Operations of the settle and verify phases always run.
   var plannedInvocations: [HistoryEvent] {
     let end = recovery == nil ? .never : recording.readyAt + scenario.duration
     return recording.history.filter { $0.kind == .invoke && $0.at < end }
@@ -189,12 +195,13 @@ extension Scenario {
     workload?.spreadFinalReads(until: .zero + duration)
   }
 
-  /// The scenario, followed by as much time for recovery and final reads as `original` has; nil if it needs none, or has them.
+  /// Returns the scenario extended by the recovery time and final reads of `original`; nil if final reads are
+  /// unnecessary or already present.
   func withFinalReads(of original: Scenario) -> Scenario? {
     guard let workload, workload.needsFinalReads, workload.finalReads == nil,
       let stop = original.workload?.stop, let first = original.workload?.finalReads
     else { return nil }
-    let count = UInt64(workload.mostFinalReads(through: cluster.nodes.count))
+    let count = UInt64(workload.maxFinalReads(through: cluster.nodes.count))
     let reads = (0..<count).map { RequestID.firstFinal + $0 }
     let start = max(Instant.zero + duration + (first - stop), min(first, .zero + delays.end))
     return changed {
@@ -204,9 +211,9 @@ extension Scenario {
     }
   }
 
-  /// Those of the faults that do not repeat. A delayed message or a slow sync holds up all that come after it.
-  private var delays: Delays {
-    Delays(
+  /// The delays caused by one-time faults. A delayed message or slow sync blocks all later ones.
+  private var delays: DelayBounds {
+    DelayBounds(
       faults.compactMap { fault in
         guard case .once(let at, let until, _) = fault.schedule else { return nil }
         return ((at - Instant.zero)..<(until - Instant.zero), fault)
@@ -234,7 +241,7 @@ extension Scenario {
       $0.duration = end
       $0.healAt = min($0.healAt, last)
       if let workload = $0.workload {
-        // Clients that would start after the new end start at once instead. Without a workload, a scenario that expects
+        // Clients that would start after the new end start at zero instead. Without a workload, a scenario that expects
         // only safety is invalid.
         let start = workload.start < last ? workload.start : .zero
         $0.workload?.start = start
@@ -271,16 +278,16 @@ extension Scenario {
     }
     func moved(_ domains: [HostGroup]) -> [HostGroup] {
       var domains = domains
-      for place in domains.indices { domains[place].hosts = domains[place].hosts.compactMap(moved) }
+      for index in domains.indices { domains[index].hosts = domains[index].hosts.compactMap(moved) }
       return domains.filter { !$0.hosts.isEmpty }
     }
     let faults = self.faults.compactMap { fault -> PlannedFault? in
       var fault = fault
       switch fault.schedule {
       case .once(let at, let until, let action):
-        let nodes = fault.place?.nodes.compactMap(moved)
+        let nodes = fault.trigger?.nodes.compactMap(moved)
         guard let action = moved(action), nodes != [] else { return nil }
-        fault.place?.nodes = nodes ?? []
+        fault.trigger?.nodes = nodes ?? []
         fault.schedule = .once(at: at, until: until, action)
       case .repeating(var nemesis):
         nemesis.branches = nemesis.branches.compactMap { branch in
@@ -305,7 +312,8 @@ extension Scenario {
         .init(hosts: $0.hosts.compactMap(moved), profile: $0.profile)
       }
       .filter { !$0.hosts.isEmpty }
-      ($0.cluster.zones, $0.cluster.racks) = (moved($0.cluster.zones), moved($0.cluster.racks))
+      $0.cluster.zones = moved($0.cluster.zones)
+      $0.cluster.racks = moved($0.cluster.racks)
       $0.choices = []
       $0 = $0.with(faults: faults)
     }

@@ -4,9 +4,9 @@ import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineWorld
 
-/// Makes a failing scenario smaller while it still fails in the same way (`FailureFingerprint`): fewer faults,
-/// operations and nodes, simpler parameters, a shorter run. After "Simplifying and Isolating Failure-Inducing Input",
-/// Zeller and Hildebrandt, 2002.
+/// Minimizes a failing scenario while preserving its `FailureFingerprint`: fewer faults, operations and nodes,
+/// simpler parameters, a shorter run. Based on "Simplifying and Isolating Failure-Inducing Input", Zeller and
+/// Hildebrandt, 2002.
 ///
 /// Candidates run in order, several at a time, and the first one that fails is taken. The number of parallel runs
 /// affects only the duration, and not the result.
@@ -31,7 +31,7 @@ package struct Shrinker {
   package struct Progress: Sendable {
     package let size: Size
     package let runs: Int
-    /// What the search is trying to remove or simplify.
+    /// The name of the current shrinking stage, such as `faults`.
     package let stage: String
   }
 
@@ -41,33 +41,33 @@ package struct Shrinker {
   /// The smallest run so far with this failure. Its scenario contains its seed.
   package internal(set) var best: RunResult
   package private(set) var runs = 1
-  /// Whether everything that remains is needed: no single fault, operation or fixed choice can be removed.
+  /// Whether the result is 1-minimal: no single fault, operation or pinned choice can be removed.
   package private(set) var isMinimal = false
 
   /// The maximum number of events in the run of a candidate.
   private let budget: UInt64
   private let jobs: Int
-  private let mayGoOn: () -> Bool
+  private let hasBudget: () -> Bool
   private let isInterrupted: @Sendable () -> Bool
-  private let tell: (Progress) -> Void
+  private let onProgress: (Progress) -> Void
   /// Whether the failure no longer depends on the seed.
   package private(set) var isPinned = false
   /// Other seeds with which a candidate must fail too.
   private var witnesses: [UInt64] = []
   private var triesOtherSeeds = true
   var hasResolvedFaults = false
-  /// Scenarios that were run and did not fail in the same way.
+  /// The fingerprints of candidates that did not reproduce the failure.
   private var refuted: Set<String> = []
 
   /// - Parameters:
   ///   - jobs: the number of parallel runs.
-  ///   - goesOn: called before each round; returns false to end the search with the best result so far.
-  ///   - isInterrupted: called during runs, by several threads; returns true to end them and the search at once.
+  ///   - shouldContinue: called before each round; returns false to end the search with the best result so far.
+  ///   - isInterrupted: called from several threads during runs; returns true to cancel the search immediately.
   /// - Returns: nil if the run does not fail, or was interrupted.
   package init?(
-    _ scenario: Scenario, seed: UInt64, jobs: Int, goesOn: @escaping () -> Bool,
+    _ scenario: Scenario, seed: UInt64, jobs: Int, shouldContinue: @escaping () -> Bool,
     isInterrupted: @escaping @Sendable () -> Bool = { false },
-    tell: @escaping (Progress) -> Void = { _ in }
+    onProgress: @escaping (Progress) -> Void = { _ in }
   ) {
     var scenario = scenario
     scenario.seed = seed
@@ -80,103 +80,104 @@ package struct Shrinker {
     best = result
     budget = max(result.events * 3, 100_000)
     self.jobs = jobs
-    mayGoOn = goesOn
+    hasBudget = shouldContinue
     self.isInterrupted = isInterrupted
-    self.tell = tell
+    self.onProgress = onProgress
   }
 
   var usesRealProcesses: Bool { best.scenario.cluster.program.kind.usesRealProcesses }
 
-  var goesOn: Bool { !isInterrupted() && mayGoOn() }
+  var shouldContinue: Bool { !isInterrupted() && hasBudget() }
 
   package var scenario: Scenario { best.scenario }
   package var size: Size { Size(best) }
 
-  /// Removes whatever is not needed, until nothing more can be removed or `goesOn` returns false. A workload that needs final reads
-  /// keeps them, so that the result passes once the defect is mended, and is not inconclusive.
+  /// Shrinks the scenario until it is minimal or `shouldContinue` returns false. Keeps required final reads, so
+  /// that the result passes instead of being inconclusive once the bug is fixed.
   package mutating func shrink() {
     let original = best.scenario
-    removeWhatIsNotNeeded()
+    minimizeAll()
     finish(with: best.scenario.withFaultsNumbered)
     if let longer = best.scenario.withFinalReads(of: original) { finish(with: longer) }
   }
 
-  /// Tries a candidate even if the time is up, because the result is of less use without it.
+  /// Tries a final cleanup candidate, even if the time budget is exhausted.
   private mutating func finish(with candidate: Scenario) {
     guard !isInterrupted(), candidate != best.scenario else { return }
     runs += 1
     if let result = attempt([candidate])[0] { best = result }
   }
 
-  private mutating func removeWhatIsNotNeeded() {
-    keepPromise()
-    cutTail()
+  private mutating func minimizeAll() {
+    keepFailedExpectation()
+    truncateAfterFailure()
     resolveFaults()
-    // Try again, because a repeating fault with late occurrences that are needed could not be cut.
-    cutTail()
-    settleDraws()
+    // Retry, because a repeating fault with required late occurrences could not be truncated before.
+    truncateAfterFailure()
+    pinRandomizedSettings()
     // This needs many other seeds, and a run with real processes takes a second.
     if !usesRealProcesses {
-      minimiseFaultsIfRare()
-      beginLate()
+      minimizeFaultsIfRare()
+      trimStart()
     }
-    while goesOn {
+    while shouldContinue {
       let start = best.scenario
-      cutTail()
-      minimiseFaults()
+      truncateAfterFailure()
+      minimizeFaults()
       resolveFaults()
-      cutTail()
-      minimiseOperations()
-      cutTail()
+      truncateAfterFailure()
+      minimizeOperations()
+      truncateAfterFailure()
       simplifyParameters()
       removeNodes()
       simplifyFaults()
-      minimiseChoices()
+      minimizeChoices()
       guard best.scenario != start else {
-        // No candidate has run if the scenario itself cannot be written and read again.
-        isMinimal = goesOn && start.validated != nil
+        // If the scenario does not round-trip through YAML, no candidate was run.
+        isMinimal = shouldContinue && start.validated != nil
         return
       }
     }
   }
 
-  /// Other seeds multiply the runs for each candidate. If the failure shows with none of them, the faults are removed without them first.
-  private mutating func minimiseFaultsIfRare() {
+  /// If no other seed reproduces the failure, first minimizes the faults with the original seed only, because extra
+  /// seeds multiply the runs per candidate.
+  private mutating func minimizeFaultsIfRare() {
     guard best.scenario.faults.count > 8 else { return }
     let own = best
     defer { triesOtherSeeds = true }
-    triesOtherSeeds = take(reseeded(own.scenario, 32), "other seeds") != nil
+    triesOtherSeeds = acceptFirst(reseeded(own.scenario, 32), "other seeds") != nil
     best = own
-    if !triesOtherSeeds { minimiseFaults() }
+    if !triesOtherSeeds { minimizeFaults() }
   }
 
-  /// Fixes the random choices that the failure needs, and no others, so that it happens with any seed. These are
-  /// election timeouts, what crashes leave, and arrival times of operations. If they do not suffice, the fate of
-  /// messages and syncs is fixed as well. The failure must not depend on the choices that stay random.
+  /// Pins only the random choices that the failure needs, so that it reproduces with any seed: election timeouts,
+  /// writes that survive crashes, and operation arrival times. If these do not suffice, also pins message and sync
+  /// outcomes. The failure must not depend on the remaining random choices.
   package mutating func pin() {
-    let loose = best
-    let (own, plain, world) = (
-      loose.withFixedChoices, loose.withFixedWorld(isPlain: true), loose.withFixedWorld(isPlain: false)
-    )
-    let candidates = [own, own.withEvenRetries, plain.withEvenRetries, world.withEvenRetries].flatMap {
-      [$0, $0.renumbered(loose)]
+    let unpinned = best
+    let basic = unpinned.withFixedChoices
+    let plain = unpinned.withFixedEnvironment(isPlain: true)
+    let full = unpinned.withFixedEnvironment(isPlain: false)
+    let candidates = [basic, basic.withoutRetryJitter, plain.withoutRetryJitter, full.withoutRetryJitter].flatMap {
+      [$0, $0.renumbered(unpinned)]
     }
-    witnesses = (1...4).map { loose.scenario.seed &+ $0 }
+    witnesses = (1...4).map { unpinned.scenario.seed &+ $0 }
     refuted = []
-    while goesOn {
-      if take([loose.scenario], "other seeds") == nil, take(candidates, "fixed choices") == nil { break }
-      minimiseChoices()
+    while shouldContinue {
+      if acceptFirst([unpinned.scenario], "other seeds") == nil, acceptFirst(candidates, "fixed choices") == nil { break }
+      minimizeChoices()
       // If there is a seed without the failure, a choice was removed too early. The seed becomes a witness and the
       // search is repeated.
       guard let other = counterexample() else {
-        isPinned = goesOn
+        isPinned = shouldContinue
         break
       }
       witnesses.append(other)
-      best = loose
+      best = unpinned
     }
     if !isPinned {
-      best = loose
+      best = unpinned
       witnesses = []
     }
   }
@@ -189,32 +190,32 @@ package struct Shrinker {
     let budget = budget
     let isInterrupted = isInterrupted
     let seeds = (1...50).map { UInt64($0) }
-    for first in stride(from: 0, to: seeds.count, by: jobs) where goesOn {
+    for first in stride(from: 0, to: seeds.count, by: jobs) where shouldContinue {
       let batch = Array(seeds[first..<min(first + jobs, seeds.count)])
       runs += batch.count
       let fails = concurrently(batch) {
         let run = Run(scenario, seed: $0, telemetry: .off, budget: budget)
         return (try? run.perform(progress: { _ in !isInterrupted() }))?.fingerprint == target
       }
-      if let place = fails.firstIndex(of: false) { return batch[place] }
+      if let index = fails.firstIndex(of: false) { return batch[index] }
     }
     return nil
   }
 
   // MARK: Running candidates
 
-  /// Runs the candidates in order until one fails like the target. Keeps this one and returns its index.
-  mutating func take(_ candidates: [Scenario], _ stage: String) -> Int? {
+  /// Runs the candidates in order, accepts the first that reproduces the target failure, and returns its index.
+  mutating func acceptFirst(_ candidates: [Scenario], _ stage: String) -> Int? {
     var next = 0
-    while next < candidates.count, goesOn {
+    while next < candidates.count, shouldContinue {
       let batch = Array(candidates[next..<min(next + jobs, candidates.count)])
       let results = attempt(batch)
       runs += batch.count
-      tell(Progress(size: size, runs: runs, stage: stage))
-      for (place, result) in results.enumerated() {
+      onProgress(Progress(size: size, runs: runs, stage: stage))
+      for (index, result) in results.enumerated() {
         guard let result else { continue }
         best = result
-        return next + place
+        return next + index
       }
       next += batch.count
     }
@@ -223,11 +224,11 @@ package struct Shrinker {
 
   /// Runs a batch of candidates. The result is nil for a candidate that passes, fails in another way, or is invalid.
   private mutating func attempt(_ batch: [Scenario]) -> [RunResult?] {
-    var fresh: [(place: Int, scenario: Scenario, key: String)] = []
-    for (place, candidate) in batch.enumerated() {
+    var fresh: [(index: Int, scenario: Scenario, key: String)] = []
+    for (index, candidate) in batch.enumerated() {
       guard candidate != best.scenario || !witnesses.isEmpty, let scenario = candidate.validated else { continue }
       let key = scenario.fingerprint(seed: scenario.seed)
-      if !refuted.contains(key) { fresh.append((place, scenario, key)) }
+      if !refuted.contains(key) { fresh.append((index, scenario, key)) }
     }
     let target = target
     let budget = budget
@@ -244,7 +245,7 @@ package struct Shrinker {
     }
     var results = [RunResult?](repeating: nil, count: batch.count)
     for (each, result) in zip(fresh, found) {
-      results[each.place] = result
+      results[each.index] = result
       if result == nil, !isInterrupted() { refuted.insert(each.key) }
     }
     return results
@@ -260,40 +261,40 @@ package struct Shrinker {
   /// The number of candidates that run with their own seeds before other seeds are tried for them.
   private static let window = 4
 
-  /// If a run for each item takes at most this many events in total, other seeds are tried for small chunks too.
+  /// The event budget for one run per item, up to which other seeds are also tried for small chunks.
   private static let cheapRound: UInt64 = 500_000
 
-  /// The same scenario with the other seeds from 1 to `count`.
+  /// Returns a copy of the scenario for each seed from 1 to `count`, except its own.
   func reseeded(_ scenario: Scenario, _ count: UInt64) -> [Scenario] {
     (1..<(count + 1)).filter { $0 != scenario.seed }.map { seed in scenario.changed { $0.seed = seed } }
   }
 
   /// Removes as many of `items` as possible: first in chunks, then one by one, until no single item can be removed.
   /// Returns the remaining items.
-  mutating func minimise<Item>(_ items: [Item], _ stage: String, _ scenario: (Scenario, [Item]) -> Scenario)
+  mutating func minimize<Item>(_ items: [Item], _ stage: String, _ scenario: (Scenario, [Item]) -> Scenario)
     -> [Item]
   {
     guard !items.isEmpty else { return items }
     let nothing = scenario(best.scenario, [])
-    if take([nothing] + reseeded(nothing, otherSeeds), stage) != nil { return [] }
+    if acceptFirst([nothing] + reseeded(nothing, otherSeeds), stage) != nil { return [] }
     var items = items
     var chunk = max(1, items.count / 2)
-    while goesOn {
+    while shouldContinue {
       var start = 0
       var removed = false
-      while start < items.count, goesOn {
+      while start < items.count, shouldContinue {
         let starts = stride(from: start, to: min(items.count, start + chunk * Self.window), by: chunk)
         let rests = starts.map { Array(items[..<$0] + items[min($0 + chunk, items.count)...]) }.filter {
           !$0.isEmpty
         }
-        if let taken = take(rests.map { scenario(best.scenario, $0) }, stage) {
+        if let taken = acceptFirst(rests.map { scenario(best.scenario, $0) }, stage) {
           items = rests[taken]
           // The chunks before this one were already tried without success.
           start += taken * chunk
           removed = true
         } else if items.count <= 8 * chunk || UInt64(items.count) * best.events <= Self.cheapRound,
           let taken = rests.firstIndex(where: {
-            take(reseeded(scenario(best.scenario, $0), otherSeeds), stage) != nil
+            acceptFirst(reseeded(scenario(best.scenario, $0), otherSeeds), stage) != nil
           })
         {
           items = rests[taken]
@@ -307,19 +308,19 @@ package struct Shrinker {
     return items
   }
 
-  /// Tries each change in turn, on top of those that were taken before.
-  mutating func takeEach(_ changes: [(Scenario) -> Scenario], _ stage: String, seeds: UInt64 = 0) {
-    for change in changes where goesOn {
+  /// Tries each change in turn, on top of the previously accepted ones.
+  mutating func tryEach(_ changes: [(Scenario) -> Scenario], _ stage: String, seeds: UInt64 = 0) {
+    for change in changes where shouldContinue {
       let changed = change(best.scenario)
       guard changed != best.scenario else { continue }
       // Some changes affect all random choices, so other seeds are tried too.
-      _ = take([changed] + reseeded(changed, usesRealProcesses ? 0 : seeds), stage)
+      _ = acceptFirst([changed] + reseeded(changed, usesRealProcesses ? 0 : seeds), stage)
     }
   }
 }
 
 extension Scenario {
-  /// The scenario after it was written as text and read again; nil if it is invalid or not the same afterwards.
+  /// The scenario after a YAML round trip; nil if it is invalid or the round trip changes it.
   package var validated: Scenario? {
     guard let read = try? ScenarioReader.read(text: ScenarioWriter.yaml(self), file: "") else { return nil }
     return read == self ? read : nil

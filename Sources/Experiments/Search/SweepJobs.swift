@@ -12,7 +12,7 @@ package struct SweepJob: Hashable, Sendable {
 
 /// A part of a sweep: `3/16` is the third of sixteen.
 package struct Shard: Hashable, Sendable {
-  /// Counted from 1.
+  /// The 1-based shard number.
   package let number: Int
   package let count: Int
 
@@ -27,7 +27,7 @@ package struct Shard: Hashable, Sendable {
 }
 
 /// The jobs of a sweep, in order. Each seed runs at every point before the next seed starts, so a sweep that is stopped
-/// early has covered the same seeds at all points. The jobs are distributed over the shards in turn.
+/// early has covered the same seeds at all points. The jobs are distributed round-robin over the shards.
 package struct SweepJobs: Sequence, IteratorProtocol, Sendable {
   package struct Point: Sendable {
     package let seeds: ClosedRange<UInt64>
@@ -45,7 +45,7 @@ package struct SweepJobs: Sequence, IteratorProtocol, Sendable {
   private let length: UInt64
   private var offset: UInt64 = 0
   private var point = 0
-  /// The number of jobs so far, those of other shards included.
+  /// The number of jobs enumerated so far, across all shards.
   private var number = 0
 
   package init(_ points: [Point], shard: Shard = .whole) {

@@ -8,15 +8,15 @@ import Foundation
 package struct WorkerPool {
   /// The outcome of a job.
   package enum Outcome: Sendable {
-    /// The line that the worker wrote.
-    case answered([UInt8])
-    /// The process ended early, with the reason and the beginning of its error output.
-    case crashed(reason: String, said: String)
+    /// The worker completed the job and wrote this response line.
+    case responded([UInt8])
+    /// The worker terminated early. Carries the reason and the start of its standard error.
+    case crashed(reason: String, errorOutput: String)
     case outOfMemory
     case hung
   }
 
-  /// Worker processes cannot be started, or do not answer as expected.
+  /// A failure to start a worker process, or an unexpected response from one.
   package struct WorkerError: Error, CustomStringConvertible {
     package let description: String
 
@@ -43,20 +43,20 @@ package struct WorkerPool {
     self.scenario = scenario
   }
 
-  /// A worker and the jobs that it has been given, in order.
-  private struct Lane {
+  /// A worker process and its queue of assigned jobs.
+  private struct Worker {
     var process: ChildProcess
     var jobs: ArraySlice<SweepJob> = []
-    var knows: Set<Int> = []
-    /// When the worker began the first of these jobs, as far as the pool knows.
+    var knownPoints: Set<Int> = []
+    /// The estimated start time of the first queued job.
     var since: ContinuousClock.Instant
-    /// The time for one seed in seconds, smoothed.
-    var pace: Double?
+    /// The moving average of the time per seed, in seconds.
+    var secondsPerSeed: Double?
   }
 
-  /// The amount of work that is queued at a worker, in seconds. It is large enough that the worker never waits for
-  /// orders, and small enough that little is lost if it crashes.
-  private static let ahead = 0.25
+  /// The target amount of queued work per worker, in seconds. It is large enough to keep the worker busy, and small
+  /// enough that little is lost in a crash.
+  private static let queuedSeconds = 0.25
 
   /// - Parameters:
   ///   - next: returns the next job; nil if there is none left.
@@ -66,45 +66,45 @@ package struct WorkerPool {
   package func run(
     next: () -> SweepJob?, take: (SweepJob, Outcome) throws -> Bool, tick: () throws -> Bool
   ) throws -> Bool {
-    // Without this, writing to a worker that has ended would end this process. The pool notices the end of a worker by
-    // its output.
+    // Otherwise, writing to a terminated worker would kill this process. The pool detects termination by end of
+    // file on the worker's output.
     signal(SIGPIPE, SIG_IGN)
     var returned: [SweepJob] = []
-    var isDry = false
-    func following() -> SweepJob? {
+    var isExhausted = false
+    func nextJob() -> SweepJob? {
       if let job = returned.popLast() { return job }
-      guard !isDry, let job = next() else {
-        isDry = true
+      guard !isExhausted, let job = next() else {
+        isExhausted = true
         return nil
       }
       return job
     }
-    var lanes: [Lane] = []
-    defer { for lane in lanes { lane.process.end() } }
-    var barren = 0
+    var running: [Worker] = []
+    defer { for worker in running { worker.process.end() } }
+    var idleExits = 0
     while true {
-      while lanes.count < workers, let job = following() {
+      while running.count < workers, let job = nextJob() {
         returned.append(job)
-        lanes.append(try start())
+        running.append(try start())
       }
-      for index in lanes.indices { supply(&lanes[index], following) }
-      lanes.removeAll { lane in
-        if lane.jobs.isEmpty { lane.process.end() }
-        return lane.jobs.isEmpty
+      for index in running.indices { assignJobs(&running[index], nextJob) }
+      running.removeAll { worker in
+        if worker.jobs.isEmpty { worker.process.end() }
+        return worker.jobs.isEmpty
       }
-      if lanes.isEmpty { return true }
-      wait(lanes)
-      for index in lanes.indices.reversed() {
-        let before = lanes[index].jobs.count
-        guard try hear(&lanes[index], take) else { return false }
-        if lanes[index].jobs.count < before { barren = 0 }
-        guard let (job, outcome) = ended(&lanes[index]) else { continue }
-        returned += lanes[index].jobs.reversed()
-        lanes.remove(at: index)
+      if running.isEmpty { return true }
+      wait(running)
+      for index in running.indices.reversed() {
+        let before = running[index].jobs.count
+        guard try readResponses(&running[index], take) else { return false }
+        if running[index].jobs.count < before { idleExits = 0 }
+        guard let (job, outcome) = ended(&running[index]) else { continue }
+        returned += running[index].jobs.reversed()
+        running.remove(at: index)
         guard let job else {
-          barren += 1
-          guard barren < 10 else {
-            throw WorkerError(description: "worker processes end before they have anything to do")
+          idleExits += 1
+          guard idleExits < 10 else {
+            throw WorkerError(description: "worker processes keep exiting before they receive a job")
           }
           continue
         }
@@ -114,97 +114,97 @@ package struct WorkerPool {
     }
   }
 
-  private func start() throws -> Lane {
+  private func start() throws -> Worker {
     do {
       // A backtrace takes seconds, and the same seed reproduces the crash at any time.
       let process = try ChildProcess(
         [executable] + arguments, errors: .kept, environment: ["SWIFT_BACKTRACE": "enable=no"])
-      return Lane(process: process, since: ContinuousClock().now)
+      return Worker(process: process, since: ContinuousClock().now)
     } catch {
       throw WorkerError(description: "cannot start a worker process: \(error)")
     }
   }
 
-  // MARK: Orders
+  // MARK: Requests
 
-  private func supply(_ lane: inout Lane, _ following: () -> SweepJob?) {
-    let target = lane.pace.map { min(max(Int(Self.ahead / max($0, 1e-6)), 1), 1_000) } ?? 1
-    guard lane.jobs.count <= target / 2 else { return }
-    if lane.jobs.isEmpty { lane.since = ContinuousClock().now }
-    var orders: [WorkerOrder] = []
-    while lane.jobs.count < target, let job = following() {
-      lane.jobs.append(job)
-      if orders.last?.point == job.point {
-        orders[orders.count - 1].seeds.append(job.seed)
+  private func assignJobs(_ worker: inout Worker, _ nextJob: () -> SweepJob?) {
+    let target = worker.secondsPerSeed.map { min(max(Int(Self.queuedSeconds / max($0, 1e-6)), 1), 1_000) } ?? 1
+    guard worker.jobs.count <= target / 2 else { return }
+    if worker.jobs.isEmpty { worker.since = ContinuousClock().now }
+    var requests: [WorkerRequest] = []
+    while worker.jobs.count < target, let job = nextJob() {
+      worker.jobs.append(job)
+      if requests.last?.point == job.point {
+        requests[requests.count - 1].seeds.append(job.seed)
       } else {
-        let isNew = lane.knows.insert(job.point).inserted
-        orders.append(WorkerOrder(point: job.point, scenario: isNew ? scenario(job.point) : nil, seeds: [job.seed]))
+        let isNew = worker.knownPoints.insert(job.point).inserted
+        requests.append(WorkerRequest(point: job.point, scenario: isNew ? scenario(job.point) : nil, seeds: [job.seed]))
       }
     }
-    for order in orders { lane.process.send(order.line) }
+    for request in requests { worker.process.send(request.line) }
   }
 
-  // MARK: Answers
+  // MARK: Responses
 
-  private func wait(_ lanes: [Lane]) {
-    // If answers come fast, waking up for each of them would take processor time from the workers.
-    let isBrisk = lanes.allSatisfy { $0.pace ?? 1 < Self.ahead / 10 }
-    if isBrisk { usleep(UInt32(Self.ahead / 10 * 1e6)) }
-    var watched = lanes.flatMap { $0.process.watched }
-    _ = poll(&watched, nfds_t(watched.count), isBrisk ? 0 : 50)
+  private func wait(_ running: [Worker]) {
+    // If responses arrive quickly, waking up for each one would take CPU time from the workers.
+    let isFast = running.allSatisfy { $0.secondsPerSeed ?? 1 < Self.queuedSeconds / 10 }
+    if isFast { usleep(UInt32(Self.queuedSeconds / 10 * 1e6)) }
+    var watched = running.flatMap { $0.process.watched }
+    _ = poll(&watched, nfds_t(watched.count), isFast ? 0 : 50)
   }
 
-  private func hear(_ lane: inout Lane, _ take: (SweepJob, Outcome) throws -> Bool) throws -> Bool {
-    lane.process.writeOut()
-    let lines = lane.process.readLines()
+  private func readResponses(_ worker: inout Worker, _ take: (SweepJob, Outcome) throws -> Bool) throws -> Bool {
+    worker.process.writeOut()
+    let lines = worker.process.readLines()
     guard !lines.isEmpty else { return true }
     let now = ContinuousClock().now
-    let pace = (now - lane.since) / .seconds(1) / Double(lines.count)
-    lane.pace = lane.pace.map { 0.7 * $0 + 0.3 * pace } ?? pace
-    lane.since = now
+    let secondsPerSeed = (now - worker.since) / .seconds(1) / Double(lines.count)
+    worker.secondsPerSeed = worker.secondsPerSeed.map { 0.7 * $0 + 0.3 * secondsPerSeed } ?? secondsPerSeed
+    worker.since = now
     for line in lines {
-      guard let job = lane.jobs.popFirst() else {
-        throw WorkerError(description: "a worker process answered what it was not asked")
+      guard let job = worker.jobs.popFirst() else {
+        throw WorkerError(description: "a worker process sent an unexpected response")
       }
-      guard try take(job, .answered(line)) else { return false }
+      guard try take(job, .responded(line)) else { return false }
     }
     return true
   }
 
-  // MARK: Endings
+  // MARK: Termination
 
-  /// The job during which a worker ended or timed out, with the outcome. The job is nil if the worker had none. The
-  /// result is nil if the worker is still running.
-  private func ended(_ lane: inout Lane) -> (SweepJob?, Outcome)? {
-    if ContinuousClock().now - lane.since > timeout, !lane.jobs.isEmpty {
-      lane.process.end()
-      return (lane.jobs.popFirst(), .hung)
+  /// Returns the current job, if any, and the outcome of a worker that terminated or timed out; nil if it is still
+  /// running.
+  private func ended(_ worker: inout Worker) -> (SweepJob?, Outcome)? {
+    if ContinuousClock().now - worker.since > timeout, !worker.jobs.isEmpty {
+      worker.process.end()
+      return (worker.jobs.popFirst(), .hung)
     }
-    guard lane.process.outputEnded else { return nil }
+    guard worker.process.outputEnded else { return nil }
     // The output closes shortly before the process ends.
-    var ending = lane.process.currentEnding()
+    var ending = worker.process.pollExitStatus()
     for _ in 0..<2_000 where ending == nil {
       usleep(1_000)
-      ending = lane.process.currentEnding()
+      ending = worker.process.pollExitStatus()
     }
-    if ending == nil { lane.process.end() }
-    let said = lane.process.said
+    if ending == nil { worker.process.end() }
+    let errorOutput = worker.process.errorOutput
     let reason =
       switch (ending?.status, ending?.signal) {
-      case (let status?, _): "ended with status \(status)"
-      case (nil, SIGKILL?): "killed from outside, as a system does that has no memory left"
-      case (nil, let number?): "ended by signal \(number) (\(String(cString: strsignal(number))))"
-      case (nil, nil): "closed its output and did not end"
+      case (let status?, _): "exited with status \(status)"
+      case (nil, SIGKILL?): "killed by SIGKILL, possibly from the out-of-memory killer"
+      case (nil, let number?): "terminated by signal \(number) (\(String(cString: strsignal(number))))"
+      case (nil, nil): "closed its output but did not exit"
       }
-    return (lane.jobs.popFirst(), Self.tellsOfMemory(said) ? .outOfMemory : .crashed(reason: reason, said: said))
+    return (worker.jobs.popFirst(), Self.indicatesOutOfMemory(errorOutput) ? .outOfMemory : .crashed(reason: reason, errorOutput: errorOutput))
   }
 
   /// Whether the error output contains a message of the Swift or C++ runtime about a failed allocation.
-  private static func tellsOfMemory(_ said: String) -> Bool {
+  private static func indicatesOutOfMemory(_ errorOutput: String) -> Bool {
     [
       "failed to allocate", "Could not allocate memory", "could not allocate memory", "std::bad_alloc",
       "out of memory",
     ]
-    .contains { said.contains($0) }
+    .contains { errorOutput.contains($0) }
   }
 }

@@ -11,15 +11,15 @@ import FaultlineSystem
 import FaultlineTelemetry
 import FaultlineWorld
 
-/// `faultline alerts`: rehearses alerting rules on simulated incidents.
+/// `faultline alerts`: tests alerting rules against simulated incidents.
 struct AlertsCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "alerts", abstract: "Test Prometheus alerting rules on the faults of scenarios.",
     discussion: """
-      Runs each seed with and without its faults, and lets Prometheus' promtool evaluate the rules on the metrics. \
-      Prints which fault fires which alert after how long, which incidents fire none, and which alerts fire without a \
-      fault. Exit codes: 0 every alert was judged · 2 an alert could not be judged, for example because its metric does \
-      not exist · 65 bad rules or scenarios · 69 promtool is missing.
+      Runs each seed with and without its faults, and evaluates the rules on the metrics with promtool. Prints \
+      which alert each fault fires and how soon, which incidents fire none, and which alerts fire without a fault. \
+      Exit codes: 0 every alert was evaluated · 2 an alert could not be evaluated, for example because its metric \
+      does not exist · 65 bad rules or scenarios · 69 promtool is missing.
       """)
 
   enum Format: String, ExpressibleByArgument, CaseIterable { case text, markdown, json }
@@ -36,18 +36,18 @@ struct AlertsCommand: AsyncParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Divide the durations in the rules by this number, and telemetry.interval too, which is then 30s by default. With 60, minutes become seconds.",
+      "Divide the rules' durations and telemetry.interval (default: 30s) by this factor; 60 turns minutes into seconds.",
       valueName: "factor"))
   var shorten: Int64?
 
   @Option(
     help: ArgumentHelp(
-      "Store the first run of each scenario below this directory, with alerts on its page.", valueName: "dir"))
+      "Store the first run of each scenario in this directory, with alerts in its report.", valueName: "dir"))
   var out: String?
 
   @OptionGroup var settings: Settings
 
-  @Option(help: "The form of the result on standard output.")
+  @Option(help: "The output format.")
   var format: Format = .text
 
   @Flag(help: "Print only the result and errors, no progress.")
@@ -57,7 +57,7 @@ struct AlertsCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard (1...30_000).contains(shorten ?? 1) else {
-      throw ValidationError("--shorten is a number from 1 to 30000")
+      throw ValidationError("--shorten must be from 1 to 30000")
     }
   }
 
@@ -90,15 +90,14 @@ struct AlertsCommand: AsyncParsableCommand {
 
   private func interval(of file: ScenarioFile) throws -> Nanoseconds {
     let scenario = file.scenario
-    guard let shorten else { return scenario.telemetry.interval ?? scenario.usualSamplingInterval }
+    guard let shorten else { return scenario.telemetry.interval ?? scenario.defaultSamplingInterval }
     let interval = Nanoseconds.milliseconds(
       max(1, (scenario.telemetry.interval ?? .seconds(30)).count / 1_000_000 / shorten))
-    let (samples, most) = (
-      scenario.duration.count / interval.count, TelemetrySettings.mostSamples(nodes: scenario.cluster.nodes.count)
-    )
-    guard samples <= most else {
+    let samples = scenario.duration.count / interval.count
+    let maxSampleCount = TelemetrySettings.maxSamples(nodes: scenario.cluster.nodes.count)
+    guard samples <= maxSampleCount else {
       throw CommandError(
-        .badInput, "\(file.path): --shorten \(shorten) needs \(samples) samples; expected at most \(most)")
+        .badInput, "\(file.path): --shorten \(shorten) needs \(samples) samples; expected at most \(maxSampleCount)")
     }
     return interval
   }
@@ -107,13 +106,13 @@ struct AlertsCommand: AsyncParsableCommand {
     throws -> RehearsedRun
   {
     var scenario = planned.file.scenario
-    // The rules are to see all of an incident, even one that violates an invariant.
+    // The rules must see the whole incident, even if it violates an invariant.
     scenario.onViolation = .continue
     let interval = try interval(of: planned.file)
     scenario.telemetry.interval = interval
     func evaluate(_ scenario: Scenario, spans: Bool) throws -> (RunResult, RuleEngine.Evaluation) {
       let run = Run(scenario, seed: planned.seed, telemetry: TelemetryPlan(scenario, spans: spans))
-      let result = try run.perform(isDrawn: spans, progress: display.follow(scenario))
+      let result = try run.perform(rendersReport: spans, progress: display.follow(scenario))
       return (result, try engine.evaluate(result.telemetry, every: interval))
     }
     let start = ContinuousClock.now
@@ -122,11 +121,11 @@ struct AlertsCommand: AsyncParsableCommand {
       let summary = result.summary(
         version: Version.current, wall: start.elapsed, replay: planned.replay(settings: settings.texts))
       let alerts = RunStore.File(FiringAlert.file, JSONText.document(evaluation.firings.map(\.alert), .indented))
-      let directory = try store.keep(result, summary, draws: result.events <= Run.mostDrawnEvents, adding: [alerts]) {
+      let directory = try store.keep(result, summary, rendersReport: result.events <= Run.maxRenderedEvents, adding: [alerts]) {
         !Interruption.isRequested
       }
       display.clear()
-      if !quiet { Terminal.tell("\(DrawnRun.attachment(in: directory))\n") }
+      if !quiet { Terminal.log("\(HTMLReportFile.attachment(in: directory))\n") }
     }
     defer { display.finishRun() }
     return try RehearsedRun(result.recording, until: result.end, evaluation, engine.rules, every: interval) {

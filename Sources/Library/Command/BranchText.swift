@@ -2,16 +2,16 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineReports
 
-/// Shows, for each moment of a run, how often the run fails if it continues from there with other random choices.
+/// Formats the output of `faultline branch`: the failure rate at each branch point.
 package enum BranchText {
   private static let width = 40
 
-  package static func heading(futures: Int, isFailure: Bool) -> String {
-    "Of \(HumanFormat.count(UInt64(futures), "future")) of each moment so many fail"
-      + (isFailure ? ", █ as the run did, ▒ otherwise" : "") + ":\n\n"
+  package static func heading(seedCount: Int, isFailure: Bool) -> String {
+    "Failure rate over \(HumanFormat.count(UInt64(seedCount), "seed")) at each branch point"
+      + (isFailure ? " (█ same failure, ▒ other failure)" : "") + ":\n\n"
   }
 
-  /// `   12.5 s  ████▒          12 %  (7 % to 20 %)  12 of 100`
+  /// Formats one branch point: `   12.5 s  ████▒          12 %  (7 % to 20 %)  12 of 100`.
   package static func line(_ point: BranchPoint) -> String {
     let share = point.share
     let filled = Int((share.value * Double(width)).rounded())
@@ -22,8 +22,8 @@ package enum BranchText {
       + "  \(HumanFormat.percent(share.value * 100))  (\(share.percentRange))  \(point.failures) of \(point.runs)\n"
   }
 
-  package static func text(_ turn: BranchTurn) -> String {
-    "\n\(turn.sentence) More moments with --at narrow that down, and --report lists what happened then.\n"
+  package static func text(_ criticalInterval: CriticalInterval) -> String {
+    "\n\(criticalInterval.sentence) Use --at to narrow the interval, and --report to list its events.\n"
   }
 
   package static func json(_ point: BranchPoint) -> [UInt8] {

@@ -12,11 +12,11 @@ import FaultlineWorkloads
 struct CheckCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "check",
-    abstract: "Check client histories: for linearizability, for isolation, or by the invariants of a workload.",
+    abstract: "Check client histories for linearizability, isolation, or a workload's invariants.",
     discussion: """
-      Reads a run's history.jsonl, and what Jepsen, Elle, Maelstrom and Porcupine write: EDN, JSON and Jepsen's log. \
+      Reads a run's history.jsonl, or a history from Jepsen, Elle, Maelstrom or Porcupine (EDN, JSON, Jepsen log). \
       Files may be compressed with gzip, and '-' is standard input. \
-      Exit codes: 0 every history is correct · 1 a history is not correct · 2 the check used up its budget, or \
+      Exit codes: 0 every history is correct · 1 a history is not correct · 2 the check exhausted its budget, or \
       there was nothing to check · 65 a history is missing or invalid · 74 cannot read.
       """)
 
@@ -27,34 +27,34 @@ struct CheckCommand: ParsableCommand {
   @Option(
     name: [.long, .customLong("workload")],
     help:
-      "What the history is about: \(alternatives(HistorySubject.names)). By default its operations tell, if they can."
+      "The model or workload: \(alternatives(HistorySubject.names)). By default, it is inferred from the operations."
   )
   var model: String?
 
   @Option(
     help: ArgumentHelp(
-      "Value of each key before the first operation, such as 0, '[1 2]' or a text; by default none.",
+      "Value of each key before the first operation, such as 0, '[1 2]' or a string; by default none.",
       valueName: "value"))
   var initial: String?
 
   @Option(
     name: [.long, .customLong("consistency-models")],
     help: ArgumentHelp(
-      "What must hold; may be repeated. For a store: \(alternatives(HistorySubject.store(.kv).guarantees)). For transactions: "
+      "The guarantee to check; may be repeated. For a store: \(alternatives(HistorySubject.store(.kv).guarantees)). For transactions: "
         + "\(alternatives(HistorySubject.transactions.guarantees)). The first is the default. For set-full: linearizable.",
       valueName: "guarantee"))
   var guarantee: [String] = []
 
-  @Option(help: "The money in all accounts of a bank; by default that of the first read.")
+  @Option(help: "The expected total balance of a bank. The default is the total of the first read.")
   var total: Int64?
 
   @Flag(help: "Allow the accounts of a bank to be overdrawn.")
   var allowNegativeBalances = false
 
   @Option(help: "Maximum number of search steps; beyond it, the result is inconclusive.")
-  var budget = Linearizability.standardBudget
+  var budget = Linearizability.defaultBudget
 
-  @Option(help: ArgumentHelp("Write a page that draws what is wrong.", valueName: "file"))
+  @Option(help: ArgumentHelp("Write an HTML report of the violations.", valueName: "file"))
   var report: String?
 
   @Option(help: "Print text, or one JSON object per line for each history and guarantee.")
@@ -68,9 +68,9 @@ struct CheckCommand: ParsableCommand {
   }
 
   func validate() throws {
-    guard budget >= 1 else { throw ValidationError("--budget is a number of steps from 1; found \(budget)") }
+    guard budget >= 1 else { throw ValidationError("--budget must be at least 1; found \(budget)") }
     if let model, HistorySubject(named: model) == nil {
-      throw ValidationError("--model is \(alternatives(HistorySubject.names)); found '\(model)'")
+      throw ValidationError("--model must be \(alternatives(HistorySubject.names)); found '\(model)'")
     }
     let known = HistorySubject.store(.kv).guarantees + HistorySubject.transactions.guarantees
     if let name = guarantees.first(where: { !known.contains($0) && IsolationModel(named: $0) == nil }) {
@@ -78,9 +78,9 @@ struct CheckCommand: ParsableCommand {
         "--guarantee: found '\(name)'; expected one that --help lists" + suggestion(for: name, among: known))
     }
     if let initial, Value(typed: initial) == nil {
-      throw ValidationError("--initial is EDN, JSON or a text; found '\(initial)', which is not a whole value")
+      throw ValidationError("--initial must be EDN, JSON or a string; found '\(initial)', which is incomplete")
     }
-    guard !histories.isEmpty else { throw ValidationError("name a history, or '-' for standard input") }
+    guard !histories.isEmpty else { throw ValidationError("expected a history file, or '-' for standard input") }
   }
 
   func run() throws {
@@ -90,20 +90,20 @@ struct CheckCommand: ParsableCommand {
     for path in histories {
       do {
         for result in try check(path) {
-          try tell(result, about: path)
+          try printResult(result, for: path)
           codes.insert(ExitCode(result.finding.outcome.verdict.exitCode))
           results.append((path, result))
         }
       } catch let error as HistoryError {
-        Terminal.complain("\(error)")
+        Terminal.logError("\(error)")
         codes.insert(.badInput)
       } catch let error as HistoryFile.Unreadable {
-        Terminal.complain("\(path): \(error.reason)")
+        Terminal.logError("\(path): \(error.reason)")
         codes.insert(error.code)
       }
     }
-    if let report, !results.isEmpty { try OutputFile.write(Self.page(results), to: report, what: "page") }
-    // If the histories give several exit codes, the first of these is used.
+    if let report, !results.isEmpty { try OutputFile.write(Self.page(results), to: report, what: "report") }
+    // Exit codes in order of precedence.
     for code in [.inputOutput, .badInput, ExitCode(1), ExitCode(2)] where codes.contains(code) { throw code }
   }
 
@@ -119,26 +119,26 @@ struct CheckCommand: ParsableCommand {
     }
     guard var subject = try model.flatMap(HistorySubject.init) ?? HistorySubject(guessedFrom: reader) else {
       throw ValidationError(
-        "the operations of \(name) do not tell what it is about; --model does: \(alternatives(HistorySubject.names))"
+        "cannot infer the model of \(name); set --model to \(alternatives(HistorySubject.names))"
       )
     }
     if let other = guarantees.first(where: { !subject.guarantees.contains(IsolationModel(named: $0)?.name ?? $0) })
     {
-      throw ValidationError("--guarantee \(other) is not about \(subject.words)")
+      throw ValidationError("--guarantee \(other) does not apply to \(subject.description)")
     }
     if initial != nil, case .workload = subject {
-      throw ValidationError("--initial is about a store or registers, and not about \(subject.words)")
+      throw ValidationError("--initial applies to a store or registers, not to \(subject.description)")
     }
     if total != nil || allowNegativeBalances, !subject.isBank {
       let option = total != nil ? "--total" : "--allow-negative-balances"
-      throw ValidationError("\(option) is about a bank, and not about \(subject.words)")
+      throw ValidationError("\(option) applies to a bank, not to \(subject.description)")
     }
-    subject.adjust(total: total, allowsDebts: allowNegativeBalances, isLinearizable: !guarantees.isEmpty)
-    let check = HistoryCheck(reader: reader, budget: budget) { line.show("judging \(name): \($0) %") }
+    subject.adjust(total: total, allowsNegativeBalances: allowNegativeBalances, isLinearizable: !guarantees.isEmpty)
+    let check = HistoryCheck(reader: reader, budget: budget) { line.show("checking \(name): \($0) %") }
     return try check.results(subject, guarantees, initial: initial.flatMap(Value.init(typed:)) ?? .null)
   }
 
-  private func tell(_ result: HistoryCheck.Result, about path: String) throws {
+  private func printResult(_ result: HistoryCheck.Result, for path: String) throws {
     let finding = result.finding
     if format == .json {
       try Terminal.write(
@@ -157,7 +157,7 @@ struct CheckCommand: ParsableCommand {
           json.member("anomalies", encoding: result.proofs)
           json.member("ruled_out", encoding: result.ruledOut)
         })
-    } else if !quiet || finding.outcome != .held {
+    } else if !quiet || finding.outcome != .passed {
       try Terminal.print("\(path): \(finding.detail)\n")
     }
   }

@@ -20,8 +20,7 @@ package struct CommandError: Error, CustomStringConvertible {
   }
 }
 
-/// Exit codes in addition to those of verdicts. The numbers are those of sysexits, and 130 is that of shells for
-/// SIGINT.
+/// Exit codes for errors, as opposed to verdicts. They follow sysexits(3); 130 is the shell convention for SIGINT.
 extension ExitCode {
   package static let badInput = ExitCode(65)
   package static let missingTool = ExitCode(69)
@@ -29,7 +28,7 @@ extension ExitCode {
   package static let inputOutput = ExitCode(74)
   package static let interrupted = ExitCode(130)
 
-  /// Prints the message of an error, and returns the exit code for it; nil if the argument parser has to report it.
+  /// Prints an error and returns its exit code. Returns nil if the argument parser must report the error.
   package static func reporting(_ error: any Error) -> ExitCode? {
     let code: ExitCode
     switch error {
@@ -44,7 +43,7 @@ extension ExitCode {
     case is WorkerPool.WorkerError: code = .internalError
     default: return nil
     }
-    Terminal.complain("\(error)")
+    Terminal.logError("\(error)")
     return code
   }
 }

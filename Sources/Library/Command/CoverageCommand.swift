@@ -16,8 +16,8 @@ struct CoverageCommand: AsyncParsableCommand {
     abstract: "Count the states and rare events that many seeds reach.",
     discussion: """
       An abstract state describes the cluster without names, terms and indices. For each doubling of the number of \
-      seeds, the output shows how many states were new. It also estimates what is still unseen. The exit code is \
-      that of the worst run, as with 'faultline run'.
+      seeds, the output shows how many states were new. It also estimates how many remain unseen. The exit code \
+      is that of the worst single run. Unlike 'faultline run', this command applies no checks across seeds.
       """)
 
   @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))
@@ -43,7 +43,7 @@ struct CoverageCommand: AsyncParsableCommand {
     let count = UInt64(seeds.seeds.count * files.count)
     if !quiet {
       let runs = HumanFormat.count(count, "run")
-      Terminal.tell("faultline \(Version.current): coverage of \(runs), seeds \(seeds.defaultValueDescription)\n")
+      Terminal.log("faultline \(Version.current): coverage of \(runs), seeds \(seeds.defaultValueDescription)\n")
     }
     let display = ProgressDisplay(isOn: !quiet, runs: count)
     var worst = Verdict.pass
@@ -53,13 +53,13 @@ struct CoverageCommand: AsyncParsableCommand {
       worst = min(worst, verdict)
       if let first {
         let command = PlannedRun(file: file, seed: first).replay(settings: settings.texts)
-        Terminal.tell(
+        Terminal.log(
           "\(file.path): \(HumanFormat.count(coverage.failures, "run")) did not pass, the first: \(command)\n")
       }
       if format == .json {
         try Terminal.write(coverage.line())
       } else {
-        let (style, width) = Terminal.page(STDOUT_FILENO)
+        let (style, width) = Terminal.format(of: STDOUT_FILENO)
         try Terminal.print(styled: coverage.text(style: style, width: width))
       }
     }
@@ -69,7 +69,7 @@ struct CoverageCommand: AsyncParsableCommand {
   /// Runs every seed of one scenario. The results are merged in the order of the seeds, so that the curve is
   /// reproducible.
   ///
-  /// - Returns: also the worst verdict, and the first seed that did not pass.
+  /// - Returns: the coverage, the worst verdict, and the first seed that did not pass.
   private func cover(
     _ file: ScenarioFile, _ display: ProgressDisplay
   ) async throws -> (Coverage, Verdict, firstFailure: UInt64?) {
@@ -77,19 +77,19 @@ struct CoverageCommand: AsyncParsableCommand {
     var coverage = Coverage(scenario: file.scenario.name, seeds: seeds)
     var worst = Verdict.pass
     var first = UInt64?.none
-    try await inOrder(count: seeds.count, jobs: jobs.count) { place -> ([UInt64], [MarkCount], Verdict)? in
-      let run = Run(file.scenario, seed: seeds.lowerBound + UInt64(place), telemetry: .off, coverage: true)
+    try await inOrder(count: seeds.count, jobs: jobs.count) { index -> ([UInt64], [MarkCount], Verdict)? in
+      let run = Run(file.scenario, seed: seeds.lowerBound + UInt64(index), telemetry: .off, coverage: true)
       guard let result = try? run.perform(progress: display.follow(file.scenario)) else { return nil }
       display.finishRun(result.verdict)
       return (result.states, result.marks, result.verdict)
-    } take: { place, reached in
+    } take: { index, reached in
       guard let (states, marks, verdict) = reached else {
         display.clear()
-        Terminal.tell(
+        Terminal.log(
           "Interrupted after \(HumanFormat.count(coverage.runs, "finished run")); nothing was counted.\n")
         throw ExitCode.interrupted
       }
-      let seed = seeds.lowerBound + UInt64(place)
+      let seed = seeds.lowerBound + UInt64(index)
       coverage.add(states: states, marks: marks, seed: seed)
       guard verdict != .pass else { return }
       coverage.failures += 1

@@ -18,9 +18,9 @@ struct CrashesCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "crashes", abstract: "Crash real programs at every point at which their disk changes.",
     discussion: """
-      Runs the scenario once to list its crash points, and then once for each state of the files that a crash or a \
-      loss of power can leave there. Prints the failures by cause, each with its shortest scenario. The same command \
-      goes on after Ctrl-C, and sums up all parts whose files are in the directory. Exit codes: 0 all trials passed · \
+      Runs the scenario once to list its crash points, then once for each disk state that a crash or power loss can \
+      leave at those points. Groups the failures by cause and writes a shrunk scenario for each. Rerun the command \
+      to resume after Ctrl-C; it summarizes all shards in the output directory. Exit codes: 0 all trials passed · \
       1 a violation · 2 inconclusive · 65 bad input · 130 interrupted.
       """)
 
@@ -34,33 +34,33 @@ struct CrashesCommand: AsyncParsableCommand {
 
   @Option(
     help: """
-      Number of random states at each point, besides those with nothing and with everything. The default is 4, or 1 \
-      for more than 1,000 points.
+      Number of random disk states per crash point, in addition to losing all and no unsynced changes. The default \
+      is 4, or 1 for more than 1,000 points.
       """)
   var states: Int?
 
   @Option(help: ArgumentHelp("Crash only this node; may be repeated.", valueName: "name"))
   var node: [String] = []
 
-  @Option(help: ArgumentHelp("Leave out the points before this time.", valueName: "time"))
+  @Option(help: ArgumentHelp("Skip crash points before this time.", valueName: "time"))
   var from: VirtualTime?
 
   @Option(
     help: ArgumentHelp(
-      "Leave out the points from this time on. The default leaves the last quarter of the run for recovery.",
+      "Skip crash points from this time on. The default leaves the last quarter of the run for recovery.",
       valueName: "time"))
   var until: VirtualTime?
 
   @Option(help: ArgumentHelp("How long the node stays down.", valueName: "time"))
   var down = VirtualTime(time: .milliseconds(10))
 
-  @Option(help: ArgumentHelp("Run only this part of the trials, such as 3/16.", valueName: "i/n"))
+  @Option(help: ArgumentHelp("Run only this shard of the trials, such as 3/16.", valueName: "i/n"))
   var shard: ShardName?
 
-  @Option(help: ArgumentHelp("The default is results/crashes/<name>.", valueName: "dir"))
+  @Option(help: ArgumentHelp("Output directory. The default is results/crashes/<name>.", valueName: "dir"))
   var out: String?
 
-  @Option(help: ArgumentHelp("Maximum real time for making each scenario shorter.", valueName: "time"))
+  @Option(help: ArgumentHelp("Wall-clock time limit for shrinking each scenario.", valueName: "time"))
   var shrink = VirtualTime(time: .seconds(10))
 
   @OptionGroup var jobs: Jobs
@@ -68,17 +68,17 @@ struct CrashesCommand: AsyncParsableCommand {
   @Flag(help: "Only count the points and the states.")
   var count = false
 
-  @Flag(help: "Repeat the trials that have a result in the directory.")
+  @Flag(help: "Rerun trials that already have a result in the output directory.")
   var again = false
 
   func validate() throws {
-    guard (0...1_000).contains(states ?? 0) else { throw ValidationError("--states is a number from 0 to 1000") }
+    guard (0...1_000).contains(states ?? 0) else { throw ValidationError("--states must be from 0 to 1000") }
   }
 
   func run() async throws {
     let shard = try shard?.shard() ?? .whole
     let plain = try Run(at: path, seed: seed, settings: settings.texts)
-    let isMeant = try selection(in: plain.scenario)
+    let isSelected = try selection(in: plain.scenario)
     let directory = out ?? "results/crashes/\(plain.scenario.name)"
     let system = try SystemUnderTest([plain.scenario], at: path, outputs: [directory])
     FileAccessLog.enable(scope: plain.scenario.name)
@@ -88,19 +88,19 @@ struct CrashesCommand: AsyncParsableCommand {
     guard let first = Self.perform(Run(plain.scenario, seed: plain.seed, telemetry: telemetry)) else {
       throw ExitCode.interrupted
     }
-    guard first.verdict == .pass, first.notRepeatable == nil else {
+    guard first.verdict == .pass, first.nondeterminismReason == nil else {
       throw CommandError(
         ExitCode(min(first.verdict, .inconclusive).exitCode), "Without a crash, \(first.summary().headline)")
     }
-    let meant = first.crashPoints.filter(isMeant)
-    let all = CrashTrials(of: first, at: meant, parts: states ?? (meant.count > 1_000 ? 1 : 4), downtime: down.time)
-    let points = HumanFormat.count(UInt64(meant.count), "crash point")
+    let selected = first.crashPoints.filter(isSelected)
+    let all = CrashTrials(of: first, at: selected, parts: states ?? (selected.count > 1_000 ? 1 : 4), downtime: down.time)
+    let points = HumanFormat.count(UInt64(selected.count), "crash point")
     try Terminal.print(
       "\(first.scenario.name), seed \(first.seed): \(points), at which the rules of "
         + "\(first.scenario.fileSystem.rawValue) give \(HumanFormat.count(UInt64(all.trials.count), "different state")).\n"
     )
-    guard !meant.isEmpty else {
-      throw CommandError(ExitCode(Verdict.inconclusive.exitCode), "no node changes its disk in that time")
+    guard !selected.isEmpty else {
+      throw CommandError(ExitCode(Verdict.inconclusive.exitCode), "no node changes its disk in the selected interval")
     }
     if let trial = all.trials.first, let notice = first.scenario.notice(ofExpectationsMissingIn: trial.scenario) {
       try Terminal.print("\(notice)\n")
@@ -108,10 +108,10 @@ struct CrashesCommand: AsyncParsableCommand {
     if count { return }
     let identity = TrialLog.identity(of: first, at: path, options: Units.text(down.time))
     let log = try TrialLog(in: directory, shard, identity: identity, of: system, isFresh: again)
-    let own = all.trials.enumerated().filter { $0.offset % shard.count == shard.number - 1 }.map(\.element)
-    let open = own.filter { log.rows[$0.name] == nil }
-    if open.count < own.count {
-      Terminal.tell("\(own.count - open.count) trials have a result in \(directory); --again repeats them.\n")
+    let shardTrials = all.trials.enumerated().filter { $0.offset % shard.count == shard.number - 1 }.map(\.element)
+    let open = shardTrials.filter { log.rows[$0.name] == nil }
+    if open.count < shardTrials.count {
+      Terminal.log("\(shardTrials.count - open.count) trials have a result in \(directory); --again reruns them.\n")
     }
     try await perform(open, log)
     try report(all.trials, log, in: directory)
@@ -132,11 +132,11 @@ struct CrashesCommand: AsyncParsableCommand {
       until.map { .zero + $0.time } ?? min(scenario.healAt, .zero + (scenario.duration - scenario.duration / 4))
     return { point in
       point.at - .zero >= from?.time ?? .zero && point.at < end
-        && (node.isEmpty || node.contains(names[point.place.nodes[0].index]))
+        && (node.isEmpty || node.contains(names[point.trigger.nodes[0].index]))
     }
   }
 
-  /// Returns nil after Ctrl-C.
+  /// Executes the run. Returns nil if interrupted.
   private static func perform(_ run: Run) -> RunResult? {
     let result = try? run.perform { _ in !Interruption.isRequested }
     return Interruption.isRequested ? nil : result
@@ -163,14 +163,14 @@ struct CrashesCommand: AsyncParsableCommand {
   private func report(_ trials: [CrashTrials.Trial], _ log: TrialLog, in directory: String) throws {
     let done = trials.compactMap { trial in log.rows[trial.name].map { (trial: trial, row: $0) } }
     let verdicts = Dictionary(done.map { ($0.row.verdict, 1) }, uniquingKeysWith: +)
-    let rest = done.count < trials.count ? "; the other parts have \(trials.count - done.count) more" : ""
+    let rest = done.count < trials.count ? "; the other shards have \(trials.count - done.count) more" : ""
     try Terminal.print(
       "Of \(HumanFormat.count(UInt64(done.count), "trial")), \(verdicts.inWords.map(\.words).joined(separator: ", "))\(rest).\n"
     )
     if case let restarts = done.reduce(0, { $0 + ($1.row.restarts ?? 0) }), restarts > 0 {
-      try Terminal.print("They had \(HumanFormat.count(UInt64(restarts), "automatic restart")).\n")
+      try Terminal.print("The trials had \(HumanFormat.count(UInt64(restarts), "automatic restart")).\n")
     }
-    // If a failure also happens where nothing is lost, the losses are not its cause.
+    // If a failure also occurs without data loss, data loss is not its cause.
     let causes = Set(done.map(\.row.cause))
     let groups = Dictionary(grouping: done.filter { $0.row.verdict != .pass }) {
       causes.contains($0.row.fingerprint) ? $0.row.fingerprint : $0.row.cause
@@ -197,12 +197,12 @@ struct CrashesCommand: AsyncParsableCommand {
   private func shortest(_ trial: CrashTrials.Trial, _ row: TrialLog.Row) throws -> (Scenario, sentence: String) {
     let end = ContinuousClock.now + .nanoseconds(shrink.time.count)
     var shrinker = Shrinker(
-      trial.scenario, seed: trial.scenario.seed, jobs: jobs.count, goesOn: { ContinuousClock.now < end },
-      isInterrupted: { Interruption.isRequested }, tell: { _ in })
+      trial.scenario, seed: trial.scenario.seed, jobs: jobs.count, shouldContinue: { ContinuousClock.now < end },
+      isInterrupted: { Interruption.isRequested }, onProgress: { _ in })
     shrinker?.shrink()
     if Interruption.isRequested { throw ExitCode.interrupted }
     guard let shrinker else {
-      return (trial.scenario, "\(row.sentence), but it has not failed when it was repeated")
+      return (trial.scenario, "\(row.sentence), but the failure did not reproduce")
     }
     return (shrinker.scenario, try shrinker.best.diagnosed().sentence)
   }

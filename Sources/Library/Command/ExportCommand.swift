@@ -8,18 +8,18 @@ import FaultlineResults
 import FaultlineSystem
 import Foundation
 
-/// `faultline export`: hands a sweep's results or the telemetry of runs to other programs.
+/// `faultline export`: exports sweep results and run telemetry as CSV or over OTLP.
 package struct ExportCommand: ParsableCommand, Sendable {
   package static let configuration = CommandConfiguration(
     commandName: "export",
     abstract: "Send the spans and metrics of runs over OTLP, or write a sweep or a run as CSV.",
     discussion: """
-      With --otlp, the exit code is 0 only if the receiver has accepted everything, and otherwise 74. The requests are \
+      With --otlp, the exit code is 0 if the receiver accepted all data, and 74 otherwise. The requests are \
       made with curl. OTEL_EXPORTER_OTLP_HEADERS adds headers to them.
 
       With --csv, runs.csv has a line for each seed with all of its measures. faults.csv, effects.csv, expectations.csv \
-      and marks.csv are lists. For the same seeds, these files are identical byte for byte. costs.csv contains what \
-      depends on the machine. The directory of a single run gives metrics.csv, with a line for each sample of its time series.
+      and marks.csv are lists. For the same seeds, these files are identical byte for byte. costs.csv contains the \
+      host-dependent values. A run directory produces metrics.csv, with one line per time series sample.
       """)
 
   enum Compression: String, ExpressibleByArgument, CaseIterable { case gzip, none }
@@ -27,7 +27,7 @@ package struct ExportCommand: ParsableCommand, Sendable {
   enum Encoding: String, ExpressibleByArgument, CaseIterable { case json, protobuf }
 
   @Argument(
-    help: "The directories of runs for --otlp, or the directory of a sweep or a run for --csv.", completion: .directory)
+    help: "Run directories for --otlp, or one sweep or run directory for --csv.", completion: .directory)
   var directories: [String]
 
   @Option(help: ArgumentHelp("Write the CSV files to this directory.", valueName: "dir"))
@@ -36,7 +36,7 @@ package struct ExportCommand: ParsableCommand, Sendable {
   @Option(help: ArgumentHelp("Send to this OTLP receiver, such as http://127.0.0.1:4318.", valueName: "url"))
   var otlp: String?
 
-  @Flag(help: "Move all times so that the longest run ends now. Virtual time begins in the year 2000.")
+  @Flag(help: "Shift all timestamps so that the longest run ends now. Virtual time begins in the year 2000.")
   var shiftToNow = false
 
   @Option(help: "Send only this signal.")
@@ -45,7 +45,7 @@ package struct ExportCommand: ParsableCommand, Sendable {
   @Option(help: ArgumentHelp("Add a header to each request; may be repeated.", valueName: "name=value"))
   var header: [String] = []
 
-  @Option(help: "The encoding of requests. VictoriaMetrics takes only protobuf.")
+  @Option(help: "The encoding of requests. VictoriaMetrics accepts only protobuf.")
   var encoding = Encoding.json
 
   @Option(help: "The compression of requests.")
@@ -54,11 +54,11 @@ package struct ExportCommand: ParsableCommand, Sendable {
   @Option(help: ArgumentHelp("The maximum number of spans or data points in a request.", valueName: "count"))
   var batch = 2_048
 
-  @Option(help: ArgumentHelp("The time limit of one request.", valueName: "time"))
+  @Option(help: ArgumentHelp("The request timeout.", valueName: "time"))
   var timeout = TimeSpan(argument: "10s")!
 
   @Option(
-    help: ArgumentHelp("Repeat a request that fails for a temporary reason for this long.", valueName: "time"))
+    help: ArgumentHelp("How long to retry a request after transient failures.", valueName: "time"))
   var retryFor = TimeSpan(argument: "30s")!
 
   @Flag(help: "Print only errors.")
@@ -67,26 +67,26 @@ package struct ExportCommand: ParsableCommand, Sendable {
   package init() {}
 
   package func validate() throws {
-    guard (csv == nil) != (otlp == nil) else { throw ValidationError("give either --otlp or --csv") }
-    guard csv == nil || directories.count == 1 else { throw ValidationError("--csv is for one sweep or one run") }
+    guard (csv == nil) != (otlp == nil) else { throw ValidationError("expected either --otlp or --csv") }
+    guard csv == nil || directories.count == 1 else { throw ValidationError("--csv accepts only one sweep or one run") }
     guard batch >= TelemetrySource.itemsPerLine else {
-      throw ValidationError("--batch is at least \(TelemetrySource.itemsPerLine)")
+      throw ValidationError("--batch must be at least \(TelemetrySource.itemsPerLine)")
     }
     guard header.allSatisfy({ OTelEnvironment.header($0) != nil }) else {
-      throw ValidationError("--header is name=value")
+      throw ValidationError("--header must be name=value")
     }
     if let otlp, otlp.wholeMatch(of: /https?:\/\/[^\s?#@]+/) == nil || otlp.contains(/\/v1\/(traces|metrics)/) {
       throw ValidationError(
-        "--otlp is a URL such as http://127.0.0.1:4318, without /v1/traces, a query or a password")
+        "--otlp must be a URL such as http://127.0.0.1:4318, without /v1/traces, a query or a password")
     }
   }
 
   package func run() throws { try run(over: nil) }
 
-  /// - Parameter transport: takes the place of curl.
+  /// Runs the export, sending requests through `transport`, or through curl if it is nil.
   package func run(over transport: OTLPExporter.Transport?) throws {
     if let csv {
-      let isRun = (try? RunDirectory.file("summary.json", of: directories[0])) != nil
+      let isRun = (try? StoredRun.file("summary.json", of: directories[0])) != nil
       try isRun ? write(run: directories[0], to: csv) : write(sweep: directories[0], to: csv)
     }
     if let otlp { try send(to: otlp, over: transport) }
@@ -97,9 +97,9 @@ package struct ExportCommand: ParsableCommand, Sendable {
   private func send(to endpoint: String, over transport: OTLPExporter.Transport?) throws {
     var exporter = OTLPExporter(endpoint: endpoint, transport: transport) { Interruption.isRequested }
     exporter.headers = try OTelEnvironment().headers() + header.compactMap(OTelEnvironment.header)
-    (exporter.compresses, exporter.timeout, exporter.retriesFor) = (
-      compression == .gzip, timeout.nanoseconds, retryFor.nanoseconds
-    )
+    exporter.compresses = compression == .gzip
+    exporter.timeout = timeout.nanoseconds
+    exporter.retryTimeout = retryFor.nanoseconds
     exporter.usesProtobuf = encoding == .protobuf
     // All files are read first, so that nothing is sent if one is damaged.
     let signals = only.map { [$0] } ?? OTLPFile.Signal.allCases
@@ -118,21 +118,21 @@ package struct ExportCommand: ParsableCommand, Sendable {
       throw CommandError(.inputOutput, "\(endpoint): the receiver rejected a part of the data")
     }
     guard !quiet, only != .traces else { return }
-    let (from, until) = (
-      (Instant.zero.unixNanoseconds + shift) / 1_000_000, (end + shift + 999_999_999) / 1_000_000_000 * 1_000
-    )
+    let from = (Instant.zero.unixNanoseconds + shift) / 1_000_000
+    let until = (end + shift + 999_999_999) / 1_000_000_000 * 1_000
     let start = Date(timeIntervalSince1970: Double(from) / 1e3).formatted(.iso8601)
     try Terminal.print(
       "Virtual time begins at \(start). In Grafana, open /d/faultline-overview?from=\(from)&to=\(until)\(variables)\n"
     )
   }
 
-  /// Selects the first run on a dashboard, with a window of rates that has several samples. Empty if its files do not say.
+  /// Grafana query parameters that select the first run and a rate window of several samples. Empty if the run's
+  /// files cannot be read.
   private var variables: String {
-    guard let summary = try? RunSummary(json: RunDirectory.file("summary.json", of: directories[0]).bytes),
-      let scenario = try? RunDirectory(path: directories[0]).scenario
+    guard let summary = try? RunSummary(json: StoredRun.file("summary.json", of: directories[0]).bytes),
+      let scenario = try? StoredRun(path: directories[0]).scenario
     else { return "" }
-    let interval = scenario.telemetry.interval ?? scenario.usualSamplingInterval
+    let interval = scenario.telemetry.interval ?? scenario.defaultSamplingInterval
     let window = max(1, Int((3 * interval.seconds).rounded(.up)))
     return
       "&var-scenario=\(summary.scenario)&var-run=\(summary.seed)-\(summary.digest.prefix(8))&var-window=\(window)s"
@@ -150,11 +150,11 @@ package struct ExportCommand: ParsableCommand, Sendable {
     }
     func warn(_ text: String) {
       line.clear()
-      if warnings.insert(text).inserted { Terminal.tell("warning: \(text)\n") }
+      if warnings.insert(text).inserted { Terminal.log("warning: \(text)\n") }
     }
     defer {
       line.clear()
-      if !quiet || accepted < total { Terminal.tell(status + "\n") }
+      if !quiet || accepted < total { Terminal.log(status + "\n") }
     }
     for file in files {
       try file.forEachBatch(size: batch, shift: shift) { batch in
@@ -170,7 +170,7 @@ package struct ExportCommand: ParsableCommand, Sendable {
   // MARK: CSV
 
   private func write(run directory: String, to csv: String) throws {
-    let metrics = try RunDirectory.file(OpenMetricsText.name, of: directory)
+    let metrics = try StoredRun.file(OpenMetricsText.name, of: directory)
     let table = try SeriesCSV.file(metrics.bytes, path: metrics.path)
     try OutputFile.prepare("\(csv)/\(SeriesCSV.name)")
     try OutputFile.write(table, to: "\(csv)/\(SeriesCSV.name)")
@@ -180,12 +180,12 @@ package struct ExportCommand: ParsableCommand, Sendable {
     let results = try ResultSet.open(directory)
     var handles: [String: FileHandle] = [:]
     func partial(_ name: String) -> String { "\(csv)/.\(name).partial" }
-    // The files get their names only after all of them are complete.
+    // Write to temporary files, and rename them only when all are complete.
     defer { for name in handles.keys { try? FileManager.default.removeItem(atPath: partial(name)) } }
     do {
       try ConfinedPath(csv).createDirectory()
     } catch {
-      throw CommandError(.inputOutput, "\(csv): cannot make the directory: \(error)")
+      throw CommandError(.inputOutput, "\(csv): cannot create the directory: \(error)")
     }
     try results.export { name, bytes throws(ResultError) in
       do {

@@ -2,7 +2,7 @@ import ArgumentParser
 import Faultline
 import Foundation
 
-/// The command line of Faultline, for your own programs. This is a whole program:
+/// The Faultline command-line interface, for use with your own node types. A complete executable:
 ///
 /// ```swift
 /// import FaultlineCommand
@@ -11,17 +11,17 @@ import Foundation
 /// await FaultlineTool.main([LeaseLock.self])
 /// ```
 ///
-/// To have the included programs too, call `IncludedPrograms.add()` of the module `FaultlineIncludedPrograms` first.
+/// To also register the included programs, first call `IncludedPrograms.add()` from `FaultlineIncludedPrograms`.
 public enum FaultlineTool {
-  /// Performs the command that the arguments name, and exits with its code.
+  /// Parses the command-line arguments, runs the command, and exits with its exit code.
   ///
   /// - Parameters:
-  ///   - programs: the types of nodes that scenarios can have. The first program is the default.
-  ///   - fast: the same, for types that conform to `FastProgram`.
+  ///   - programs: the node types available to scenarios. The first one is the default.
+  ///   - fast: additional node types that conform to `FastProgram`.
   public static func main(_ programs: [any ScenarioNode.Type] = [], fast: [any FastProgram.Type] = []) async {
-    let refused: [Any] = programs.filter { !$0.addToPrograms() } + fast.filter { !$0.addToPrograms() }
-    if let program = refused.first {
-      Terminal.complain("\(program) has the name of another program; expected another name of the type")
+    let rejected: [Any] = programs.filter { !$0.addToPrograms() } + fast.filter { !$0.addToPrograms() }
+    if let program = rejected.first {
+      Terminal.logError("\(program) has the name of another program; expected a unique type name")
       exit(ExitCode.validationFailure.rawValue)
     }
     await RootCommand.main()

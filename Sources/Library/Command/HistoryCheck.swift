@@ -7,7 +7,7 @@ import FaultlinePrimitives
 import FaultlineWorkloads
 import Foundation
 
-/// What a history file is about.
+/// The model or workload against which a history file is checked.
 enum HistorySubject {
   case store(Linearizability.Model)
   case transactions
@@ -15,7 +15,7 @@ enum HistorySubject {
 
   private static let workloads = AnyWorkload.all.filter { !($0 is Register || $0 is RandomTransactions) }
   private static let transactionNames = ["list-append", "rw-register"]
-  /// The names that Jepsen and Maelstrom have.
+  /// Maps Jepsen and Maelstrom workload names to Faultline's.
   private static let aliases = [
     "mutex": "lock", "fenced-mutex": "fenced-lock", "lin-kv": "kv", "txn-list-append": "list-append",
     "txn-rw-register": "rw-register",
@@ -37,7 +37,7 @@ enum HistorySubject {
     }
   }
 
-  /// nil if several subjects have the operations with which the history begins.
+  /// Infers the subject from the first operations of the history. Returns nil if they are ambiguous.
   init?(guessedFrom reader: HistoryReader) throws(HistoryError) {
     let sample = try reader.sample()
     let signs: KeyValuePairs = [
@@ -52,7 +52,7 @@ enum HistorySubject {
     self.init(named: name)
   }
 
-  /// The first one is the default, except for a workload.
+  /// The guarantees that can be checked. The first is the default, except for a workload.
   var guarantees: [String] {
     switch self {
     case .store: ["linearizable"] + SessionGuarantee.allCases.map(\.rawValue)
@@ -61,7 +61,7 @@ enum HistorySubject {
     }
   }
 
-  var words: String {
+  var description: String {
     switch self {
     case .store: "a store"
     case .transactions: "transactions"
@@ -69,10 +69,10 @@ enum HistorySubject {
     }
   }
 
-  mutating func adjust(total: Int64?, allowsDebts: Bool, isLinearizable: Bool) {
+  mutating func adjust(total: Int64?, allowsNegativeBalances: Bool, isLinearizable: Bool) {
     if case .workload(var bank as Bank) = self {
       bank.total = total
-      bank.allowsDebts = allowsDebts
+      bank.allowsNegativeBalances = allowsNegativeBalances
       self = .workload(bank)
     } else if case .workload(var set as FullSet) = self {
       set.allowsStaleReads = !isLinearizable
@@ -89,7 +89,7 @@ enum HistorySubject {
 /// Reads one history, and checks it.
 struct HistoryCheck {
   struct Result {
-    /// Its detail is the whole text.
+    /// The outcome of the check. Its `detail` holds the complete message.
     let finding: Finding
     let operations: Int
     var proofs: [Proof] = []
@@ -130,10 +130,10 @@ struct HistoryCheck {
     let found = isolation.summary.map { "; the check \($0)" } ?? ""
     var result: Result
     switch isolation.verdict(on: .model(model)) {
-    case .held(let words):
-      result = Result(model.name, .held, "\(model.name) holds: \(words)\(found)", operations: count)
-    case .inconclusive(let doubt):
-      result = Result(model.name, .inconclusive, "\(model.name): \(doubt)\(found)", operations: count)
+    case .passed(let words):
+      result = Result(model.name, .passed, "\(model.name) holds: \(words)\(found)", operations: count)
+    case .inconclusive(let inconclusiveReason):
+      result = Result(model.name, .inconclusive, "\(model.name): \(inconclusiveReason)\(found)", operations: count)
     case .violated(let proofs):
       let text = (["\(model.name) is violated\(found)."] + proofs.map(\.text)).joined(separator: "\n\n")
       result = Result(model.name, .violated, text, operations: count)
@@ -146,14 +146,14 @@ struct HistoryCheck {
   private static func result(of workload: any Workload, _ history: History) -> Result {
     let count = history.operations.count
     switch workload.check(history) {
-    case .held(let words):
-      return Result(workload.name, .held, "no invariant was broken: \(words)", operations: count)
-    case .inconclusive(let doubt): return Result(workload.name, .inconclusive, doubt, operations: count)
+    case .passed(let words):
+      return Result(workload.name, .passed, "no invariant was violated: \(words)", operations: count)
+    case .inconclusive(let inconclusiveReason): return Result(workload.name, .inconclusive, inconclusiveReason, operations: count)
     case .violated(let anomaly):
-      let line = history.origins[anomaly.call.place].endLine
+      let line = history.origins[anomaly.call.position].endLine
       let proof = anomaly.proof(in: history)
       let lines =
-        ["\(anomaly.invariant) was broken in line \(line): \(anomaly.detail)"]
+        ["\(anomaly.invariant) was violated in line \(line): \(anomaly.detail)"]
         + proof.operations.map { "  \($0.text)" }
       var result = Result(workload.name, .violated, lines.joined(separator: "\n"), operations: count)
       result.proofs = [proof]
@@ -165,12 +165,12 @@ struct HistoryCheck {
     let name = guarantee.rawValue
     let count = history.operations.count
     return switch guarantee.check(history) {
-    case .held:
-      Result(name, .held, "\(HumanFormat.count(UInt64(count), "operation")), \(name) held", operations: count)
+    case .passed:
+      Result(name, .passed, "\(HumanFormat.count(UInt64(count), "operation")), \(name) holds", operations: count)
     case .violated(let sentence): Result(name, .violated, sentence, operations: count)
     case .unchecked:
       Result(
-        name, .inconclusive, "not checked: \(guarantee.need), or no answer carries a log index", operations: count)
+        name, .inconclusive, "not checked: \(guarantee.uncheckedReason), or no response carries a log index", operations: count)
     }
   }
 
@@ -179,7 +179,7 @@ struct HistoryCheck {
       Result("linearizable", outcome, detail, operations: history.operations.count)
     }
     guard Linearizability.canFail(history) else {
-      return found(.inconclusive, "not checked: \(Self.lacking(history))")
+      return found(.inconclusive, "not checked: \(Self.reasonToSkip(history))")
     }
     let verdict = Linearizability(model, budget: budget).check(history) { checked in
       progress(checked * 100 / history.operations.count)
@@ -187,13 +187,13 @@ struct HistoryCheck {
     }
     switch verdict {
     case .linearizable:
-      let checked = Linearizability.objects(of: history).reduce(0) { $0 + $1.places.count }
-      let weak = history.operations.count { $0.promise != .linearizable }
+      let checked = Linearizability.objects(of: history).reduce(0) { $0 + $1.positions.count }
+      let weak = history.operations.count { $0.consistency != .linearizable }
       let reads = HumanFormat.count(
-        UInt64(weak), one: "read that promises less was", many: "reads that promise less were")
-      let left = weak == 0 ? "" : "; \(reads) left out"
+        UInt64(weak), one: "weaker read was", many: "weaker reads were")
+      let left = weak == 0 ? "" : "; \(reads) skipped"
       return found(
-        .held, "the history is linearizable: \(HumanFormat.count(UInt64(checked), "operation")) checked\(left)")
+        .passed, "the history is linearizable: \(HumanFormat.count(UInt64(checked), "operation")) checked\(left)")
     case .violated(let explanation):
       var result = found(.violated, "not linearizable: \(explanation.text)")
       result.explanation = explanation
@@ -204,24 +204,25 @@ struct HistoryCheck {
       let object = key == 0 ? "" : " at key \(history.text(key))"
       return found(
         .inconclusive,
-        "the linearizability check used up its budget of \(budget) steps\(object); --budget allows more")
+        "the linearizability check exhausted its budget of \(budget) steps\(object); increase --budget")
     }
   }
 
-  /// The reason why no answer in this history can be wrong, so that there is nothing to check.
-  private static func lacking(_ history: History) -> String {
+  /// Explains why no response in this history can be wrong, which leaves nothing to check.
+  private static func reasonToSkip(_ history: History) -> String {
     let answers = history.operations.filter { $0.function == .read || $0.function == .cas }
-    guard !history.operations.isEmpty else { return "the history has no operation of a client" }
-    guard !answers.isEmpty else { return "the history has no read, so that no answer can be wrong" }
+    guard !history.operations.isEmpty else { return "the history has no client operations" }
+    guard !answers.isEmpty else { return "the history has no read, so no response can be wrong" }
     guard Linearizability.isWritten(history) else {
-      return "nothing was written, and every read of an empty object is alike"
+      return "nothing was written, so every read returns the same value"
     }
     return answers.contains { $0.outcome == .ok }
-      ? "every read promises less than to be linearizable" : "no read has succeeded, so that no answer can be wrong"
+      ? "every read has a guarantee weaker than linearizability" : "no read succeeded, so no response can be wrong"
   }
 }
 
-/// The bytes of a file, a pipe or standard input, as text: without gzip and Jepsen's binary forms. They are valid as long as the object exists.
+/// The text of a history from a file, a pipe or standard input, after decoding gzip and Jepsen's binary formats.
+/// `bytes` is valid for the lifetime of the object.
 final class HistoryFile {
   struct Unreadable: Error {
     let code: ExitCode
@@ -275,6 +276,6 @@ final class HistoryFile {
 
   private func free() { if isMapped { munmap(memory.baseAddress, memory.count) } else { memory.deallocate() } }
 
-  /// Tells the kernel that the pages before this offset will hardly be read again. A history can be larger than the memory.
+  /// Lets the kernel evict the mapped pages before `offset`, because a history can be larger than RAM.
   func release(upTo offset: Int) { if isMapped { madvise(memory.baseAddress, offset & ~0xFFFF, MADV_DONTNEED) } }
 }

@@ -10,31 +10,35 @@ import FaultlineSystem
 import FaultlineWorld
 import Foundation
 
-/// Turns the failures of a hunt into findings, and says what the hunt has covered.
+/// Turns the failures of a hunt into findings, and reports the hunt's coverage.
 struct HuntReport {
-  private struct Finding {
+  private struct ShrunkFailure {
     var runs: Int
     let first: Int
     let result: RunResult
     let isMinimal: Bool
 
-    /// Failures have one cause if they have the same symptom, and need the same kinds of faults.
+    /// The deduplication key: the symptom and the kinds of faults required.
     var cause: [String] {
       [result.symptom ?? ""] + Set(result.scenario.faults.flatMap(\.actions).map(\.kind)).sorted()
     }
   }
 
-  /// So many ways to fail are shrunk.
-  private static let most = 8
+  /// The maximum number of distinct failures to shrink.
+  private static let maxShrunkFailures = 8
 
-  private let hunt: Hunt
+  private let hunt: HuntState
   private let directory: String
   private let jobs: Int
   private let shrinking: Nanoseconds
   private let rows: [(number: Int, row: TrialLog.Row)]
 
-  init(_ hunt: Hunt, in directory: String, jobs: Int, shrinking: Nanoseconds) {
-    (self.hunt, self.directory, self.jobs, self.shrinking, rows) = (hunt, directory, jobs, shrinking, hunt.rows)
+  init(_ hunt: HuntState, in directory: String, jobs: Int, shrinking: Nanoseconds) {
+    self.hunt = hunt
+    self.directory = directory
+    self.jobs = jobs
+    self.shrinking = shrinking
+    rows = hunt.rows
   }
 
   /// Prints the report, writes the files of the findings, and returns the verdict of the hunt.
@@ -42,72 +46,73 @@ struct HuntReport {
     let verdicts = Dictionary(rows.map { ($0.row.verdict, 1) }, uniquingKeysWith: +)
     let counts = rows.isEmpty ? "" : ": " + verdicts.inWords.map(\.words).joined(separator: ", ")
     try Terminal.print(
-      "\(hunt.calm.scenario.name), \(HumanFormat.count(UInt64(rows.count), "run"))\(counts).\n\(coverage)\(try functions())\(try usualDoubt())"
+      "\(hunt.baseline.scenario.name), \(HumanFormat.count(UInt64(rows.count), "run"))\(counts).\n\(coverage)\(try functions())\(try mostFrequentInconclusiveReason())"
     )
     var cases = Interruption.isRequested ? [] : try findings()
     guard !Interruption.isRequested else {
-      Terminal.tell("With --runs 0, the command only shrinks what was found.\n")
+      Terminal.log("Use --runs 0 to shrink the failures found so far.\n")
       return .inconclusive
     }
-    let doubts = hunt.isFutile ? [] : doubts(verdicts)
-    for doubt in doubts { try Terminal.print("\n? \(doubt)\n") }
+    let inconclusiveReasons = hunt.failsBeforeFaults ? [] : inconclusiveReasons(verdicts)
+    for inconclusiveReason in inconclusiveReasons { try Terminal.print("\n? \(inconclusiveReason)\n") }
     if cases.isEmpty {
-      if doubts.isEmpty { try Terminal.print("\nNothing was found.\n") }
-      cases = [JUnitXML.Case(hunt.calm.summary(), attachment: nil)]
-      (cases[0].verdict, cases[0].sentence) = (.pass, "")
+      if inconclusiveReasons.isEmpty { try Terminal.print("\nNothing was found.\n") }
+      cases = [JUnitXML.Case(hunt.baseline.summary(), attachment: nil)]
+      cases[0].verdict = .pass
+      cases[0].sentence = ""
     }
     if let junit {
       var xml = JUnitXML()
-      xml.suite(scenario: hunt.calm.scenario.name, settings: "", cases: cases)
-      xml.suite(doubts: doubts)
+      xml.suite(scenario: hunt.baseline.scenario.name, settings: "", cases: cases)
+      xml.suite(inconclusiveReasons: inconclusiveReasons)
       try OutputFile.write(xml.text.utf8, to: junit)
     }
-    return min(cases.map(\.verdict).min() ?? .pass, doubts.isEmpty ? .pass : .inconclusive)
+    return min(cases.map(\.verdict).min() ?? .pass, inconclusiveReasons.isEmpty ? .pass : .inconclusive)
   }
 
   // MARK: Coverage
 
   private var coverage: String {
-    guard !hunt.isFutile else { return "" }
-    var seen = Set(hunt.calmBehaviors)
-    let news = rows.map { _, row in (row.lesson?.behaviors ?? []).count { seen.insert($0).inserted } }
-    let late = news.suffix(rows.count / 2).reduce(0, +)
+    guard !hunt.failsBeforeFaults else { return "" }
+    var seen = Set(hunt.baselineBehaviors)
+    let newCounts = rows.map { _, row in (row.feedback?.behaviors ?? []).count { seen.insert($0).inserted } }
+    let late = newCounts.suffix(rows.count / 2).reduce(0, +)
     // A server calls thousands of functions without any fault, and these say nothing about the search.
     let outlook =
-      rows.count < 100 || late * 100 > news.reduce(0, +)
-      ? "More time is likely to show more."
-      : "More time is unlikely to show many more; another workload or further actions may."
+      rows.count < 100 || late * 100 > newCounts.reduce(0, +)
+      ? "A longer hunt is likely to find more."
+      : "A longer hunt is unlikely to find many more; try another workload or more actions."
     var text =
-      "\(HumanFormat.count(UInt64(seen.count), "behavior")), \(hunt.calmBehaviors.count) of them without faults, "
+      "\(HumanFormat.count(UInt64(seen.count), "behavior")), \(hunt.baselineBehaviors.count) of them without faults, "
     text += "and \(late) new in the second half of the runs. \(outlook)\n"
-    if hunt.calm.recovery != nil { text += effects }
+    if hunt.baseline.recovery != nil { text += effects }
     let missed = hunt.marks.filter { !$0.value && !MarkCount.isProperty($0.key) }.keys.sorted()
-    // Most of the rare events that all programs have are about simulated disks and links.
-    if !missed.isEmpty, !hunt.calm.scenario.cluster.program.kind.usesRealProcesses {
-      text += "Never met: \(missed.joined(separator: ", ")).\n"
+    // Most built-in rare events concern simulated disks and links.
+    if !missed.isEmpty, !hunt.baseline.scenario.cluster.program.kind.usesRealProcesses {
+      text += "Never reached: \(missed.joined(separator: ", ")).\n"
     }
     return text
   }
 
-  private var failovers: Int { rows.reduce(0) { $0 + ($1.row.lesson?.failovers ?? 0) } }
+  private var failovers: Int { rows.reduce(0) { $0 + ($1.row.feedback?.failovers ?? 0) } }
 
-  /// What the faults have done to real programs.
+  /// A sentence that summarizes the effects of the faults on real programs.
   private var effects: String {
-    let effective = rows.count { $0.row.lesson?.hadFault == true }
-    let restarts = rows.reduce(0) { $0 + ($1.row.lesson?.restarts ?? 0) }
+    let effective = rows.count { $0.row.feedback?.hadFault == true }
+    let restarts = rows.reduce(0) { $0 + ($1.row.feedback?.restarts ?? 0) }
     var counts = [HumanFormat.count(UInt64(restarts), "automatic restart")]
-    if hunt.calm.scenario.cluster.program.settings.findsLeader {
+    if hunt.baseline.scenario.cluster.program.settings.findsLeader {
       counts.insert(HumanFormat.count(UInt64(failovers), "failover"), at: 0)
     }
     return "Faults had an effect in \(HumanFormat.count(UInt64(effective), "run")), with \(counts.listed).\n"
   }
 
-  /// Writes the list of the functions that no run has called, and returns a sentence about it.
+  /// Writes the uncalled functions to `unreached.txt`, and returns a summary of function coverage.
   private func functions() throws -> String {
     var counts = [String]()
     var lines = ""
-    let seen = Set(hunt.calmBehaviors + rows.flatMap { $0.row.lesson?.behaviors ?? [] })
-    for file in hunt.calm.files.distinct {
+    let seen = Set(hunt.baselineBehaviors + rows.flatMap { $0.row.feedback?.behaviors ?? [] })
+    for file in hunt.baseline.files.distinct {
       let missed = file.functions.filter { !seen.contains(ProgramFile.behavior(of: $0)) }
       let called = file.functions.count - missed.count
       guard called > 0 else { continue }
@@ -117,63 +122,63 @@ struct HuntReport {
       lines += missed.sorted().map { "\(file.name) \($0)\n" }.joined()
     }
     guard !counts.isEmpty else {
-      return hunt.calm.startedFiles == nil || !hunt.corpus.isGuided
-        ? "" : "Functions were not counted: that needs machine code with symbols.\n"
+      return hunt.baseline.startedFiles == nil || !hunt.corpus.isGuided
+        ? "" : "No function coverage: it requires machine code with symbols.\n"
     }
     try OutputFile.write(lines.utf8, to: "\(directory)/unreached.txt")
     return
-      "Functions that were called: \(counts.listed).\(lines.isEmpty ? "" : " \(directory)/unreached.txt has the others.")\n"
+      "Functions called: \(counts.listed).\(lines.isEmpty ? "" : " \(directory)/unreached.txt lists the others.")\n"
   }
 
-  /// Writes the scenario of a run with the most frequent reason to be inconclusive, and returns some lines about it.
-  private func usualDoubt() throws -> String {
+  /// Writes an example scenario for the most frequent inconclusive reason, and returns a description of it.
+  private func mostFrequentInconclusiveReason() throws -> String {
     let groups = rows.map(\.row).filter { $0.verdict == .inconclusive }.grouped(by: \.fingerprint).map(\.elements)
-    guard let row = groups.max(by: { $0.count < $1.count })?.first, let trial = row.unjudged else { return "" }
+    guard let row = groups.max(by: { $0.count < $1.count })?.first, let trial = row.inconclusiveTrial else { return "" }
     let command = try write(
       hunt.corpus.points[trial.point].scenario(of: trial), as: "inconclusive", comment: row.sentence)
-    return "The most frequent reason for an inconclusive run is like this one: \(row.sentence).\n  \(command)\n"
+    return "Example of the most frequent inconclusive result: \(row.sentence).\n  \(command)\n"
   }
 
-  private func doubts(_ verdicts: [Verdict: Int]) -> [String] {
+  private func inconclusiveReasons(_ verdicts: [Verdict: Int]) -> [String] {
     let missed = hunt.marks.filter { !$0.value && MarkCount.isProperty($0.key) }.keys.sorted()
-    let isJudged = (verdicts[.inconclusive] ?? 0) * 2 < rows.count || hunt.calm.verdict == .violation
-    let judged = Set(rows.filter { $0.row.verdict != .inconclusive }.map(\.row.lesson?.point))
-    let unjudged = hunt.corpus.points.enumerated().filter { !judged.contains($0.offset) }.map(\.element.settings)
-    var doubts = missed.map { "No run has reached “\($0)”." }
+    let isConclusive = (verdicts[.inconclusive] ?? 0) * 2 < rows.count || hunt.baseline.verdict == .violation
+    let conclusivePoints = Set(rows.filter { $0.row.verdict != .inconclusive }.map(\.row.feedback?.point))
+    let inconclusiveSettings = hunt.corpus.points.enumerated().filter { !conclusivePoints.contains($0.offset) }.map(\.element.settings)
+    var inconclusiveReasons = missed.map { "No run reached “\($0)”." }
     if hunt.openFailures > 0 {
-      doubts.append("Failures of an earlier version have not been repeated yet: \(hunt.openFailures).")
+      inconclusiveReasons.append("Failures of an earlier version have not been rerun yet: \(hunt.openFailures).")
     }
-    if verdicts[.violation] != nil, starts.isEmpty {
-      doubts.append("The faults of the failed runs are missing; use --again.")
+    if verdicts[.violation] != nil, shrinkCandidates.isEmpty {
+      inconclusiveReasons.append("The faults of the failed runs are missing; use --again.")
     }
-    let unsettled = rows.filter { $0.row.lesson?.mayHideFailure == true }
+    let unsettled = rows.filter { $0.row.feedback?.mayHideFailure == true }
     if let (number, row) = unsettled.first {
-      doubts.append(
+      inconclusiveReasons.append(
         "\(HumanFormat.count(UInt64(unsettled.count), "run")) may hide a failure, such as run \(number): \(row.sentence)."
       )
     }
     if failovers == 0, hunt.corpus.points.contains(where: \.expectsFailover) {
-      doubts.append(
-        "No other node has ever become the leader, so no failover was tested. Use a longer `duration` or shorter election "
+      inconclusiveReasons.append(
+        "The leader never changed, so no failover was tested. Use a longer `duration` or shorter election "
           + "timeouts. If the system has no automatic failover, set `settle: {skip: [failover]}`.")
     }
-    guard isJudged else { return doubts + ["Too few runs could be judged."] }
-    if !rows.contains(where: { $0.row.lesson?.hadFault == true }) {
-      doubts.append("No fault has had an effect in any run.")
+    guard isConclusive else { return inconclusiveReasons + ["Too few runs were conclusive."] }
+    if !rows.contains(where: { $0.row.feedback?.hadFault == true }) {
+      inconclusiveReasons.append("No fault had an effect in any run.")
     }
-    return doubts + unjudged.filter { !$0.isEmpty }.map { "No run with \($0) was judged." }
+    return inconclusiveReasons + inconclusiveSettings.filter { !$0.isEmpty }.map { "No run with \($0) was conclusive." }
   }
 
   // MARK: Findings
 
-  /// For each way to fail, the run with the fewest faults. Each symptom comes once before any comes again.
-  private var starts: [(number: Int, runs: Int, scenario: Scenario)] {
+  /// The runs to shrink: for each fingerprint, the one with the fewest faults. Ordered round-robin by symptom.
+  private var shrinkCandidates: [(number: Int, runs: Int, scenario: Scenario)] {
     let groups = rows.filter { $0.row.verdict == .violation }.grouped(by: \.row.fingerprint).map(\.elements)
     let ranked = groups.grouped(by: \.[0].row.cause).flatMap { $0.elements.enumerated() }.sorted {
       $0.offset < $1.offset
     }
-    let calm = hunt.calm.verdict == .violation ? [(number: 0, runs: 1, scenario: hunt.calm.scenario)] : []
-    return calm
+    let baseline = hunt.baseline.verdict == .violation ? [(number: 0, runs: 1, scenario: hunt.baseline.scenario)] : []
+    return baseline
       + ranked.compactMap { _, group in
         let trial = group.compactMap(\.row.failed).min { $0.faultCount < $1.faultCount }
         return trial.map { (group[0].number, group.count, hunt.corpus.points[$0.point].scenario(of: $0)) }
@@ -181,17 +186,17 @@ struct HuntReport {
   }
 
   private func findings() throws -> [JUnitXML.Case] {
-    let starts = starts
-    var findings: [Finding] = []
+    let shrinkCandidates = shrinkCandidates
+    var findings: [ShrunkFailure] = []
     var cases: [JUnitXML.Case] = []
-    for (number, runs, scenario) in starts.prefix(Self.most) {
+    for (number, runs, scenario) in shrinkCandidates.prefix(Self.maxShrunkFailures) {
       let shrunk = shrunk(scenario, number)
       guard !Interruption.isRequested else { return [] }
       guard let shrunk else {
-        cases.append(try unrepeated(scenario, number))
+        cases.append(try reportUnreproduced(scenario, number))
         continue
       }
-      let finding = Finding(runs: runs, first: number, result: shrunk.best, isMinimal: shrunk.isMinimal)
+      let finding = ShrunkFailure(runs: runs, first: number, result: shrunk.best, isMinimal: shrunk.isMinimal)
       if let same = findings.firstIndex(where: { $0.cause == finding.cause }) {
         findings[same].runs += runs
       } else {
@@ -200,21 +205,21 @@ struct HuntReport {
     }
     try removeOldFindings()
     cases += try findings.enumerated().map { try keep($1, as: "finding-\($0 + 1)") }
-    guard starts.count > Self.most else { return cases }
+    guard shrinkCandidates.count > Self.maxShrunkFailures else { return cases }
     try Terminal.print(
-      "\n\(starts.count - Self.most) more ways to fail were not shrunk. Mend these first, and hunt again.\n")
+      "\n\(shrinkCandidates.count - Self.maxShrunkFailures) more distinct failures were not shrunk. Fix those above, then hunt again.\n")
     return cases
   }
 
-  /// nil if the run does not fail again.
+  /// Shrinks a failing scenario. Returns nil if the failure does not reproduce.
   private func shrunk(_ scenario: Scenario, _ number: Int) -> Shrinker? {
     let start = ContinuousClock.now
     let line = StatusLine(isOn: true, logs: true)
     defer { line.clear() }
     var shrinker = Shrinker(
-      scenario, seed: scenario.seed, jobs: jobs, goesOn: { [shrinking] in start.elapsed < shrinking },
+      scenario, seed: scenario.seed, jobs: jobs, shouldContinue: { [shrinking] in start.elapsed < shrinking },
       isInterrupted: { Interruption.isRequested },
-      tell: {
+      onProgress: {
         line.show(
           "Shrinking run \(number): \(HumanFormat.count(UInt64($0.size.faults), "fault")) and \(HumanFormat.count(UInt64($0.size.operations), "operation")) left"
         )
@@ -230,34 +235,34 @@ struct HuntReport {
     }
   }
 
-  /// Returns the command that runs the file.
+  /// Writes a scenario file and returns the command that runs it.
   private func write(_ scenario: Scenario, as name: String, comment: String) throws -> String {
     let text = ScenarioWriter.brief(scenario, comments: [comment.replacing("\u{A0}", with: " ")], in: directory)
     try OutputFile.write(text.utf8, to: "\(directory)/\(name).yaml", what: "scenario")
     return Invocation.command(["run", "\(directory)/\(name).yaml"])
   }
 
-  private func keep(_ finding: Finding, as name: String) throws -> JUnitXML.Case {
+  private func keep(_ finding: ShrunkFailure, as name: String) throws -> JUnitXML.Case {
     let scenario = finding.result.scenario
-    let result = try Run(scenario).perform(isDrawn: true).diagnosed()
+    let result = try Run(scenario).perform(rendersReport: true).diagnosed()
     let sentence = "\(scenario.name) \(result.sentence)"
     let command = try write(scenario, as: name, comment: sentence)
     let summary = result.summary(version: Version.current, replay: command)
     let files = try RunStore(root: "\(directory)/\(name)").keep(
-      result, summary, draws: result.events <= Run.mostDrawnEvents)
+      result, summary, rendersReport: result.events <= Run.maxRenderedEvents)
     let origin =
       finding.first == 0
       ? "without any fault" : "\(HumanFormat.count(UInt64(finding.runs), "run")), first in run \(finding.first)"
-    var lines = Self.lines(about: scenario.faults) + [command, DrawnRun.attachment(in: files)]
+    var lines = Self.lines(about: scenario.faults) + [command, HTMLReportFile.attachment(in: files)]
     if !finding.isMinimal {
       lines.append(
-        "Its time for shrinking has run out. To go on: \(Invocation.command(["shrink", "\(directory)/\(name).yaml"]))")
+        "Shrinking timed out. To continue: \(Invocation.command(["shrink", "\(directory)/\(name).yaml"]))")
     }
     try Terminal.print("\n✗ \(sentence) (\(origin)).\n" + lines.map { "  \($0)\n" }.joined())
-    return JUnitXML.Case(summary, attachment: DrawnRun.attachment(in: files))
+    return JUnitXML.Case(summary, attachment: HTMLReportFile.attachment(in: files))
   }
 
-  /// A finding whose time for shrinking has run out can have 200 faults. The last ones are nearest to the failure.
+  /// Describes the last 12 faults, which are closest to the failure. If shrinking timed out, there can be 200.
   private static func lines(about faults: [PlannedFault]) -> [String] {
     let last = faults.suffix(12).map(line)
     let hidden = UInt64(faults.count - last.count)
@@ -269,8 +274,8 @@ struct HuntReport {
     return "↯ \(fault.name), for \(HumanFormat.duration((until - at).count))"
   }
 
-  private func unrepeated(_ scenario: Scenario, _ number: Int) throws -> JUnitXML.Case {
-    let sentence = "Run \(number) has failed, but not when it was repeated."
+  private func reportUnreproduced(_ scenario: Scenario, _ number: Int) throws -> JUnitXML.Case {
+    let sentence = "Run \(number) failed, but the failure did not reproduce."
     let command = try write(scenario, as: "unrepeated-\(number)", comment: sentence) + " --twice"
     try Terminal.print("\n✗ \(sentence)\n  \(command)\n")
     return JUnitXML.Case(

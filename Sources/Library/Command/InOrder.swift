@@ -1,5 +1,5 @@
-/// Calls `work` for the numbers below `count` on up to `jobs` threads, and `take` with each number and its result, in
-/// order. An error of `take` ends it.
+/// Calls `work` for each index in `0..<count` on up to `jobs` threads, and passes the results to `take` in index
+/// order. Stops if `take` throws.
 func inOrder<Output: Sendable>(
   count: Int, jobs: Int, _ work: @Sendable @escaping (Int) -> Output, take: (Int, Output) throws -> Void
 ) async throws {
@@ -11,9 +11,11 @@ func inOrder<Output: Sendable>(
   }
 }
 
-/// The same for work that depends on earlier results.
+/// Runs `work` concurrently on inputs that may depend on earlier results, and passes the results to `take` in
+/// order.
 ///
-/// - Parameter next: returns nil if there is no work until another result was taken. If none is left to take, that is the end.
+/// - Parameter next: returns the next input, or nil to wait for another result. If none is pending, nil ends the
+///   loop.
 func inOrder<Input: Sendable, Output: Sendable>(
   jobs: Int, next: () -> Input?, _ work: @Sendable @escaping (Input) -> Output, take: (Output) throws -> Void
 ) async throws {

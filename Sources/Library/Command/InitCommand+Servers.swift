@@ -4,16 +4,16 @@ import FaultlineSystem
 
 extension InitCommand {
   private static let checks = """
-    # As it is, this checks that nothing crashes, that no assertion breaks, and that health checks recover.
-    # To check the answers too, remove the first # of the lines with `client` and `workload`.
-    # Ready clients: etcd, http, mariadb, mongodb, mysql, nats, postgres, redis and zookeeper.
+    # By default, this checks that nothing crashes, that no assertion fails, and that health checks recover.
+    # To check responses too, uncomment the `client` and `workload` lines.
+    # Built-in clients: etcd, http, mariadb, mongodb, mysql, nats, postgres, redis and zookeeper.
     """
   private static let rest = """
     # workload: {type: register, clients: 3, keys: 3, think: 100ms}
     # Your own tests can be the workload instead: {type: test, clients: 1, think: 1s}, with the client {test: {command: pytest /scenario}}
     # `hunt` chooses its own faults. A server that keeps its data only in memory needs this line:
     # hunt: {without: [crash, power]}
-    # `run` injects those of this line:
+    # `run` injects the faults listed here:
     # faults: [{at: 2s, for: 3s, crash: random}]
 
     """
@@ -23,8 +23,8 @@ extension InitCommand {
       return """
         faultline: 1
         name: \(name)
-        compose: \(Spelling.quoted(relativePath(compose, from: directory)))
-        # Other images, by the name of a service or of its image:
+        compose: \(CanonicalYAML.quoted(relativePath(compose, from: directory)))
+        # Image overrides, keyed by service name or image name:
         # images: {app: ./app.tar}
         \(Self.checks)
         # client: {ready: http, servers: [app], options: {port: 8000, path: /keys/}}
@@ -43,8 +43,8 @@ extension InitCommand {
         nodes: \(nodes)
         program: server
         server:
-          # ${name} and ${number} stand for the node, and ${peers|%name:7000} for a list of all nodes.
-          # Each node has a disk of its own, and can read the directory of this file as /scenario.
+          # ${name} and ${number} identify the node, and ${peers|%name:7000} expands to a list of all nodes.
+          # Each node has its own disk, and can read the directory of this file as /scenario.
           \(try programKeys().joined(separator: "\n    "))
           # The run begins when each node listens on a port.
           ready: {any_port_or: 20s}
@@ -56,23 +56,23 @@ extension InitCommand {
   }
 
   private func programKeys() throws -> [String] {
-    func line(_ words: [String]) -> [String] {
-      words.isEmpty ? [] : ["command: \(Spelling.list(words.map(Spelling.quoted)))"]
+    func line(_ arguments: [String]) -> [String] {
+      arguments.isEmpty ? [] : ["command: \(CanonicalYAML.list(arguments.map(CanonicalYAML.quoted)))"]
     }
-    if let source = image.map({ CommandWords.exists($0) ? absolutePath($0, in: "") : imageSource($0, in: "") }) {
+    if let source = image.map({ CommandResolver.exists($0) ? absolutePath($0, in: "") : imageSource($0, in: "") }) {
       do { _ = try ContainerImage.at(source) } catch { throw CommandError(.missingTool, "\(error)") }
       let name = source.hasPrefix("/") ? "./" + relativePath(source, from: directory) : source
-      return ["image: \(Spelling.quoted(name))", "# environment: {NAME: value}"] + line(command)
+      return ["image: \(CanonicalYAML.quoted(name))", "# environment: {NAME: value}"] + line(command)
     }
-    var words = command
+    var arguments = command
     var mounts = [String]()
     for (index, word) in command.enumerated() where !word.isEmpty && (index > 0 || word.contains("/")) {
-      // A directory is probably that of the data, which has to be on the node's disk.
-      guard case let path = absolutePath(word, in: ""), CommandWords.exists(path), !CommandWords.exists(path + "/.")
+      // A directory argument is probably the data directory, which must be on the node's disk.
+      guard case let path = absolutePath(word, in: ""), CommandResolver.exists(path), !CommandResolver.exists(path + "/.")
       else { continue }
-      words[index] = path.isWithin(directory) ? "/scenario/" + relativePath(path, from: directory) : path
-      if !path.isWithin(directory), MachineImage.canMount(at: path) { mounts.append(Spelling.quoted(path)) }
+      arguments[index] = path.isWithin(directory) ? "/scenario/" + relativePath(path, from: directory) : path
+      if !path.isWithin(directory), MachineImage.canMount(at: path) { mounts.append(CanonicalYAML.quoted(path)) }
     }
-    return line(words) + (mounts.isEmpty ? [] : ["mounts: \(Spelling.list(mounts))"])
+    return line(arguments) + (mounts.isEmpty ? [] : ["mounts: \(CanonicalYAML.list(mounts))"])
   }
 }

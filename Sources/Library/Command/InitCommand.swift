@@ -6,11 +6,11 @@ import FaultlineScenarios
 import FaultlineSystem
 import Foundation
 
-/// `faultline init`: writes a first scenario for a program of the user's.
+/// `faultline init`: generates a starter scenario for the user's program.
 struct InitCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "init",
-    abstract: "Write a first scenario for a server, an image, a Compose file or a program of your own.",
+    abstract: "Generate a starter scenario for a server, an image, a Compose file or a program of your own.",
     discussion: """
       faultline init redis.yaml -- redis-server --protected-mode no
       faultline init redis.yaml --image redis:7
@@ -29,7 +29,7 @@ struct InitCommand: ParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "For a node of Maelstrom, what clients do: \(workloads.joined(separator: ", ")).", valueName: "type"))
+      "The client workload for a Maelstrom node: \(workloads.joined(separator: ", ")).", valueName: "type"))
   var workload: String?
 
   @Option(help: "A container image: a reference or a path.")
@@ -39,7 +39,7 @@ struct InitCommand: ParsableCommand {
   var compose: String?
 
   @Option(
-    name: .customLong("nodes"), help: ArgumentHelp("The default is 1, or 3 with --workload.", valueName: "number"))
+    name: .customLong("nodes"), help: ArgumentHelp("Node count. The default is 1, or 3 with --workload.", valueName: "number"))
   var count: Int?
 
   var nodes: Int { count ?? (workload == nil ? 1 : 3) }
@@ -53,7 +53,7 @@ struct InitCommand: ParsableCommand {
       throw ValidationError("expected at most one of --workload, --image and --compose")
     }
     guard compose == nil || command.isEmpty && count == nil else {
-      throw ValidationError("a Compose file has its own nodes and commands; expected neither beside --compose")
+      throw ValidationError("a Compose file has its own nodes and commands; expected neither with --compose")
     }
     workload = Self.clients.compactMap { $0.aliases[workload ?? ""] }.first ?? workload
     if let workload, !Self.workloads.contains(workload) {
@@ -71,19 +71,19 @@ struct InitCommand: ParsableCommand {
 
   func run() throws {
     guard !FileManager.default.fileExists(atPath: path) else {
-      throw CommandError(.badInput, "\(path) exists already; remove it or choose another name")
+      throw CommandError(.badInput, "\(path) already exists; remove it or choose another name")
     }
-    guard command.isEmpty || image != nil || CommandWords.resolve(command, in: "") != nil else {
+    guard command.isEmpty || image != nil || CommandResolver.resolve(command, in: "") != nil else {
       throw CommandError(.badInput, "there is no program '\(command[0])'; expected an executable file")
     }
     let text = try workload.map(scenario) ?? serverScenario()
-    // The reader has the last word on what is valid.
+    // Validate the scenario before writing it.
     _ = try ScenarioReader.read(text: text, file: path)
-    try OutputFile.write(text.utf8, to: path, makesDirectory: true)
+    try OutputFile.write(text.utf8, to: path, createsDirectory: true)
     try Terminal.print("Wrote \(path). Run it with: \(Invocation.command(["run", path]))\n")
     guard workload == nil else { return }
     try Terminal.print(
-      "Then search for failures with: \(Invocation.command(["hunt", path, "--for", "1m"]))\nThe comments in the file say how to check more.\n"
+      "Then search for failures with: \(Invocation.command(["hunt", path, "--for", "1m"]))\nThe comments in the file explain how to add checks.\n"
     )
   }
 
@@ -96,9 +96,9 @@ struct InitCommand: ParsableCommand {
   }
 
   private func scenario(_ workload: String) -> String {
-    var words = command.map { Self.relative($0, to: directory) }
-    // A program without a slash would be looked for in the PATH.
-    if words[0] != command[0] || command[0].contains("/"), !words[0].contains("/") { words[0] = "./\(words[0])" }
+    var arguments = command.map { Self.relative($0, to: directory) }
+    // A program name without a slash would be looked up in PATH.
+    if arguments[0] != command[0] || command[0].contains("/"), !arguments[0].contains("/") { arguments[0] = "./\(arguments[0])" }
     return """
       faultline: 1
       name: \(name)
@@ -106,11 +106,11 @@ struct InitCommand: ParsableCommand {
       cluster:
         nodes: \(nodes)
         # Paths are relative to the directory of this file.
-        program: {command: \(Spelling.list(words.map(Spelling.quoted)))}
+        program: {command: \(CanonicalYAML.list(arguments.map(CanonicalYAML.quoted)))}
       workload: {type: \(workload), clients: \(nodes), rate: 20/s, stop: 20s}
       faults:
       \(faults)
-        # To inject a power failure, a partition or a clock jump, remove the first # of a line:
+        # To inject a power loss, a partition or a clock jump, uncomment a line:
         # - {at: 12s, for: 2s, power: random}
         # - {at: 12s, for: 5s, partition: halves}
         # - {at: 12s, clock: {nodes: random, step: 10s}}
@@ -123,11 +123,11 @@ struct InitCommand: ParsableCommand {
     switch workload {
     case "broadcast", "g-set", "g-counter", "pn-counter":
       "  # A partition separates the cluster into two halves for five seconds.\n  - {at: 5s, for: 5s, partition: halves}\n"
-        + "  # To crash a node during a partition, remove the first # of both lines:\n"
+        + "  # To crash a node during a partition, uncomment both lines:\n"
         + "  # - {at: 12s, for: 5s, partition: {isolate: n1}}\n  # - {at: 14s, for: 1s, crash: n1}"
     // These nodes may have no reason to talk to each other, and then a partition would have no effect.
     default:
-      VirtualMachine.obstacle == nil
+      VirtualMachine.unavailableReason == nil
         ? "  # One random node is paused for two seconds.\n  - {at: 5s, for: 2s, pause: random}"
         : "  # One random node crashes, and starts again after two seconds.\n  - {at: 5s, for: 2s, crash: random}"
     }
@@ -142,7 +142,7 @@ struct InitCommand: ParsableCommand {
     }
   }
 
-  /// The path of an existing file as seen from a directory; any other word is unchanged.
+  /// Returns `word` relative to `directory` if it is the relative path of an existing file; otherwise unchanged.
   private static func relative(_ word: String, to directory: String) -> String {
     guard !word.isEmpty, !word.hasPrefix("/"), FileManager.default.fileExists(atPath: word) else { return word }
     return relativePath(word, from: directory)

@@ -2,7 +2,7 @@ import FaultlinePrimitives
 import FaultlineReports
 import FaultlineWorld
 
-/// The state of a cluster at one moment, as text and as JSON.
+/// Formats a snapshot of a cluster's state as text or JSON.
 package enum InspectionText {
   package static func text(_ inspection: Inspection) -> String {
     var text =
@@ -13,7 +13,7 @@ package enum InspectionText {
       let width = process.details.map(\.name.count).max() ?? 0
       for detail in process.details { text += "    \(TerminalText.left(detail.name, width))  \(detail.value)\n" }
     }
-    text += list("faults", inspection.faults) + list("under way", inspection.underWay)
+    text += list("faults", inspection.faults) + list("in flight", inspection.inFlight)
     text += "\noperations open  \(inspection.operationsOpen)\ndigest           \(inspection.digest.hexadecimal)\n"
     return text
   }
@@ -41,7 +41,7 @@ package enum InspectionText {
         json.member("digest", process.digest.hexadecimal)
       }
       json.member("faults", encoding: inspection.faults)
-      json.member("under_way", encoding: inspection.underWay)
+      json.member("under_way", encoding: inspection.inFlight)
       json.member("operations_open", UInt64(inspection.operationsOpen))
     }
   }

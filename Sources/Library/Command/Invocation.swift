@@ -1,24 +1,24 @@
 import FaultlineSystem
 import Foundation
 
-/// How the program was started. Users copy the commands that it prints, so these must work in the same place.
+/// Describes how this executable was invoked, so that the commands it prints can be pasted into the same shell.
 package enum Invocation {
-  /// The launcher script, which builds and starts the program, passes its own path in this variable.
+  /// The command name to print. The launcher script passes its own path in `FAULTLINE_COMMAND`.
   package static let program =
     ProcessInfo.processInfo.environment["FAULTLINE_COMMAND"].flatMap { $0.isEmpty ? nil : $0 }
     ?? CommandLine.arguments[0]
-  /// The word with which `faultline-live` was told to be the simulator.
+  /// The subcommand through which `faultline-live` invoked the simulator, if any.
   private static let subcommand = ProcessInfo.processInfo.environment["FAULTLINE_SUBCOMMAND"].map { [$0] } ?? []
 
-  /// The path of this program's file.
+  /// The path of the running executable.
   package static let executable = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()
 
-  /// A command of this program, quoted for a shell.
-  package static func command(_ words: [String]) -> String { shell([program] + subcommand + words) }
+  /// Returns a shell-quoted command line that runs this executable with the given arguments.
+  package static func command(_ arguments: [String]) -> String { shell([program] + subcommand + arguments) }
 
-  /// Words, quoted for a shell where they need it.
-  package static func shell(_ words: [String]) -> String {
-    words.map { word in
+  /// Joins arguments into a command line, shell-quoting them where necessary.
+  package static func shell(_ arguments: [String]) -> String {
+    arguments.map { word in
       let isPlain = word.utf8.allSatisfy { byte in
         (97...122).contains(byte) || (65...90).contains(byte) || (48...57).contains(byte)
           || "-_./=:,@%+".utf8.contains(byte)

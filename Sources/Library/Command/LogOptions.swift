@@ -6,7 +6,7 @@ import FaultlineScenarios
 import FaultlineWorld
 import Foundation
 
-/// The options that select what is shown of the event log.
+/// Options for printing and filtering the event log.
 struct LogOptions: ParsableArguments {
   @Flag(help: "Print the event log of the run.")
   var log = false
@@ -16,14 +16,14 @@ struct LogOptions: ParsableArguments {
 
   @Option(
     help: ArgumentHelp(
-      "With --log: print only this kind: message, timer, disk, operation, process, fault, or call for the system calls of real processes, which are left out otherwise; may be repeated.",
+      "With --log: print only this kind: message, timer, disk, operation, process, fault, or call (system calls, hidden by default); may be repeated.",
       valueName: "kind"))
   var logKind: [LogEntry.Kind] = []
 
-  @Option(help: ArgumentHelp("With --log: start at this moment, such as 3.5s.", valueName: "time"))
+  @Option(help: ArgumentHelp("With --log: start at this time, such as 3.5s.", valueName: "time"))
   var logFrom: VirtualTime?
 
-  @Option(help: ArgumentHelp("With --log: end at this moment.", valueName: "time"))
+  @Option(help: ArgumentHelp("With --log: end at this time.", valueName: "time"))
   var logUntil: VirtualTime?
 
   var logsCalls: Bool { logKind.contains(.call) }
@@ -31,7 +31,7 @@ struct LogOptions: ParsableArguments {
   func validate() throws {
     let filters = !logNode.isEmpty || !logKind.isEmpty || logFrom != nil || logUntil != nil
     guard log || !filters else {
-      throw ValidationError("--log-node, --log-kind, --log-from and --log-until go with --log")
+      throw ValidationError("--log-node, --log-kind, --log-from and --log-until require --log")
     }
   }
 
@@ -63,7 +63,7 @@ struct LogOptions: ParsableArguments {
 
 extension LogEntry.Kind: ExpressibleByArgument {}
 
-/// A moment of virtual time on the command line: `3.5s`.
+/// A virtual time or duration on the command line, such as `3.5s`.
 struct VirtualTime: ExpressibleByArgument {
   let time: Nanoseconds
 

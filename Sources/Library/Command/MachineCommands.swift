@@ -7,9 +7,9 @@ import FaultlineSystem
 import FaultlineWorld
 import Foundation
 
-/// One machine at one moment of a run of real programs.
-struct MachineMoment: ParsableArguments {
-  @Argument(help: "The directory of a run, or a scenario file.", completion: .directory)
+/// Options that select a machine and a point in time in a run of real programs.
+struct MachineSelection: ParsableArguments {
+  @Argument(help: "A run directory or a scenario file.", completion: .directory)
   var path: String
 
   @Option(help: ArgumentHelp("The node or client.", valueName: "name"))
@@ -17,20 +17,20 @@ struct MachineMoment: ParsableArguments {
 
   @Option(
     help: ArgumentHelp(
-      "A time as in output.log, such as 12.5s, or the number of an event. The default is the end of the run.",
+      "A time as in output.log, such as 12.5s, or an event number. The default is the end of the run.",
       valueName: "moment"))
   var at: String?
 
   @Option(help: "Run this seed instead of the scenario's own.")
   var seed: UInt64?
 
-  /// Repeats the run up to the moment, and passes it on with the index of the host.
+  /// Replays the run up to the selected time, then calls `body` with the halted run and the host index.
   func visit(
     prepare: @escaping (any MachineAccess, Int) -> Void = { _, _ in },
-    _ body: @escaping (Run.Halt, Int) throws -> Void
+    _ body: @escaping (Run.PausedRun, Int) throws -> Void
   ) throws {
     guard let moment = at.map(Run.Moment.init) ?? .time(.never) else {
-      throw ValidationError("--at is a moment such as 12.5s or an event's number such as 4711; found '\(at ?? "")'")
+      throw ValidationError("--at must be a time such as 12.5s or an event number such as 4711; found '\(at ?? "")'")
     }
     let run = try Run(ofRealProgramsAt: path, seed: seed)
     let names = run.scenario.processNames
@@ -41,7 +41,7 @@ struct MachineMoment: ParsableArguments {
     try run.halt(at: moment, while: { !Interruption.isRequested }, prepare: { prepare($0, host) }) { halt in
       guard !Interruption.isRequested else { throw ExitCode.interrupted }
       if at != nil, case .time(let time) = moment, halt.now() < time {
-        Terminal.tell("The run has ended before, at \(HumanFormat.moment(halt.now().nanoseconds)).\n")
+        Terminal.log("The run ended earlier, at \(HumanFormat.moment(halt.now().nanoseconds)).\n")
       }
       try body(halt, host)
     }
@@ -53,21 +53,21 @@ extension Run {
     try self.init(at: path, seed: seed)
     guard scenario.cluster.program.processes?.isRealTime != false else { return }
     throw CommandError(
-      .badInput, "\(path): only real programs on virtual time have machines; `inspect` shows the others")
+      .badInput, "\(path): only real programs on virtual time have machines; use `inspect` for other programs")
   }
 }
 
-/// `faultline shell`: runs commands on a machine of a repeated run.
+/// `faultline shell`: runs commands on a machine of a replayed run.
 struct ShellCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "shell", abstract: "Repeat a run up to a moment, and open a shell on one of its machines.",
+    commandName: "shell", abstract: "Replay a run up to a given time, and open a shell on one of its machines.",
     discussion: """
-      The shell has the machine's files, processes and network. The cluster and its faults go on in virtual time only while a \
-      command needs it. The files of the run do not change. The exit code is that of the shell or the command. Example: \
+      The shell sees the machine's files, processes and network. Virtual time advances, with its faults, only while \
+      a command needs it to. The stored run is not modified. The exit code is that of the shell or command. Example: \
       faultline shell RUN --at 12.3s --node n2 -- redis-cli info
       """)
 
-  @OptionGroup var machine: MachineMoment
+  @OptionGroup var machine: MachineSelection
 
   @Argument(parsing: .postTerminator, help: "A command to run instead of the shell, after --.")
   var command: [String] = []
@@ -78,15 +78,15 @@ struct ShellCommand: ParsableCommand {
       guard let session = halt.machines.attach(command, to: host) else {
         throw CommandError(.badInput, "--node: \(machine.node) has no machine of its own")
       }
-      if !wasUp { Terminal.tell("\(machine.node) is down. Its machine starts without the server.\n") }
+      if !wasUp { Terminal.log("\(machine.node) is down. Its machine starts without the server.\n") }
       halt.wake(host)
-      let (code, reason) = try converse(with: session, halt, host)
-      if let reason { Terminal.tell("At \(HumanFormat.moment(halt.now().nanoseconds)), \(reason).\n") }
+      let (code, reason) = try interact(with: session, halt, host)
+      if let reason { Terminal.log("At \(HumanFormat.moment(halt.now().nanoseconds)), \(reason).\n") }
       if code != 0 { throw ExitCode(code) }
     }
   }
 
-  private func converse(with session: any AttachedCommand, _ halt: Run.Halt, _ host: Int) throws -> (Int32, String?)
+  private func interact(with session: any AttachedCommand, _ halt: Run.PausedRun, _ host: Int) throws -> (Int32, String?)
   {
     while true {
       let (output, errors) = session.takeOutput()
@@ -95,17 +95,17 @@ struct ShellCommand: ParsableCommand {
       if let end = session.end { return end }
       if session.waitsForInput {
         if isatty(STDIN_FILENO) == 1 {
-          Terminal.tell("\(machine.node) \(HumanFormat.moment(halt.now().nanoseconds)) $ ")
+          Terminal.log("\(machine.node) \(HumanFormat.moment(halt.now().nanoseconds)) $ ")
         }
         session.write(Self.nextLine())
         halt.wake(host)
       }
       guard !Interruption.isRequested else { throw ExitCode.interrupted }
-      guard halt.step() else { return (2, "the command waits for something that never happens") }
+      guard halt.step() else { return (2, "the command is blocked forever") }
     }
   }
 
-  /// nil at the end of the input, or after Ctrl-C.
+  /// Reads a line from standard input. Returns nil at end of file or after Ctrl-C.
   private static func nextLine() -> [UInt8]? {
     var line: [UInt8] = []
     var input = pollfd(fd: STDIN_FILENO, events: Int16(POLLIN), revents: 0)
@@ -120,24 +120,24 @@ struct ShellCommand: ParsableCommand {
   }
 }
 
-/// `faultline dump`: the stacks, the memory and the disk of a machine.
+/// `faultline dump`: saves the stacks, memory and disk of a machine.
 struct DumpCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "dump",
-    abstract: "Repeat a run up to a moment, and keep the stacks, cores and files of a machine.",
+    abstract: "Replay a run up to a given time, and save a machine's stacks, core dumps and files.",
     discussion: """
-      Prints the stacks of all threads, and of each process that has crashed on the machine. The directory gets stacks.txt, a core file \
-      for each process, the disk at that moment, and the disk before and after the machine's last crash or loss of power.
+      Prints the stacks of all threads and of every process that crashed on the machine. Writes stacks.txt, a core \
+      file per process, the disk at that time, and the disk before and after the machine's last crash or power loss.
       """)
 
-  @OptionGroup var machine: MachineMoment
+  @OptionGroup var machine: MachineSelection
 
-  @Option(help: ArgumentHelp("The directory to write, which must not exist or be empty.", valueName: "dir"))
+  @Option(help: ArgumentHelp("The output directory. If it exists, it must be empty.", valueName: "dir"))
   var out: String
 
   func run() throws {
     guard (try? FileManager.default.contentsOfDirectory(atPath: out))?.isEmpty ?? true else {
-      throw CommandError(.badInput, "--out: \(out) has files already; remove them or choose another directory")
+      throw CommandError(.badInput, "--out: \(out) is not empty; remove its files or choose another directory")
     }
     try OutputFile.prepare("\(out)/stacks.txt")
     try machine.visit {
@@ -151,20 +151,20 @@ struct DumpCommand: ParsableCommand {
       let names = (try FileManager.default.contentsOfDirectory(atPath: out)).sorted().joined(separator: ", ")
       let state = halt.isUp(host) ? "" : ", which is down,"
       try Terminal.print(
-        "\(stacks)\(out) has \(machine.node)\(state) at \(HumanFormat.moment(halt.now().nanoseconds)): \(names)\n")
+        "\(stacks)\(out) contains the dump of \(machine.node)\(state) at \(HumanFormat.moment(halt.now().nanoseconds)): \(names)\n")
     }
   }
 }
 
-/// `faultline packets`: the packets of a run as a pcap file.
+/// `faultline packets`: writes the packets of a run to a pcap file.
 struct PacketsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "packets", abstract: "Repeat a run of servers, and write its packets as a pcap file.",
+    commandName: "packets", abstract: "Replay a run of servers, and write its packets as a pcap file.",
     discussion: """
-      The file has each packet between two hosts at the time at which it was sent, also if it was lost. Wireshark and tshark read it.
+      Records every packet between two hosts at its send time, including lost packets. Use Wireshark or tshark.
       """)
 
-  @Argument(help: "The directory of a run, or a scenario file.", completion: .directory)
+  @Argument(help: "A run directory or a scenario file.", completion: .directory)
   var path: String
 
   @Option(help: ArgumentHelp("The file to write.", valueName: "file"))
@@ -174,12 +174,12 @@ struct PacketsCommand: ParsableCommand {
   var seed: UInt64?
 
   func run() throws {
-    let own = try Run(ofRealProgramsAt: path, seed: seed)
+    let original = try Run(ofRealProgramsAt: path, seed: seed)
     var telemetry = TelemetryPlan.off
     telemetry.capturesPackets = true
     try OutputFile.prepare(out)
     Interruption.listen()
-    let result = try Run(own.scenario.unjudged, seed: own.seed, telemetry: telemetry).perform { _ in
+    let result = try Run(original.scenario.withoutChecks, seed: original.seed, telemetry: telemetry).perform { _ in
       !Interruption.isRequested
     }
     guard !Interruption.isRequested else { throw ExitCode.interrupted }

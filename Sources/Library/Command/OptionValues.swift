@@ -5,7 +5,7 @@ import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSearch
 
-/// `60s`, `1m30s`.
+/// A positive duration argument, such as `60s` or `1m30s`.
 package struct TimeSpan: ExpressibleByArgument, Hashable, Sendable {
   package let nanoseconds: Nanoseconds
   private let text: String
@@ -20,7 +20,7 @@ package struct TimeSpan: ExpressibleByArgument, Hashable, Sendable {
   package var defaultValueDescription: String { text }
 }
 
-/// `4GiB`.
+/// A memory size argument, such as `4GiB`.
 struct MemorySize: ExpressibleByArgument, Hashable, Sendable {
   let bytes: UInt64
   private let text: String
@@ -34,7 +34,7 @@ struct MemorySize: ExpressibleByArgument, Hashable, Sendable {
   var defaultValueDescription: String { text }
 }
 
-/// `3/16`. Only `shard()` checks whether there is such a part.
+/// A shard argument, such as `3/16`. The range is validated by `shard()`, not during parsing.
 struct ShardName: ExpressibleByArgument, Hashable, Sendable {
   let number: Int
   let count: Int
@@ -46,16 +46,16 @@ struct ShardName: ExpressibleByArgument, Hashable, Sendable {
     self.count = count
   }
 
-  /// - Throws: `CommandError` if there is no such part.
+  /// Returns the validated shard. Throws `CommandError` if the number or count is out of range.
   func shard() throws -> Shard {
     if let shard = Shard(number: number, count: count) { return shard }
     let expected =
-      (1...Shard.limit).contains(count) ? "1/\(count) to \(count)/\(count)" : "1 to \(Shard.limit) parts"
+      (1...Shard.limit).contains(count) ? "1/\(count) to \(count)/\(count)" : "1 to \(Shard.limit) shards"
     throw CommandError(.badInput, "--shard: found \(number)/\(count); expected \(expected)")
   }
 }
 
-/// `A..B`, both ends included.
+/// An inclusive seed range argument, written `A..B`.
 struct SeedRange: ExpressibleByArgument, Hashable, Sendable {
   let seeds: ClosedRange<UInt64>
 
@@ -70,7 +70,7 @@ struct SeedRange: ExpressibleByArgument, Hashable, Sendable {
   var defaultValueDescription: String { "\(seeds.lowerBound)..\(seeds.upperBound)" }
 }
 
-/// Measures for the columns of a table: `availability,client_latency.p99`.
+/// A comma-separated list of measures, such as `availability,client_latency.p99`.
 struct MeasureNames: ExpressibleByArgument {
   let names: [String]
 

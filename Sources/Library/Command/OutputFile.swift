@@ -6,14 +6,14 @@ package enum OutputFile {
   /// Replaces a regular file atomically. Devices and pipes are written to directly.
   ///
   /// - Parameters:
-  ///   - makesDirectory: whether its directory is created if it is missing.
-  ///   - what: what the file is, for the error message.
+  ///   - createsDirectory: whether to create a missing parent directory.
+  ///   - what: a description of the file for the error message.
   /// - Throws: `CommandError` if the file cannot be written.
   package static func write(
-    _ bytes: some Sequence<UInt8>, to path: String, makesDirectory: Bool = false, what: String = "file"
+    _ bytes: some Sequence<UInt8>, to path: String, createsDirectory: Bool = false, what: String = "file"
   ) throws {
     try ConfinedPath(path).rejectSymlinks()
-    if makesDirectory { makeDirectory(of: path) }
+    if createsDirectory { makeDirectory(of: path) }
     do { try replace(path, with: Data(bytes)) } catch { throw unwritable(path, what) }
   }
 
@@ -34,12 +34,12 @@ package enum OutputFile {
     try data.write(to: url.resolvingSymlinksInPath(), options: .atomic)
   }
 
-  /// Checks that a file can be written, before hours are spent on its content.
+  /// Checks that a file is writable, so that a long-running command fails early.
   ///
-  /// - Parameter makesDirectory: whether its directory is created if it is missing.
-  package static func prepare(_ path: String, makesDirectory: Bool = true) throws {
+  /// - Parameter createsDirectory: whether to create a missing parent directory.
+  package static func prepare(_ path: String, createsDirectory: Bool = true) throws {
     try ConfinedPath(path).rejectSymlinks()
-    if makesDirectory { makeDirectory(of: path) }
+    if createsDirectory { makeDirectory(of: path) }
     let directory = URL(fileURLWithPath: path).deletingLastPathComponent().path
     guard FileManager.default.isWritableFile(atPath: directory), !ScenarioFiles.isDirectory(path) else {
       throw unwritable(path)

@@ -11,7 +11,7 @@ struct PairCommand: ParsableCommand {
     abstract: "Run scenarios with and without a setting on the same seeds, and show the difference.",
     discussion: """
       Sweeps every scenario twice with the same seeds: once as it is, and once with the setting given by \
-      --without. The results are stored continuously in DIR/with and DIR/without, and the same command continues \
+      --without. The results are stored continuously in DIR/with and DIR/without, and the same command resumes \
       an interrupted sweep. A seed makes the same random choices in both sweeps, so the differences are calculated \
       for each seed, with 95 % intervals. The p-values of each measure are adjusted for the number of its rows \
       (Holm).
@@ -40,12 +40,12 @@ struct PairCommand: ParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Update the table in this Markdown page. A page without a marked table is replaced.", valueName: "file"))
+      "Update the table in this Markdown file. A file without a marked table is replaced.", valueName: "file"))
   var report: String?
 
   @OptionGroup var settings: Settings
 
-  @Option(help: ArgumentHelp("Maximum real time for one seed.", valueName: "duration"))
+  @Option(help: ArgumentHelp("Wall-clock timeout for one seed.", valueName: "duration"))
   var timeout = TimeSpan(argument: "60s")!
 
   @Option(help: "Number of worker processes; by default one for each core.")
@@ -56,7 +56,7 @@ struct PairCommand: ParsableCommand {
 
   func validate() throws {
     try Jobs.check(jobs)
-    guard !names.isEmpty else { throw ValidationError("--measures names at least one measure") }
+    guard !names.isEmpty else { throw ValidationError("--measures requires at least one measure") }
     if let name = names.first(where: { !MeasureNames.isMeasure($0) }) {
       throw ValidationError("--measures takes names such as availability or client_latency.p99; found '\(name)'")
     }
@@ -70,7 +70,7 @@ struct PairCommand: ParsableCommand {
       try SweepGrid.read(paths, settings: settings.texts, seeds: seeds.seeds),
     ]
     Interruption.listen()
-    if let report { try OutputFile.prepare(report, makesDirectory: false) }
+    if let report { try OutputFile.prepare(report, createsDirectory: false) }
     var results: [ResultSet] = []
     for (grid, name) in zip(grids, ["without", "with"]) {
       let sweep = Sweep(
@@ -81,7 +81,7 @@ struct PairCommand: ParsableCommand {
       if end.stop == .interrupted { throw ExitCode.interrupted }
       results.append(end.results)
     }
-    let table = try Pairs(without: results[0], with: results[1], measures: names, command: command)
+    let table = try PairedTable(without: results[0], with: results[1], measures: names, command: command)
     if let report {
       let page = FileManager.default.contents(atPath: report).map { String(decoding: $0, as: UTF8.self) }
       try OutputFile.write(table.page(in: page).utf8, to: report)
@@ -93,11 +93,11 @@ struct PairCommand: ParsableCommand {
     }
   }
 
-  /// The command that produces the table again.
+  /// The command that regenerates the table.
   private var command: String {
-    var words = ["./faultline", "pair"] + paths + ["--without", without, "--seeds", seeds.defaultValueDescription]
-    words += settings.texts.flatMap { ["--set", $0] } + ["--measures", measures, "--out", out]
-    if let report { words += ["--report", report] }
-    return Invocation.shell(words)
+    var arguments = ["./faultline", "pair"] + paths + ["--without", without, "--seeds", seeds.defaultValueDescription]
+    arguments += settings.texts.flatMap { ["--set", $0] } + ["--measures", measures, "--out", out]
+    if let report { arguments += ["--report", report] }
+    return Invocation.shell(arguments)
   }
 }

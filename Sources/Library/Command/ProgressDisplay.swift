@@ -14,15 +14,15 @@ package final class StatusLine: Sendable {
     var isShown = false
   }
 
-  /// Whether the parent process wants lines such as `progress: 42`, in percent, to show them to others.
+  /// Whether the parent process requested machine-readable progress lines, such as `progress: 42` (percent).
   static let isWatched = ProcessInfo.processInfo.environment["FAULTLINE_PROGRESS"] != nil
 
   let isTerminal: Bool
-  /// The time between two texts; nil if none is shown.
+  /// The minimum interval between updates, or nil if the line is disabled.
   private let interval: Duration?
   private let state = Mutex(State())
 
-  /// - Parameter logs: whether a text is also written if standard error is no terminal, every 30 seconds.
+  /// Creates a status line. If `logs` is true and standard error is not a terminal, prints a line every 30 seconds.
   package init(isOn: Bool, logs: Bool = false) {
     let isTerminal = isatty(STDERR_FILENO) == 1
     self.isTerminal = isTerminal
@@ -33,20 +33,20 @@ package final class StatusLine: Sendable {
     state.withLock { state in
       guard let interval, ContinuousClock.now - state.last >= interval else { return }
       state = State(isShown: isTerminal)
-      Terminal.tell(styled: isTerminal ? "\r\u{1B}[2K" + text() : text() + "\n")
+      Terminal.log(styled: isTerminal ? "\r\u{1B}[2K" + text() : text() + "\n")
     }
   }
 
   /// Clears the line, so that other text can be written in its place.
   package func clear() {
     state.withLock { state in
-      if state.isShown { Terminal.tell(styled: "\r\u{1B}[2K") }
+      if state.isShown { Terminal.log(styled: "\r\u{1B}[2K") }
       state.isShown = false
     }
   }
 }
 
-/// The progress of runs, which may be performed in parallel.
+/// Displays the combined progress of runs that may execute in parallel.
 package final class ProgressDisplay: Sendable {
   private struct Counts {
     var events: UInt64 = 0
@@ -60,15 +60,14 @@ package final class ProgressDisplay: Sendable {
   private let start = ContinuousClock.now
   private let counts = Mutex(Counts())
 
-  /// - Parameters:
-  ///   - runs: the total number of runs.
-  ///   - logs: as for `StatusLine`.
+  /// Creates a display for a total of `runs` runs. `logs` enables periodic output when standard error is not a
+  /// terminal.
   package init(isOn: Bool, runs: UInt64, logs: Bool = false) {
     line = StatusLine(isOn: isOn, logs: logs)
     total = runs
   }
 
-  /// Returns a function that follows a run, and ends it if the user presses Ctrl-C.
+  /// Returns a progress callback that updates the display and cancels the run on Ctrl-C.
   package func follow(_ scenario: Scenario) -> (Run.Progress) -> Bool {
     var events: UInt64 = 0
     return { [self] progress in
@@ -80,7 +79,7 @@ package final class ProgressDisplay: Sendable {
     }
   }
 
-  /// - Parameter verdict: nil if the command does not report the verdicts of its runs.
+  /// Counts a finished run. Pass nil if the command does not report verdicts.
   package func finishRun(_ verdict: Verdict? = nil) {
     counts.withLock { counts in
       counts.runs += 1
@@ -90,12 +89,12 @@ package final class ProgressDisplay: Sendable {
     show()
   }
 
-  /// Sets the number of finished runs, if other processes perform them.
+  /// Sets the number of finished runs. Used when other processes execute them.
   package func reach(_ runs: Int) { counts.withLock { $0.runs = UInt64(runs) } }
 
   package func clear() { line.clear() }
 
-  /// - Parameter virtual: the virtual time of a run, which is shown if there is only one.
+  /// Redraws the progress line. For a single run, shows its virtual time instead of the run count.
   package func show(virtual: ProgressLine.Done? = nil) {
     let counts = counts.withLock { $0 }
     let done = total > 1 || virtual == nil ? ProgressLine.Done.runs(counts.runs, of: total) : virtual
@@ -116,12 +115,12 @@ package final class ProgressDisplay: Sendable {
     if counts.runs > 0 || fraction > 0.02 {
       progress.remaining = Nanoseconds(Int64(min(seconds / fraction * (1 - fraction) * 1e9, 9e18)))
     }
-    let (style, width) = Terminal.page(STDERR_FILENO)
+    let (style, width) = Terminal.format(of: STDERR_FILENO)
     return progress.text(style: style, width: line.isTerminal ? width - 1 : width)
   }
 }
 
 extension ContinuousClock.Instant {
-  /// The real time since then.
+  /// The wall-clock time elapsed since this instant.
   package var elapsed: Nanoseconds { Nanoseconds(Int64((ContinuousClock.now - self) / .nanoseconds(1))) }
 }

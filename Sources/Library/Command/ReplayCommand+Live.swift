@@ -8,20 +8,20 @@ import FaultlineWorld
 import Foundation
 
 extension ReplayCommand {
-  /// Repeats a live run or the recordings of nodes; nil if the path is neither.
+  /// Replays a live run or node recordings. Returns nil if the path is neither.
   func replayLive() throws -> RunSummary? {
-    func refuseOptions() throws {
+    func rejectOptions() throws {
       guard choose.isEmpty, !logging.log else { throw ValidationError("--choose and --log are for simulated runs") }
     }
     if let run = try RecordedRun(directory: path) {
-      try refuseOptions()
+      try rejectOptions()
       var summary = try run.replay(of: path).summary
       summary.artifacts = path
-      if !quiet { Terminal.tell("Every step had its recorded effects. This is the summary that the run stored.\n") }
+      if !quiet { Terminal.log("Every step matched the recording. The run's stored summary follows.\n") }
       return summary
     }
     guard let nodes = try RecordedNodes(path: path) else { return nil }
-    try refuseOptions()
+    try rejectOptions()
     let (result, trace) = try nodes.replay()
     var summary = result.summary(version: Version.current, replay: Invocation.command(["replay", path]))
     summary.live = "recorded by nodes"
@@ -31,27 +31,27 @@ extension ReplayCommand {
 }
 
 extension RecordedRun {
-  /// - Throws: `CommandError` if the recordings do not have the digest in the directory's summary.
+  /// Replays the recordings. Throws `CommandError` if their digest differs from the one in `summary.json`.
   func replay(of directory: String) throws -> (summary: RunSummary, trace: EventTrace) {
     let simulation = try replay().0.simulation
-    guard let summary = try? RunSummary(json: RunDirectory.file("summary.json", of: directory).bytes),
+    guard let summary = try? RunSummary(json: StoredRun.file("summary.json", of: directory).bytes),
       summary.digest == simulation.digest.hexadecimal
     else {
       throw CommandError(
-        .badInput, "\(directory): the recordings do not match summary.json; expected both as the run left them")
+        .badInput, "\(directory): the recordings do not match summary.json; expected both to be unmodified")
     }
     return (summary, simulation.eventTrace())
   }
 }
 
 extension RunStore {
-  /// Stores the files and the page of a run of real processes, and returns their directory.
+  /// Stores the artifacts and HTML report of a live run, and returns their directory.
   package func keep(live result: RunResult, _ summary: RunSummary, _ trace: EventTrace, adding more: [File] = [])
     throws -> String
   {
     let files = File.all(result, summary).filter { $0.name != TapeFile.name } + more
     return try write(
-      files + [DrawnRun.file(files, .success(trace))], scenario: summary.scenario, seed: summary.seed,
+      files + [HTMLReportFile.file(files, .success(trace))], scenario: summary.scenario, seed: summary.seed,
       digest: summary.digest)
   }
 }

@@ -11,20 +11,20 @@ import FaultlineSystem
 import FaultlineWorld
 import Foundation
 
-/// `faultline replay`: repeats a run exactly, or with changed choices.
+/// `faultline replay`: reproduces a run exactly, or with modified choices.
 struct ReplayCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "replay", abstract: "Repeat a run from its directory, and stop if it differs.",
+    commandName: "replay", abstract: "Replay a run from its directory, and stop if it diverges.",
     discussion: """
-      The repeated run must be identical to the first. At the first checkpoint that differs, it stops with exit \
+      The replay must be identical to the original run. At the first checkpoint that differs, it stops with exit \
       code 3. With --choose, or if the choices in the directory's tape were edited, it is a different run: only the \
       given choices change, and all other random choices stay the same. Such a run is checked and stored like any \
       other. If the scenario in the directory was edited, the exit code is 65.
 
-      The directory of a live run, a live node's recording (*.inputs) and a directory of recordings are repeated step by step.
+      A live run's directory, a node recording (*.inputs) or a directory of recordings is replayed step by step.
       """)
 
-  @Argument(help: "The directory of a run, such as results/runs/leader-crash/7-8e4bf2c1.", completion: .directory)
+  @Argument(help: "A run directory, such as results/runs/leader-crash/7-8e4bf2c1.", completion: .directory)
   var path: String
 
   @Option(
@@ -49,8 +49,8 @@ struct ReplayCommand: AsyncParsableCommand {
 
   func run() async throws {
     if let summary = try replayLive() { return try show(summary) }
-    let directory = try RunDirectory(path: path, choices: choose)
-    try directory.scenario.requireMachine(path)
+    let directory = try StoredRun(path: path, choices: choose)
+    try directory.scenario.requireHostSupport(path)
     Interruption.listen()
     FreedMemory.keepForNextRun()
     announce(directory)
@@ -59,10 +59,10 @@ struct ReplayCommand: AsyncParsableCommand {
     var telemetry = directory.hasOtherChoices ? TelemetryPlan(directory.scenario) : .off
     telemetry.logsCalls = logging.logsCalls
     let run = Run(directory.scenario, seed: directory.seed, telemetry: telemetry)
-    // A changed run is another one, to which the tape does not apply.
-    var follower = directory.hasOtherChoices ? nil : TapeFollower(directory.tape)
+    // The tape does not apply to a run with modified choices.
+    var follower = directory.hasOtherChoices ? nil : TapeVerifier(directory.tape)
     let result = try? run.perform(
-      isDrawn: directory.hasOtherChoices, progress: { follower?.follows($0) != false && !Interruption.isRequested },
+      rendersReport: directory.hasOtherChoices, progress: { follower?.follows($0) != false && !Interruption.isRequested },
       log: log)
     if let result { _ = follower?.ends(result) }
     // An interruption changes what real processes do.
@@ -72,56 +72,56 @@ struct ReplayCommand: AsyncParsableCommand {
     try finish(result.diagnosed(), directory, start.elapsed)
   }
 
-  private func announce(_ directory: RunDirectory) {
+  private func announce(_ directory: StoredRun) {
     guard !quiet else { return }
-    Terminal.tell("faultline \(Version.current): \(directory.scenario.name), seed \(directory.seed)\n")
-    directory.tellVersion()
+    Terminal.log("faultline \(Version.current): \(directory.scenario.name), seed \(directory.seed)\n")
+    directory.warnAboutVersion()
     if directory.hasOtherChoices {
-      Terminal.tell("Its choices have changed: all other random choices are the same.\n")
+      Terminal.log("Some choices were modified; all other random choices are the same.\n")
     }
   }
 
-  private static func error(_ drift: TapeFollower.Drift, _ directory: RunDirectory) -> CommandError {
+  private static func error(_ drift: TapeVerifier.TapeDivergence, _ directory: StoredRun) -> CommandError {
     let from =
       drift.after.map { "after event \($0.events) at \(HumanFormat.moment($0.at.nanoseconds))" }
-      ?? "from its beginning"
+      ?? "from the start"
     guard directory.tape.version == Version.current else {
       return CommandError(
         .badInput,
-        "\(directory.path): cannot be repeated: version \(directory.tape.version) made it, and this is \(Version.current), "
-          + "which acts differently \(from)")
+        "\(directory.path): cannot be replayed: it was recorded by version \(directory.tape.version), "
+          + "and version \(Version.current) diverges \(from)")
     }
     guard !directory.scenario.cluster.program.kind.usesRealProcesses else {
       return errorOfRealProcesses(directory, from: from)
     }
-    let other = Version.isExact ? "" : "; another build of version \(Version.current) may have made it"
+    let other = Version.isExact ? "" : "; another build of version \(Version.current) may have recorded it"
     return CommandError(
       ExitCode(Verdict.nondeterminism.exitCode),
-      "\(directory.path): the run left its tape: all is the same \(drift.after == nil ? "nowhere" : "up to there"), \(from); "
+      "\(directory.path): the run diverged from its tape \(from); "
         + "by event \(drift.by.events) at \(HumanFormat.moment(drift.by.at.nanoseconds)) expected "
         + "\(drift.by.digest.hexadecimal), found \(drift.found.hexadecimal)\(other)")
   }
 
-  private static func errorOfRealProcesses(_ directory: RunDirectory, from: String) -> CommandError {
-    let summary = try? RunSummary(json: RunDirectory.file("summary.json", of: directory.path).bytes)
-    let changes = summary?.machine.map { $0.differences(to: Machine(hashing: $0.executables.map(\.path))) } ?? []
+  private static func errorOfRealProcesses(_ directory: StoredRun, from: String) -> CommandError {
+    let summary = try? RunSummary(json: StoredRun.file("summary.json", of: directory.path).bytes)
+    let changes = summary?.machine.map { $0.differences(to: HostEnvironment(hashing: $0.executables.map(\.path))) } ?? []
     guard changes.isEmpty else {
-      return CommandError(.badInput, "\(directory.path): cannot be repeated: \(changes.joined(separator: "; "))")
+      return CommandError(.badInput, "\(directory.path): cannot be replayed: \(changes.joined(separator: "; "))")
     }
     let same =
       summary?.machine == nil ? "" : ", although the executables, the kernel and the processor are the same"
     return CommandError(
       ExitCode(Verdict.nondeterminism.exitCode),
       "\(directory.path): the run differs \(from)\(same). A library or another file that it reads has changed, or its "
-        + "programs do not repeat; 'faultline run --twice' shows where two runs differ")
+        + "programs are nondeterministic; 'faultline run --twice' shows where two runs differ")
   }
 
-  private func finish(_ result: RunResult, _ directory: RunDirectory, _ wall: Nanoseconds) throws {
+  private func finish(_ result: RunResult, _ directory: StoredRun, _ wall: Nanoseconds) throws {
     let command = Invocation.command(["replay", path] + choose.flatMap { ["--choose", $0] })
     var summary = result.summary(version: Version.current, wall: wall, replay: command)
     if directory.hasOtherChoices {
       summary.artifacts = try RunStore(root: out).keep(
-        result, summary, draws: true, while: { !Interruption.isRequested })
+        result, summary, rendersReport: true, while: { !Interruption.isRequested })
     }
     try show(summary)
   }
@@ -130,26 +130,26 @@ struct ReplayCommand: AsyncParsableCommand {
     if format == .json {
       try Terminal.write(summary.summaryLine())
     } else if !quiet {
-      let (style, width) = Terminal.page(STDOUT_FILENO)
+      let (style, width) = Terminal.format(of: STDOUT_FILENO)
       try Terminal.print(styled: SummaryText.text(summary, style: style, width: width))
     }
     if summary.verdict != .pass { throw ExitCode(summary.verdict.exitCode) }
   }
 }
 
-/// `faultline inspect`: shows the state of a run at one moment.
+/// `faultline inspect`: shows the state of a run at a given time.
 struct InspectCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "inspect", abstract: "Show the state of every process at one moment of a run.",
+    commandName: "inspect", abstract: "Show the state of every process at a given time in a run.",
     discussion: """
-      Repeats the run up to that moment from its scenario and seed, because states are not stored.
+      Replays the run up to that time from its scenario and seed, because states are not stored.
       """)
 
-  @Argument(help: "The directory of a run, or a scenario file.", completion: .directory)
+  @Argument(help: "A run directory or a scenario file.", completion: .directory)
   var path: String
 
   @Option(
-    help: ArgumentHelp("Show this moment, such as 12.5s, or the event with this number.", valueName: "moment"))
+    help: ArgumentHelp("A time, such as 12.5s, or an event number.", valueName: "moment"))
   var at: String
 
   @Option(help: "Run this seed instead of the scenario's own.")
@@ -160,7 +160,7 @@ struct InspectCommand: ParsableCommand {
 
   func run() throws {
     guard let moment = Run.Moment(at) else {
-      throw ValidationError("--at is a moment such as 12.5s or an event's number such as 4711; found '\(at)'")
+      throw ValidationError("--at must be a time such as 12.5s or an event number such as 4711; found '\(at)'")
     }
     let run = try Run(at: path, seed: seed)
     Interruption.listen()
@@ -174,30 +174,32 @@ struct InspectCommand: ParsableCommand {
 }
 
 extension Run {
+  /// Loads a run from disk, with telemetry disabled.
+  ///
   /// - Parameters:
-  ///   - path: a scenario file, or the directory of a run.
+  ///   - path: a scenario file or a run directory.
   ///   - seed: replaces the seed of the scenario or of the run.
   init(at path: String, seed: UInt64?, settings: [String] = []) throws {
     if ScenarioFiles.isScenario(path) {
       let scenario = try ScenarioReader.read(path: path, settings: ScenarioFiles.settings(settings))
-      try scenario.requireMachine(path)
+      try scenario.requireHostSupport(path)
       self.init(scenario, seed: seed, telemetry: .off)
       return
     }
     guard settings.isEmpty else {
-      throw ValidationError("--set goes with a scenario file; the directory of a run has one that is settled")
+      throw ValidationError("--set requires a scenario file; the scenario of a stored run cannot be changed")
     }
-    let directory = try RunDirectory(path: path)
-    try directory.scenario.requireMachine(path)
-    directory.tellVersion()
+    let directory = try StoredRun(path: path)
+    try directory.scenario.requireHostSupport(path)
+    directory.warnAboutVersion()
     self.init(directory.scenario, seed: seed ?? directory.seed, telemetry: .off)
   }
 }
 
-extension RunDirectory {
-  /// Warns if another version made the run, because repeating it may then give another run.
-  func tellVersion() {
+extension StoredRun {
+  /// Warns if the run was recorded by another Faultline version, because the replay may diverge.
+  func warnAboutVersion() {
     guard tape.version != Version.current else { return }
-    Terminal.tell("The run is of version \(tape.version); version \(Version.current) may take another way.\n")
+    Terminal.log("The run was recorded by version \(tape.version); version \(Version.current) may diverge.\n")
   }
 }

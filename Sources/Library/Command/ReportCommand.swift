@@ -14,22 +14,21 @@ import FaultlineSystem
 import FaultlineWorld
 import Foundation
 
-/// `faultline report`: shows a run as a page, a drawing or a short text, and a sweep as a page.
+/// `faultline report`: renders a run as HTML, SVG or text, or a sweep as HTML.
 struct ReportCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "report", abstract: "Write a self-contained HTML page about a run or a sweep.",
+    commandName: "report", abstract: "Write a self-contained HTML report for a run or a sweep.",
     discussion: """
-      Writes report.html into the directory of the run or sweep. The command repeats a run to show its messages and \
-      states. If the run cannot be repeated, for example because another version made it, the page shows what the \
-      run's files contain and says what is missing. If 'faultline shrink' has stored a smallest scenario in the \
-      directory, the page shows it below the verdict. Exit codes: 0 a page, drawing or text was written · 65 nothing \
-      can be shown · 74 cannot write.
+      Writes report.html to the run or sweep directory. A run is replayed to recover its messages and states. If \
+      that fails, for example because another version recorded it, the report uses the stored files and lists what \
+      is missing. If 'faultline shrink' stored a shrunk scenario in the directory, it appears below the verdict. \
+      Exit codes: 0 the report was written · 65 nothing to report · 74 cannot write.
       """)
 
   enum Drawing: String, ExpressibleByArgument, CaseIterable { case lanes, spacetime }
 
   @Argument(
-    help: "The directory of a run, such as results/runs/leader-crash/7-8e4bf2c1, or of a sweep.",
+    help: "A run directory, such as results/runs/leader-crash/7-8e4bf2c1, or a sweep directory.",
     completion: .directory)
   var path: String
 
@@ -40,29 +39,29 @@ struct ReportCommand: ParsableCommand {
   )
   var out: String?
 
-  @Flag(help: "Print a text of at most 40 lines on standard output instead.")
+  @Flag(help: "Print a text summary of at most 40 lines on standard output instead.")
   var text = false
 
   @Option(
     help:
-      "Print a drawing for papers on standard output: lanes (the whole run) or spacetime (messages in a window).")
+      "Print an SVG figure on standard output: lanes (the whole run) or spacetime (messages in a window).")
   var svg: Drawing?
 
-  @Option(help: ArgumentHelp("With --svg spacetime: start at this moment, such as 3.5s.", valueName: "time"))
+  @Option(help: ArgumentHelp("With --svg spacetime: start at this time, such as 3.5s.", valueName: "time"))
   var from: VirtualTime?
 
-  @Option(help: ArgumentHelp("With --svg spacetime: end at this moment.", valueName: "time"))
+  @Option(help: ArgumentHelp("With --svg spacetime: end at this time.", valueName: "time"))
   var until: VirtualTime?
 
   @Flag(help: "Print no progress, only errors.")
   var quiet = false
 
   func validate() throws {
-    guard !text || svg == nil else { throw ValidationError("--text and --svg exclude each other") }
+    guard !text || svg == nil else { throw ValidationError("--text and --svg are mutually exclusive") }
     guard (from == nil && until == nil) || svg == .spacetime else {
-      throw ValidationError("--from and --until are for --svg spacetime")
+      throw ValidationError("--from and --until require --svg spacetime")
     }
-    if let from, let until, from.time >= until.time { throw ValidationError("--from is before --until") }
+    if let from, let until, from.time >= until.time { throw ValidationError("--from must be before --until") }
   }
 
   func run() throws {
@@ -70,7 +69,7 @@ struct ReportCommand: ParsableCommand {
     if ResultSet.hasFile(in: path) { return try drawSweep() }
     let record = try record()
     if Interruption.isRequested {
-      Terminal.tell("Interrupted; nothing was written.\n")
+      Terminal.log("Interrupted; nothing was written.\n")
       throw ExitCode.interrupted
     }
     let bytes: [UInt8]
@@ -81,7 +80,7 @@ struct ReportCommand: ParsableCommand {
     } else {
       bytes = RunPage(record, compressed: Gzip.compressed).bytes
     }
-    guard let file = out ?? (text || svg != nil ? nil : "\(path)/\(DrawnRun.name)") else {
+    guard let file = out ?? (text || svg != nil ? nil : "\(path)/\(HTMLReportFile.name)") else {
       return try Terminal.print(String(decoding: bytes, as: UTF8.self))
     }
     try write(bytes, to: file)
@@ -90,28 +89,28 @@ struct ReportCommand: ParsableCommand {
   private func drawSweep() throws {
     guard !text, svg == nil else {
       throw ValidationError(
-        "--text and --svg are for a run; \(path) is a sweep, which faultline results tells as text")
+        "--text and --svg are for a run; \(path) is a sweep; use 'faultline results' for text")
     }
     let results = try ResultSet.open(path)
-    try write(SweepPage(results.summary(), results.distributions()).bytes, to: out ?? "\(path)/\(DrawnRun.name)")
+    try write(SweepPage(results.summary(), results.distributions()).bytes, to: out ?? "\(path)/\(HTMLReportFile.name)")
   }
 
   private func write(_ bytes: [UInt8], to file: String) throws {
     try OutputFile.write(bytes, to: file)
-    if !quiet { Terminal.tell("\(file)\n") }
+    if !quiet { Terminal.log("\(file)\n") }
   }
 
   private func drawing(_ drawing: Drawing, _ record: RunRecord) throws -> String {
     switch drawing {
-    case .lanes: return LanesDrawing(record).svg(alone: true)
+    case .lanes: return LanesDrawing(record).svg(standalone: true)
     case .spacetime:
       guard record.trace != nil else {
-        throw CommandError(.badInput, "\(path): \(record.lacking.first ?? "there are no messages to draw")")
+        throw CommandError(.badInput, "\(path): \(record.omissions.first ?? "there are no messages to render")")
       }
       let focus = RunStory(record).focus
       let start = from?.time.count ?? (until == nil ? focus.lowerBound : 0)
       let end = until?.time.count ?? (from == nil ? focus.upperBound : record.summary.virtualNS)
-      return SpacetimeDrawing(record, window: start..<max(start + 1, end)).svg(alone: true)
+      return SpacetimeDrawing(record, window: start..<max(start + 1, end)).svg(standalone: true)
     }
   }
 
@@ -119,12 +118,12 @@ struct ReportCommand: ParsableCommand {
     let live = try RecordedRun(directory: path)?.replay(of: path).trace
     do throws(RunRecord.Unreadable) {
       let files: RunRecord.Files = { name in
-        Result { () throws(ScenarioError) in try RunDirectory.file(name, of: path).bytes }
+        Result { () throws(ScenarioError) in try StoredRun.file(name, of: path).bytes }
           .mapError { RunRecord.Unreadable($0.message) }
       }
-      let directory = Result { () throws(ScenarioError) in try RunDirectory(path: path) }
+      let directory = Result { () throws(ScenarioError) in try StoredRun(path: path) }
         .mapError { RunRecord.Unreadable($0.message) }
-      // A damaged summary is an error, which should not come only after the whole run was repeated.
+      // Report a corrupt summary before spending time on the replay.
       _ = try RunSummary(json: files("summary.json").get())
       let trace =
         live.map(Result.success) ?? Result { () throws(RunRecord.Unreadable) in try self.trace(of: directory.get()) }
@@ -134,7 +133,7 @@ struct ReportCommand: ParsableCommand {
           || record.trace != nil && directory.tape.end.digest.hexadecimal != record.summary.digest
       {
         throw RunRecord.Unreadable(
-          "summary.json and \(TapeFile.name) are of different runs; expected those of one run")
+          "summary.json and \(TapeFile.name) belong to different runs; expected files from one run")
       }
       return record
     } catch {
@@ -142,10 +141,10 @@ struct ReportCommand: ParsableCommand {
     }
   }
 
-  /// The trace of the repeated run.
-  private func trace(of directory: RunDirectory) throws(RunRecord.Unreadable) -> EventTrace {
+  /// Replays the run and returns its event trace.
+  private func trace(of directory: StoredRun) throws(RunRecord.Unreadable) -> EventTrace {
     guard !directory.hasOtherChoices else {
-      throw RunRecord.Unreadable("its choices were edited since, which makes it another run")
+      throw RunRecord.Unreadable("its choices were edited, so it is a different run")
     }
     let display = ProgressDisplay(isOn: !quiet, runs: 1)
     defer { display.clear() }
@@ -156,8 +155,8 @@ struct ReportCommand: ParsableCommand {
     guard end.digest == directory.tape.end.digest else {
       let maker =
         directory.tape.version == Version.current
-        ? "" : ": it was made by version \(directory.tape.version), and this is \(Version.current)"
-      throw RunRecord.Unreadable("repeated, it comes to another digest\(maker)")
+        ? "" : ": it was recorded by version \(directory.tape.version), and this is \(Version.current)"
+      throw RunRecord.Unreadable("the replay produced a different digest\(maker)")
     }
     return trace
   }

@@ -7,7 +7,7 @@ import FaultlineResults
 import FaultlineScenarioLanguage
 import Foundation
 
-/// The options for showing results, which several commands share.
+/// Output options shared by the commands that show sweep results.
 struct ResultsOutput: ParsableArguments {
   @Option(help: "Print a table, or one JSON object, on standard output.")
   var format: RunCommand.Format = .text
@@ -34,9 +34,9 @@ struct ResultsOutput: ParsableArguments {
 
   func show(_ results: ResultSet, _ summary: SweepSummary) throws {
     var summary = summary
-    let failures = SweptFailures(in: results.directory)
-    for (place, group) in summary.groups.enumerated() {
-      summary.groups[place].artifacts = failures.directory(
+    let failures = SweepFailureStore(in: results.directory)
+    for (index, group) in summary.groups.enumerated() {
+      summary.groups[index].artifacts = failures.directory(
         scenario: group.scenario, seed: group.seed, digest: group.digest)
     }
     let table = measures.map { MeasureTable(summary, measures: $0.names) }
@@ -44,8 +44,8 @@ struct ResultsOutput: ParsableArguments {
       try OutputFile.write(table.map { $0.cells.flatMap(ResultSet.line) } ?? SummaryCSV.file(summary), to: csv)
     }
     if let junit {
-      let report = try results.junit(doubts: summary.doubts) { scenario, seed, digest in
-        failures.directory(scenario: scenario, seed: seed, digest: digest).map(DrawnRun.attachment(in:))
+      let report = try results.junit(inconclusiveReasons: summary.inconclusiveReasons) { scenario, seed, digest in
+        failures.directory(scenario: scenario, seed: seed, digest: digest).map(HTMLReportFile.attachment(in:))
       }
       try OutputFile.write(report.utf8, to: junit)
     }
@@ -53,13 +53,13 @@ struct ResultsOutput: ParsableArguments {
     if let table, !quiet { try Terminal.print(table.markdown) }
     if quiet, !summary.isComplete {
       let runs = HumanFormat.count(UInt64(summary.runs))
-      let asked = HumanFormat.count(UInt64(summary.asked))
-      Terminal.tell("\(results.directory): \(runs) of \(asked) runs have results\n")
+      let requested = HumanFormat.count(UInt64(summary.requested))
+      Terminal.log("\(results.directory): \(runs) of \(requested) runs have results\n")
     }
-    let (style, width) = Terminal.page(STDOUT_FILENO)
+    let (style, width) = Terminal.format(of: STDOUT_FILENO)
     let text = ResultsText.text(summary, style: style, width: width, failuresOnly: quiet || table != nil)
     // A requested table is meant to be copied, so all other text goes to standard error.
-    if table == nil { try Terminal.print(styled: text) } else { Terminal.tell(styled: text) }
+    if table == nil { try Terminal.print(styled: text) } else { Terminal.log(styled: text) }
   }
 }
 
@@ -67,7 +67,7 @@ struct ResultsOutput: ParsableArguments {
 struct ResultsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "results", abstract: "Show the results of a sweep, with 95 % intervals.",
-    discussion: "The exit code is that of the sweep, which is that of its worst seed.")
+    discussion: "The exit code is that of the sweep's worst seed.")
 
   @Argument(help: "The directory of a sweep.", completion: .directory)
   var directory: String
@@ -82,16 +82,16 @@ struct ResultsCommand: ParsableCommand {
   }
 }
 
-/// `faultline merge`: merges the parts of a sweep.
+/// `faultline merge`: merges the shards of a sweep.
 struct MergeCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "merge", abstract: "Merge the parts of a sweep.",
+    commandName: "merge", abstract: "Merge the shards of a sweep.",
     discussion: """
-      The parts must have no seed in common, and must come from the same scenarios and the same version. The exit \
+      The shards must have no seed in common, and must come from the same scenarios and the same version. The exit \
       code is that of the sweep. It is also 2 if all runs passed, but some runs of the sweep are missing.
       """)
 
-  @Argument(help: "The directories of the parts.", completion: .directory)
+  @Argument(help: "The directories of the shards.", completion: .directory)
   var directories: [String]
 
   @Option(
@@ -104,11 +104,11 @@ struct MergeCommand: ParsableCommand {
   func run() throws {
     let lock = try DirectoryLock(out)
     defer { withExtendedLifetime(lock) {} }
-    let whole = try ResultSet.merge(directories, into: out) { Terminal.tell("\($0)\n") }
+    let whole = try ResultSet.merge(directories, into: out) { Terminal.log("\($0)\n") }
     let summary = try whole.summary()
     try output.show(whole, summary)
     if summary.exitCode != 0 { throw ExitCode(summary.exitCode) }
-    // A missing part may contain a failure.
+    // A missing shard may contain a failure.
     if !summary.isComplete { throw ExitCode(Verdict.inconclusive.exitCode) }
   }
 }
@@ -140,7 +140,7 @@ struct CompareCommand: ParsableCommand {
   @Option(help: "Print a table, or one JSON object, on standard output.")
   var format: RunCommand.Format = .text
 
-  @Option(help: ArgumentHelp("Also write the comparison as an HTML page to this file.", valueName: "file"))
+  @Option(help: ArgumentHelp("Also write the comparison as an HTML report to this file.", valueName: "file"))
   var report: String?
 
   @Flag(help: "Also show measures without a significant change.")
@@ -171,7 +171,7 @@ struct CompareCommand: ParsableCommand {
     if format == .json {
       try Terminal.write(ComparisonJSON.line(comparison))
     } else if !quiet {
-      let (style, width) = Terminal.page(STDOUT_FILENO)
+      let (style, width) = Terminal.format(of: STDOUT_FILENO)
       try Terminal.print(styled: ComparisonText.text(comparison, style: style, width: width, all: all))
     }
     if !comparison.gates.allSatisfy(\.holds) { throw ExitCode(1) }

@@ -2,13 +2,14 @@ import ArgumentParser
 import Faultline
 import FaultlineLanguage
 
-/// The command line. This module handles arguments, progress and exit codes only.
+/// The root of the command line. Besides parsing arguments, this module orchestrates runs, sweeps, hunts and crash
+/// trials, and decides whether their stored results are still valid.
 struct RootCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: Invocation.executable.lastPathComponent,
-    abstract: "Simulate clusters on virtual time, inject faults, check what happened, and repeat runs exactly.",
+    abstract: "Simulate clusters on virtual time, inject faults, check the results, and reproduce runs exactly.",
     discussion: """
-      Exit codes: 0 every expectation held · 1 a violation · 2 inconclusive · 3 nondeterminism · 64 usage · \
+      Exit codes: 0 all checks passed · 1 a violation · 2 inconclusive · 3 nondeterminism · 64 usage · \
       65 bad input · 69 toolchain missing · 70 internal error · 74 input or output failed · 130 interrupted.
       """,
     version: Version.text,
@@ -41,13 +42,13 @@ struct RootCommand: AsyncParsableCommand {
   static func main() async {
     var command: any ParsableCommand
     do {
-      let words = CommandLine.arguments.dropFirst().map {
+      let resolvedArguments = CommandLine.arguments.dropFirst().map {
         ScenarioFiles.isScenario($0) ? ScenarioFiles.included($0) : $0
       }
-      command = try await asyncParseAsRoot(words)
+      command = try await asyncParseAsRoot(resolvedArguments)
     } catch {
       if let advice = advice(on: fullMessage(for: error), arguments: CommandLine.arguments.dropFirst()) {
-        Terminal.complain(advice)
+        Terminal.logError(advice)
         exit(withError: ExitCode.validationFailure)
       }
       exit(withError: error)
@@ -72,7 +73,7 @@ struct RootCommand: AsyncParsableCommand {
       }
       if ["test", "archive", "release", "lab", "live"].contains(word) {
         return
-          "'\(word)' needs the sources of Faultline, and is a command of the script `faultline` in their directory"
+          "'\(word)' is only available through the `faultline` script in a source checkout"
       }
       let hint = suggestion(for: word, among: names)
       return "unknown command '\(word)'" + (hint.isEmpty ? "; expected \(names.joined(separator: ", "))" : hint)
@@ -84,6 +85,6 @@ struct RootCommand: AsyncParsableCommand {
       }
     }.compactMap { $0.configuration.commandName }
     guard let command = arguments.first, !owners.isEmpty, !owners.contains(command) else { return nil }
-    return "\(option) is no option of 'faultline \(command)'; it belongs to \(owners.joined(separator: ", "))"
+    return "\(option) is not an option of 'faultline \(command)'; it belongs to \(owners.joined(separator: ", "))"
   }
 }

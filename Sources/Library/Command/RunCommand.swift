@@ -6,7 +6,7 @@ import FaultlineScenarios
 import FaultlineSystem
 import Foundation
 
-/// `faultline run`: runs scenarios and checks what they expect.
+/// `faultline run`: runs scenarios and checks their expectations.
 struct RunCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "run",
@@ -14,8 +14,8 @@ struct RunCommand: AsyncParsableCommand {
     discussion: """
       If a directory is given, every *.yaml and *.yml file directly in it is run. All scenarios are read before the \
       first one runs. Each run stores its files in results/runs/<scenario>/<seed>-<digest8>/, or below the directory \
-      given with --out. OTEL_TRACES_SAMPLER, OTEL_TRACES_SAMPLER_ARG and OTEL_PROPAGATORS replace what the \
-      scenarios say about sampling and propagation.
+      given with --out. OTEL_TRACES_SAMPLER, OTEL_TRACES_SAMPLER_ARG and OTEL_PROPAGATORS override the \
+      scenarios' sampling and propagation settings.
       """)
 
   enum Format: String, ExpressibleByArgument, CaseIterable { case text, json }
@@ -49,7 +49,7 @@ struct RunCommand: AsyncParsableCommand {
   @Flag(help: "Repeat every run in a second process, and compare the digests.")
   var twice = false
 
-  @Option(help: "Keep the files of these runs. The default is all for up to 32 runs, and failures for more.")
+  @Option(help: "Which runs' files to keep. The default is all for up to 32 runs, and failures for more.")
   var artifacts: Artifacts?
 
   @Flag(
@@ -63,20 +63,20 @@ struct RunCommand: AsyncParsableCommand {
 
   @OptionGroup var logging: LogOptions
 
-  @Flag(name: .customLong("no-report"), help: "Write no page (report.html).")
+  @Flag(name: .customLong("no-report"), help: "Do not write report.html.")
   var noReport = false
 
-  @Flag(name: .customLong("no-diagnosis"), help: "Do not repeat a failed run of real programs to test its causes.")
+  @Flag(name: .customLong("no-diagnosis"), help: "Do not rerun a failure of real programs to diagnose its cause.")
   var noDiagnosis = false
 
-  @Flag(name: .customLong("no-trace"), help: "Collect no spans.")
+  @Flag(name: .customLong("no-trace"), help: "Do not collect spans.")
   var noTrace = false
 
-  @Flag(name: .customLong("no-metrics"), help: "Sample no metrics.")
+  @Flag(name: .customLong("no-metrics"), help: "Do not sample metrics.")
   var noMetrics = false
 
   func validate() throws {
-    guard seed == nil || seeds == nil else { throw ValidationError("--seed and --seeds exclude each other") }
+    guard seed == nil || seeds == nil else { throw ValidationError("--seed and --seeds are mutually exclusive") }
   }
 
   mutating func run() async throws {
@@ -84,9 +84,9 @@ struct RunCommand: AsyncParsableCommand {
     let files = try ScenarioFiles.read(paths, settings: settings.texts)
     let runs = PlannedRun.all(files, seed: seed, seeds: seeds)
     guard !logging.log || runs.count == 1 else {
-      throw ValidationError("--log is for one run; found \(HumanFormat.count(UInt64(runs.count), "run"))")
+      throw ValidationError("--log requires a single run; found \(HumanFormat.count(UInt64(runs.count), "run"))")
     }
-    if !quiet { ScenarioFiles.tellLeftovers(in: paths) }
+    if !quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
     let keep = artifacts ?? (runs.count <= 32 ? .all : .failures)
     let store = keep == .none ? nil : RunStore(root: out)
     try store?.prepare()
@@ -94,23 +94,23 @@ struct RunCommand: AsyncParsableCommand {
     Interruption.listen()
     let runner = Runner(
       command: self, runs: runs, runsPerFile: runs.count / files.count, store: store, keepsPasses: keep == .all,
-      twin: twice ? try Twin.trails(of: self) : nil,
+      secondProcessDigests: twice ? try DeterminismCheck.runDigests(of: self) : nil,
       log: logging.log ? try logging.printer(for: runs[0].file.scenario) : nil)
     try await runner.run()
   }
 }
 
-/// A planned run.
+/// A scenario file and the seed to run it with.
 struct PlannedRun: Sendable {
   let file: ScenarioFile
   let seed: UInt64
 
-  /// The command that repeats this run.
+  /// Returns the command that reproduces this run.
   func replay(settings: [String]) -> String {
     Invocation.command(["run", file.path, "--seed", "\(seed)"] + settings.flatMap { ["--set", $0] })
   }
 
-  /// - Parameter seed, seeds: replace the scenarios' own seeds.
+  /// Returns one run per file and seed. `seed` or `seeds` overrides the scenarios' own seeds.
   static func all(_ files: [ScenarioFile], seed: UInt64?, seeds: SeedRange?) -> [PlannedRun] {
     files.flatMap { file in
       (seeds?.seeds ?? (seed ?? file.scenario.seed)...(seed ?? file.scenario.seed)).map {

@@ -14,17 +14,17 @@ import Synchronization
 /// Performs runs on several cores, stores their files, shows the results in order, and exits with the code of the worst
 /// one.
 struct Runner {
-  /// Its options apply to all runs.
+  /// The command whose options apply to all runs.
   let command: RunCommand
   /// The planned runs. All runs of one scenario file are adjacent.
   let runs: [PlannedRun]
   let runsPerFile: Int
-  /// nil if no files are kept.
+  /// The artifact store, or nil if no files are kept.
   let store: RunStore?
   /// Whether the files of runs that passed are kept too.
   let keepsPasses: Bool
   /// The results of the second process of `--twice`, in the order of the runs; nil without that option.
-  let twin: [Twin.Trail]?
+  let secondProcessDigests: [DeterminismCheck.RunDigests]?
   /// Prints the event log; nil if it was not requested.
   let log: (@Sendable ([LogEntry]) -> Void)?
 
@@ -41,7 +41,7 @@ struct Runner {
       defer { display.clear() }
       try await inOrder(count: runs.count, jobs: command.jobs.count) { index in
         Result {
-          let summary = try perform(runs[index], twin?[index], display)
+          let summary = try perform(runs[index], secondProcessDigests?[index], display)
           finished.summaries.withLock { $0[index] = summary }
           return summary
         }
@@ -55,30 +55,30 @@ struct Runner {
       try endEarly(with: finished.summaries.withLock { $0.sorted { $0.key < $1.key }.map(\.value) })
       throw ExitCode.interrupted
     }
-    if let twin, !command.quiet, twin.map(\.digest) == summaries.map(\.digest) {
-      Terminal.tell("A second process had the same \(runs.count == 1 ? "digest" : "digests").\n")
+    if let secondProcessDigests, !command.quiet, secondProcessDigests.map(\.digest) == summaries.map(\.digest) {
+      Terminal.log("A second process had the same \(runs.count == 1 ? "digest" : "digests").\n")
     }
     try finish(summaries)
   }
 
   private final class FinishedRuns: Sendable {
-    /// By the index of the run.
+    /// The summaries of finished runs, keyed by run index.
     let summaries = Mutex<[Int: RunSummary]>([:])
   }
 
   private func endEarly(with summaries: [RunSummary]) throws {
-    let (style, width) = page
-    // The line about the interruption matters more than a failure to write the others.
-    try? say(SummaryText.failuresText(summaries, style: style, width: width))
-    tellWhatMayNotRepeat(summaries)
-    Terminal.tell("Interrupted after \(HumanFormat.count(UInt64(summaries.count), "finished run")).\n")
+    let (style, width) = outputFormat
+    // Ignore write errors here, so that the interruption is still reported.
+    try? printText(SummaryText.failuresText(summaries, style: style, width: width))
+    warnIfNotReproducible(summaries)
+    Terminal.log("Interrupted after \(HumanFormat.count(UInt64(summaries.count), "finished run")).\n")
     if let junit = command.junit { try report(summaries, to: junit) }
   }
 
   // MARK: One run
 
   private func perform(
-    _ planned: PlannedRun, _ other: Twin.Trail?, _ display: ProgressDisplay
+    _ planned: PlannedRun, _ other: DeterminismCheck.RunDigests?, _ display: ProgressDisplay
   ) throws -> RunSummary {
     let scenario = planned.file.scenario
     var plan = TelemetryPlan(
@@ -89,12 +89,12 @@ struct Runner {
     var result: RunResult
     do {
       result = try Run(scenario, seed: planned.seed, telemetry: plan).perform(
-        isDrawn: store != nil && !command.noReport, progress: display.follow(scenario), log: log,
+        rendersReport: store != nil && !command.noReport, progress: display.follow(scenario), log: log,
         output: output?.append)
       if !command.noDiagnosis { result = try result.diagnosed() }
     } catch {
       display.clear()
-      if let output { Terminal.tell("\(output.path) has the output up to the interruption.\n") }
+      if let output { Terminal.log("\(output.path) has the output up to the interruption.\n") }
       throw error
     }
     var summary = result.summary(
@@ -104,19 +104,19 @@ struct Runner {
       summary.verdict = .nondeterminism
       summary.otherDigest = other.digest
       display.clear()
-      try Twin.tellParting(
-        of: planned, settings: settings, after: other.lastCommonEvent(with: Twin.Trail(result)))
+      try DeterminismCheck.reportDivergence(
+        of: planned, settings: settings, after: other.lastCommonEvent(with: DeterminismCheck.RunDigests(result)))
     }
     if let store, keepsPasses || summary.verdict != .pass {
-      let isLong = result.events > Run.mostDrawnEvents
+      let isLong = result.events > Run.maxRenderedEvents
       if !command.noReport, isLong, !command.quiet {
         display.clear()
-        Terminal.tell(
-          "\(summary.scenario) seed \(summary.seed): \(HumanFormat.count(result.events, "event")) are too many for a page "
-            + "that nobody asked for; faultline report draws it\n")
+        Terminal.log(
+          "\(summary.scenario) seed \(summary.seed): \(HumanFormat.count(result.events, "event")) are too many "
+            + "for an automatic report; use 'faultline report'\n")
       }
       summary.artifacts = try store.keep(
-        result, summary, draws: !command.noReport && !isLong, gzips: command.gzip,
+        result, summary, rendersReport: !command.noReport && !isLong, gzips: command.gzip,
         while: { !Interruption.isRequested })
     }
     output?.remove()
@@ -124,82 +124,82 @@ struct Runner {
     return summary
   }
 
-  /// nil if the run has no real processes, or keeps no files.
-  private func growingOutput(of planned: PlannedRun) throws -> GrowingOutput? {
+  /// Creates the log that receives process output during the run. Returns nil without real processes or a store.
+  private func growingOutput(of planned: PlannedRun) throws -> StreamingOutputLog? {
     let scenario = planned.file.scenario
     guard let store, scenario.cluster.program.kind.usesRealProcesses else { return nil }
     guard !Interruption.isRequested else { throw Run.Interrupted() }
-    let output = try GrowingOutput(
+    let output = try StreamingOutputLog(
       in: store, scenario: scenario.name, seed: planned.seed, processes: scenario.processNames)
-    if runs.count == 1, !command.quiet { Terminal.tell("Until the run ends, its output is in \(output.path)\n") }
+    if runs.count == 1, !command.quiet { Terminal.log("Until the run ends, its output is in \(output.path)\n") }
     return output
   }
 
-  // MARK: Showing
+  // MARK: Output
 
-  /// Printed before the first event, so that even a run that crashes this process can be repeated.
+  /// Prints the scenario and seeds up front, so that a run that crashes this process can still be reproduced.
   private func announce() {
     guard !command.quiet else { return }
     let seeds = runs.map(\.seed)
     if runs.count == 1 {
-      Terminal.tell("faultline \(Version.current): \(runs[0].file.scenario.name), seed \(seeds[0])\n")
+      Terminal.log("faultline \(Version.current): \(runs[0].file.scenario.name), seed \(seeds[0])\n")
     } else {
       let files = runs.count / runsPerFile
       let scenarios = files == 1 ? runs[0].file.scenario.name : HumanFormat.count(UInt64(files), "scenario")
       let range = seeds.min() == seeds.max() ? "seed \(seeds[0])" : "seeds \(seeds.min()!)..\(seeds.max()!)"
-      Terminal.tell(
+      Terminal.log(
         "faultline \(Version.current): \(HumanFormat.count(UInt64(runs.count), "run")) of \(scenarios), \(range)\n")
       if store != nil, !keepsPasses {
-        Terminal.tell("Only runs that do not pass leave their files (--artifacts all).\n")
+        Terminal.log("Files are kept only for runs that do not pass (override with --artifacts all).\n")
       }
     }
   }
 
-  /// Shows what can be said about the last run before the others are done.
+  /// Prints incremental output for the most recently finished run.
   private func show(_ summaries: [RunSummary]) throws {
     if command.format == .json, let last = summaries.last { try Terminal.write(last.summaryLine()) }
     // One line for each scenario, after the last of its runs. The failures are listed at the end.
     guard !command.quiet, runs.count > runsPerFile, summaries.count % runsPerFile == 0 else { return }
-    let (style, width) = page
-    try say(SummaryText.scenarioText(summaries.suffix(runsPerFile), style: style, width: width))
+    let (style, width) = outputFormat
+    try printText(SummaryText.scenarioText(summaries.suffix(runsPerFile), style: style, width: width))
   }
 
   private func finish(_ summaries: [RunSummary]) throws {
-    let (style, width) = page
-    let doubts = idleFaults(in: summaries) + missedMarks(in: summaries) + missedProperties(in: summaries)
+    let (style, width) = outputFormat
+    let inconclusiveReasons = idleFaults(in: summaries) + missedMarks(in: summaries) + missedProperties(in: summaries)
     let text =
       command.quiet
-      ? SummaryText.failuresText(summaries, doubts: doubts, style: style, width: width)
+      ? SummaryText.failuresText(summaries, inconclusiveReasons: inconclusiveReasons, style: style, width: width)
       : summaries.count == 1
         ? SummaryText.text(summaries[0], style: style, width: width)
-        : SummaryText.sweepText(summaries, doubts: doubts, style: style, width: width)
-    if command.quiet || summaries.count > 1 { tellWhatMayNotRepeat(summaries) }
-    try say(text)
-    if let junit = command.junit { try report(summaries, doubts: doubts, to: junit) }
-    let worst = min(summaries.map(\.verdict).min() ?? .pass, doubts.isEmpty ? .pass : .inconclusive)
+        : SummaryText.sweepText(summaries, inconclusiveReasons: inconclusiveReasons, style: style, width: width)
+    if command.quiet || summaries.count > 1 { warnIfNotReproducible(summaries) }
+    try printText(text)
+    if let junit = command.junit { try report(summaries, inconclusiveReasons: inconclusiveReasons, to: junit) }
+    let worst = min(summaries.map(\.verdict).min() ?? .pass, inconclusiveReasons.isEmpty ? .pass : .inconclusive)
     if worst != .pass { throw ExitCode(worst.exitCode) }
   }
 
-  /// One warning for each scenario, because the sentences of runs that pass are not shown.
-  private func tellWhatMayNotRepeat(_ summaries: [RunSummary]) {
-    for own in byFile(summaries) {
-      guard let reason = own.lazy.compactMap(\.notRepeatable).first else { continue }
-      Terminal.tell("warning: \(own[0].scenario) may not be repeatable, because \(reason)\n")
+  /// Warns once for each scenario that may not be reproducible, because passing runs are not printed individually.
+  private func warnIfNotReproducible(_ summaries: [RunSummary]) {
+    for fileSummaries in byFile(summaries) {
+      guard let reason = fileSummaries.lazy.compactMap(\.nondeterminismReason).first else { continue }
+      Terminal.log("warning: \(fileSummaries[0].scenario) may not be reproducible, because \(reason)\n")
     }
   }
 
-  private func report(_ summaries: [RunSummary], doubts: [String] = [], to path: String) throws {
+  private func report(_ summaries: [RunSummary], inconclusiveReasons: [String] = [], to path: String) throws {
     var xml = JUnitXML()
-    for own in byFile(summaries) {
+    for fileSummaries in byFile(summaries) {
       xml.suite(
-        scenario: own[0].scenario, settings: settings.joined(separator: ", "), file: own[0].file ?? "",
-        cases: own.map { summary in
+        scenario: fileSummaries[0].scenario, settings: settings.joined(separator: ", "), file: fileSummaries[0].file ?? "",
+        cases: fileSummaries.map { summary in
           let isFailure = summary.verdict != .pass
           return JUnitXML.Case(
-            summary, attachment: isFailure ? summary.artifacts.map(DrawnRun.attachment(in:)) : nil)
+            summary, attachment: isFailure ? summary.artifacts.map(HTMLReportFile.attachment(in:)) : nil)
         })
     }
-    xml.suite(doubts: doubts)
+    xml.suite(inconclusiveReasons: inconclusiveReasons)
     try OutputFile.write(xml.text.utf8, to: path)
   }
 
@@ -221,43 +221,43 @@ struct Runner {
     }
   }
 
-  /// The assertions of real programs that no run of several has reached.
+  /// Describes the assertions in real programs that no run reached. Skips scenarios with a single run.
   private func missedProperties(in summaries: [RunSummary]) -> [String] {
     byFile(summaries).filter { $0.count > 1 }.flatMap { runs in
       runs.flatMap(\.marks).grouped(by: \.name).filter { $0.elements.allSatisfy { $0.count == 0 } }.map {
-        "\(runs[0].scenario): never met in \(runs.count) runs: \($0.key)"
+        "\(runs[0].scenario): never reached in \(runs.count) runs: \($0.key)"
       }
     }
   }
 
-  /// The events that scenarios expect `sometimes` and that never occurred, if there were enough runs to judge by.
+  /// Describes the `sometimes` events that never occurred, if there were enough runs to evaluate them.
   private func missedMarks(in summaries: [RunSummary]) -> [String] {
-    var doubts: [String] = []
-    for (place, own) in byFile(summaries).enumerated() {
-      let file = runs[place * runsPerFile].file
+    var inconclusiveReasons: [String] = []
+    for (fileIndex, fileSummaries) in byFile(summaries).enumerated() {
+      let file = runs[fileIndex * runsPerFile].file
       var tally = Sometimes(file.scenario)
-      for summary in own { tally.add(summary.marks.map(\.name)) }
+      for summary in fileSummaries { tally.add(summary.marks.map(\.name)) }
       guard !tally.missing.isEmpty, tally.runs > 1 else { continue }
       let name = file.path
       let runs = HumanFormat.count(UInt64(tally.runs), "run")
       let missing = tally.missing.joined(separator: ", ")
       if tally.verdict != nil {
-        doubts.append("\(name): never met in \(runs): \(missing)")
+        inconclusiveReasons.append("\(name): never reached in \(runs): \(missing)")
       } else if !command.quiet {
-        let enough = HumanFormat.count(UInt64(Sometimes.enough))
-        Terminal.tell("\(name): not met in \(runs), which are too few to judge by (\(enough)): \(missing)\n")
+        let enough = HumanFormat.count(UInt64(Sometimes.minSeeds))
+        Terminal.log("\(name): not reached in \(runs), too few to evaluate (minimum \(enough)): \(missing)\n")
       }
     }
-    return doubts
+    return inconclusiveReasons
   }
 
   /// The style and the width of the output that `say` writes to.
-  private var page: (style: TerminalStyle, width: Int) {
-    Terminal.page(command.format == .text ? STDOUT_FILENO : STDERR_FILENO)
+  private var outputFormat: (style: TerminalStyle, width: Int) {
+    Terminal.format(of: command.format == .text ? STDOUT_FILENO : STDERR_FILENO)
   }
 
-  /// Writes text for the user: to standard output, or to standard error if standard output is for programs.
-  private func say(_ text: String) throws {
-    if command.format == .text { try Terminal.print(styled: text) } else { Terminal.tell(styled: text) }
+  /// Writes human-readable text to standard output, or to standard error if the output format is JSON.
+  private func printText(_ text: String) throws {
+    if command.format == .text { try Terminal.print(styled: text) } else { Terminal.log(styled: text) }
   }
 }

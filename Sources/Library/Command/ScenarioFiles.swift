@@ -13,60 +13,61 @@ package struct ScenarioFile: Sendable {
 }
 
 extension Scenario {
-  /// The points of a sweep have the same notes.
-  private static let toldNotes = Mutex<Set<String>>([])
+  /// The warnings already printed, to avoid repeating them for every point of a sweep.
+  private static let printedWarnings = Mutex<Set<String>>([])
 
-  func tellNotes(_ path: String) { Self.tell(cluster.program.processes?.notes ?? [], path) }
+  func printWarnings(_ path: String) { Self.warn(cluster.program.processes?.notes ?? [], path) }
 
-  private static func tell(_ notes: [String], _ path: String) {
+  private static func warn(_ notes: [String], _ path: String) {
     for note in notes.map({ "warning: \(path): \($0.singleLine)\n" }) {
-      if Self.toldNotes.withLock({ $0.insert(note).inserted }) { Terminal.tell(note) }
+      if Self.printedWarnings.withLock({ $0.insert(note).inserted }) { Terminal.log(note) }
     }
   }
 
-  /// - Throws: `CommandError` with the code 69 if this machine lacks something that the scenario needs.
-  func requireMachine(_ path: String) throws {
-    tellNotes(path)
+  /// Prints the scenario's warnings, and throws `CommandError` (exit code 69) if the host lacks a prerequisite.
+  func requireHostSupport(_ path: String) throws {
+    printWarnings(path)
     if let obstacle { throw CommandError(.missingTool, "\(path): \(obstacle.singleLine)") }
-    Self.tell(cluster.program.processes?.imageNotes ?? [], path)
+    Self.warn(cluster.program.processes?.imageNotes ?? [], path)
   }
 }
 
-/// Reads the scenarios that the command line names as files and directories. All are read before any of them runs.
+/// Loads the scenario files and directories given on the command line. All are loaded before any of them runs.
 package enum ScenarioFiles {
-  /// Reads scenarios in order to run them.
+  /// Reads scenarios and checks that the host can run them.
   package static func read(_ paths: [String], settings: [String] = []) throws -> [ScenarioFile] {
     let files = try validate(paths, settings: settings)
-    for file in files { try file.scenario.requireMachine(file.path) }
+    for file in files { try file.scenario.requireHostSupport(file.path) }
     return files
   }
 
-  /// - Throws: `ExitCode` 65, after one error message on standard error for each bad file.
+  /// Parses and validates scenarios. Prints an error for each invalid file, then throws `ExitCode.badInput`.
   static func validate(_ paths: [String], settings: [String] = []) throws -> [ScenarioFile] {
     let settings = try Self.settings(settings)
     return try each(paths) { path throws(ScenarioError) in
       let scenario = try ScenarioReader.read(path: path, settings: settings)
-      scenario.tellNotes(path)
+      scenario.printWarnings(path)
       return ScenarioFile(path: path, scenario: scenario)
     }
   }
 
-  /// The same with a custom function that reads each file.
+  /// Expands directories and calls `read` on each scenario file. Prints all errors, then throws
+  /// `ExitCode.badInput`.
   package static func each<File>(_ paths: [String], read: (String) throws(ScenarioError) -> File) throws -> [File] {
     var files: [File] = []
     var failed = false
     for path in paths {
       let inside = yamlFiles(in: path)
       if let inside, inside.isEmpty {
-        let others = DirectoryLeftovers(path).map { "; it holds \($0.list)" } ?? ""
-        Terminal.complain("\(path): found no *.yaml or *.yml file directly in this directory\(others)")
+        let others = SkippedEntries(path).map { "; it contains \($0.list)" } ?? ""
+        Terminal.logError("\(path): found no *.yaml or *.yml file directly in this directory\(others)")
         failed = true
       }
       for file in inside ?? [path] {
         do {
           files.append(try read(file))
         } catch {
-          Terminal.complain("\(error)")
+          Terminal.logError("\(error)")
           failed = true
         }
       }
@@ -75,21 +76,21 @@ package enum ScenarioFiles {
     return files
   }
 
-  /// An installed program has the included scenarios beside itself. They count where there is no directory `scenarios`.
+  /// Resolves a `scenarios/…` path to the copy installed with the executable, unless `./scenarios` exists.
   static func included(_ path: String) -> String {
     guard path.isWithin("scenarios"), !isDirectory("scenarios") else { return path }
     let home = Invocation.executable.deletingLastPathComponent().path
-    let places = [path, "../share/faultline/\(path)"].map { absolutePath($0, in: home) }
-    return places.first(where: CommandWords.exists) ?? path
+    let candidates = [path, "../share/faultline/\(path)"].map { absolutePath($0, in: home) }
+    return candidates.first(where: CommandResolver.exists) ?? path
   }
 
-  /// Whether a file's name is that of a scenario.
+  /// Returns true if the path has a YAML extension.
   static func isScenario(_ path: String) -> Bool {
     let name = path.lowercased()
     return name.hasSuffix(".yaml") || name.hasSuffix(".yml")
   }
 
-  /// The scenarios directly in a directory, sorted by name; nil if `path` is no directory.
+  /// Returns the scenario files directly in a directory, sorted by name, or nil if `path` is not a directory.
   package static func yamlFiles(in path: String) -> [String]? {
     guard isDirectory(path) else { return nil }
     let names = (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
@@ -101,15 +102,15 @@ package enum ScenarioFiles {
     return FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) && isDirectory.boolValue
   }
 
-  /// Lists on standard error what looks like a scenario in the given directories but is not read. Otherwise a CI job could
-  /// pass because it runs fewer scenarios than its author believes.
-  package static func tellLeftovers(in paths: [String]) {
+  /// Warns about likely scenarios in the given directories that are skipped. Otherwise a CI job could pass while
+  /// running fewer scenarios than intended.
+  package static func warnAboutSkippedEntries(in paths: [String]) {
     for path in paths where isDirectory(path) {
-      if let leftovers = DirectoryLeftovers(path) { Terminal.tell("\(path): not included: \(leftovers.list)\n") }
+      if let skipped = SkippedEntries(path) { Terminal.log("\(path): not included: \(skipped.list)\n") }
     }
   }
 
-  /// `key=value`.
+  /// Parses `--set` arguments of the form `key=value`.
   package static func settings(_ texts: [String]) throws -> [(key: String, value: String)] {
     try texts.map { text in
       guard let equals = text.firstIndex(of: "="), equals != text.startIndex else {
@@ -120,16 +121,15 @@ package enum ScenarioFiles {
   }
 }
 
-/// What a directory contains besides the scenarios that are read from it: subdirectories with scenarios, and files that look
-/// like scenarios.
-struct DirectoryLeftovers {
-  /// `the directory rounds (3 scenarios), old.yaml.txt`
+/// The skipped entries of a scenario directory: subdirectories with scenarios, and files that look like scenarios.
+struct SkippedEntries {
+  /// A description of the entries, such as `the directory rounds (3 scenarios), old.yaml.txt`.
   let list: String
 
-  /// The maximum number of entries that are examined below each subdirectory, so that it does not search a whole disk.
-  private static let mostEntries = 2_000
+  /// The maximum number of entries scanned in each subdirectory, to avoid walking a whole disk.
+  private static let maxEntries = 2_000
 
-  /// - Returns: nil if there is nothing of the kind.
+  /// Scans a directory. Returns nil if nothing is skipped.
   init?(_ path: String) {
     var found: [String] = []
     for name in ((try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []).sorted() {
@@ -150,7 +150,7 @@ struct DirectoryLeftovers {
   private static func scenarios(below directory: String) -> Int {
     guard let entries = FileManager.default.enumerator(atPath: directory) else { return 0 }
     var count = 0
-    for _ in 0..<mostEntries {
+    for _ in 0..<maxEntries {
       guard let entry = entries.nextObject() as? String else { break }
       let name = (entry as NSString).lastPathComponent
       if name.hasPrefix(".") {

@@ -33,8 +33,8 @@ struct ScoreCommand: ParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Score this program, such as 'python3 planner.py'; may be repeated. Blanks separate its words.",
-      valueName: "words"))
+      "Score this program, such as 'python3 planner.py'; may be repeated. Arguments are split on spaces.",
+      valueName: "command"))
   var command: [String] = []
 
   @Option(
@@ -47,12 +47,12 @@ struct ScoreCommand: ParsableCommand {
   @Option(help: ArgumentHelp("Store the results in this directory.", valueName: "dir"))
   var out = "results/runs/score"
 
-  @Option(help: ArgumentHelp("Update the marked table in this Markdown page.", valueName: "file"))
+  @Option(help: ArgumentHelp("Update the marked table in this Markdown file.", valueName: "file"))
   var report: String?
 
   @OptionGroup var settings: Settings
 
-  @Option(help: ArgumentHelp("Maximum real time for one run.", valueName: "duration"))
+  @Option(help: ArgumentHelp("Wall-clock timeout for one run.", valueName: "duration"))
   var timeout = TimeSpan(argument: "5m")!
 
   @Option(help: "Number of worker processes; by default one for each core.")
@@ -68,32 +68,32 @@ struct ScoreCommand: ParsableCommand {
   func validate() throws {
     try Jobs.check(jobs)
     guard ["plan", "analysis", "analysis,plan", "loop"].contains(replaces) else {
-      throw ValidationError("--replaces takes plan, analysis, analysis,plan or loop; found '\(replaces.harmless)'")
+      throw ValidationError("--replaces takes plan, analysis, analysis,plan or loop; found '\(replaces.sanitized)'")
     }
     guard command.allSatisfy({ !$0.allSatisfy(\.isWhitespace) }) else {
-      throw ValidationError("--command names a program")
+      throw ValidationError("--command must name a program")
     }
   }
 
   /// The name of each policy in the tables, and its value in a scenario.
   private var policies: [(name: String, value: String)] {
-    let usual = command.isEmpty ? Self.included : [Scores.defaultPolicy]
-    let named = policy.isEmpty ? usual : policy.filter { $0 != "none" && $0 != "oracle" }
+    let defaults = command.isEmpty ? Self.included : [Scores.defaultPolicy]
+    let named = policy.isEmpty ? defaults : policy.filter { $0 != "none" && $0 != "oracle" }
     let programs = command.distinct.map { line in
-      let words = Spelling.list(line.split(whereSeparator: \.isWhitespace).map { Spelling.word(String($0)) })
+      let words = CanonicalYAML.list(line.split(whereSeparator: \.isWhitespace).map { CanonicalYAML.word(String($0)) })
       return (line, "{command: \(words), replaces: [\(replaces)]}")
     }
-    return (["none"] + named.distinct).map { ($0, Spelling.word($0)) } + programs + [("oracle", "oracle")]
+    return (["none"] + named.distinct).map { ($0, CanonicalYAML.word($0)) } + programs + [("oracle", "oracle")]
   }
 
   func run() throws {
-    let vary = "sweep={vary: {\(Self.key): \(Spelling.list(policies.map(\.value)))}}"
+    let vary = "sweep={vary: {\(Self.key): \(CanonicalYAML.list(policies.map(\.value)))}}"
     let paths = paths.isEmpty ? [Self.includedSuite] : paths
     let files = try ScenarioFiles.read(paths, settings: settings.texts)
     try checkPolicies(in: files[0].path)
     let grid = try SweepGrid.read(paths, settings: settings.texts + ["expect=[safety]", vary], seeds: seeds.seeds)
     Interruption.listen()
-    if let report { try OutputFile.prepare(report, makesDirectory: false) }
+    if let report { try OutputFile.prepare(report, createsDirectory: false) }
     let scores = try Scores(try sweep(grid), policies: policies.map(\.name))
     let descriptions = files.map { ($0.scenario.name, $0.scenario.description) }
     let page = ScorePage(scores, descriptions: Dictionary(uniqueKeysWithValues: descriptions))
@@ -105,24 +105,24 @@ struct ScoreCommand: ParsableCommand {
     }
     guard !quiet else { return }
     try Terminal.print(scores.markdown)
-    Terminal.tell(
-      "Means over the seeds, with 95 % intervals. The page is \(out)/score.html, and the runs are in \(out)/runs.csv.\n"
+    Terminal.log(
+      "Means over the seeds, with 95 % intervals. The report is \(out)/score.html, and the runs are in \(out)/runs.csv.\n"
     )
   }
 
-  /// Reports a bad policy in the terms of this command, and not as a setting that the user has not written.
+  /// Validates the policies, so that errors name the policy rather than the `--set` value generated for it.
   private func checkPolicies(in path: String) throws {
     for (name, value) in policies {
       do {
         _ = try ScenarioReader.read(
           path: path, settings: ScenarioFiles.settings(settings.texts) + [(Self.key, value)])
       } catch let error as ScenarioError {
-        throw CommandError(.badInput, "the policy '\(name.harmless)' cannot run in \(path): \(error.message)")
+        throw CommandError(.badInput, "the policy '\(name.sanitized)' cannot run in \(path): \(error.message)")
       }
     }
   }
 
-  /// A run that ends early has no utility that could be compared, so the first one stops the sweep.
+  /// Runs a fresh sweep. Stops at the first failure, because a run that ends early has no comparable utility.
   private func sweep(_ grid: SweepGrid) throws -> ResultSet {
     let directory = out + "/sweep"
     do {
@@ -139,23 +139,23 @@ struct ScoreCommand: ParsableCommand {
       failsFast: true, workers: Jobs.count(jobs), isQuiet: quiet, continues: false)
     let (results, stop) = try sweep.run()
     if stop == .interrupted {
-      Terminal.tell("Interrupted; there is no score.\n")
+      Terminal.log("Interrupted; there is no score.\n")
       throw ExitCode.interrupted
     }
     let summary = try results.summary()
     if let count = summary.verdicts[.inconclusive], count > 0, !quiet {
-      Terminal.tell(
+      Terminal.log(
         "Inconclusive runs count too, such as those in which a fault had no effect: \(count), see 'faultline results \(directory)'.\n"
       )
     }
     guard let failure = summary.groups.first(where: \.verdict.isFailure) else { return results }
     throw CommandError(
       ExitCode(failure.verdict.exitCode),
-      "there is no score: \(failure.scenario), seed \(failure.seed), \(failure.sentence)\nTo see it again: \(failure.replay)"
+      "there is no score: \(failure.scenario), seed \(failure.seed), \(failure.sentence)\nTo reproduce: \(failure.replay)"
     )
   }
 
-  /// The suite below the working directory, or else in the checkout in which this program was built.
+  /// The path of the default suite: in the working directory, or else in the checkout that built this executable.
   private static var includedSuite: String {
     let directories = sequence(first: Invocation.executable.resolvingSymlinksInPath()) {
       $0.pathComponents.count > 1 ? $0.deletingLastPathComponent() : nil

@@ -2,7 +2,8 @@ import FaultlineProcesses
 import FaultlineSystem
 import Foundation
 
-/// The scenario that `doctor` runs twice: two containers execute a script from a read-only volume, and meet in a shared one.
+/// The scenario that `doctor` runs twice: two containers execute a script from a read-only volume and exchange
+/// files through a shared volume.
 enum SelfTest {
   private static let programs = ["/bin/sh", "/bin/sleep"]
 
@@ -14,7 +15,7 @@ enum SelfTest {
     x-faultline: {duration: 10s}
     """
 
-  /// It prints an address, so that the runs differ if the host randomizes addresses.
+  /// The containers' entry point. Prints its memory map, so that address randomization makes the runs differ.
   private static let script = """
     #!/bin/sh
     set -e
@@ -25,9 +26,9 @@ enum SelfTest {
     exec /bin/sleep 999
     """
 
-  /// nil if both runs pass with the same digest.
+  /// Runs the self-test and describes the failure. Returns nil if both runs pass with the same digest.
   static func problem() -> String? {
-    let temporary = FaultlineProcesses.RunDirectory()
+    let temporary = FaultlineProcesses.ScratchDirectory()
     defer { extendLifetime(temporary) }
     let directory = temporary.temporaryDirectory(for: "doctor")
     do {
@@ -37,13 +38,13 @@ enum SelfTest {
         ["/bin/sh", "-c", command, Invocation.executable.path, directory], errors: .output,
         environment: ["FAULTLINE_CACHE": "\(directory)/cache", "NO_COLOR": "1"])
       let output = run.rest().split(separator: "\n").map { "\n      \($0)" }.joined()
-      return run.wait().status == 0 ? nil : "it has failed with this output:\(output)"
+      return run.wait().status == 0 ? nil : "it failed with this output:\(output)"
     } catch {
       return "it cannot be prepared in \(directory): \(error)"
     }
   }
 
-  /// The image is made of the host's files, so that no registry is needed.
+  /// Writes the Compose project. Its image is built from host files, so no registry is needed.
   private static func writeProject(to directory: String) throws {
     try Data(compose.utf8).write(to: URL(fileURLWithPath: "\(directory)/compose.yaml"))
     try install(Data(script.utf8), as: "\(directory)/start")

@@ -1,7 +1,7 @@
 import ArgumentParser
 import Foundation
 
-/// The option for the number of parallel runs, which several commands share.
+/// The shared `--jobs` option, which sets the number of parallel runs.
 package struct Jobs: ParsableArguments {
   package init() {}
 
@@ -13,18 +13,18 @@ package struct Jobs: ParsableArguments {
   package var count: Int { Self.count(jobs) }
 
   package static func check(_ jobs: Int?) throws {
-    if let jobs, !(1...1024).contains(jobs) { throw ValidationError("--jobs is a number from 1 to 1024") }
+    if let jobs, !(1...1024).contains(jobs) { throw ValidationError("--jobs must be from 1 to 1024") }
   }
 
   package static func count(_ jobs: Int?) -> Int { jobs ?? ProcessInfo.processInfo.activeProcessorCount }
 }
 
-/// The option for changes of a scenario, which several commands share.
+/// The shared `--set` option, which overrides scenario values.
 package struct Settings: ParsableArguments {
   package init() {}
 
   @Option(
     name: .customLong("set"),
-    help: ArgumentHelp("Change a value of the scenario; may be repeated.", valueName: "key=value"))
+    help: ArgumentHelp("Override a scenario value; may be repeated.", valueName: "key=value"))
   package var texts: [String] = []
 }

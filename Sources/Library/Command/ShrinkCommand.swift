@@ -16,12 +16,12 @@ struct ShrinkCommand: ParsableCommand {
     commandName: "shrink", abstract: "Reduce a failing scenario to a small one that fails in the same way.",
     discussion: """
       Removes faults, operations, nodes and parameters, and shortens the run, as long as the same invariant or \
-      expectation is violated in the same way. Writes a scenario of a few lines, and prints the command that shows \
+      expectation is violated in the same way. Writes a scenario of a few lines, and prints the command that reproduces \
       the failure. Ctrl-C ends the search and keeps the smallest scenario found so far. Exit codes: 0 a scenario \
       was written · 2 the run does not fail · 65 bad input · 74 cannot write.
       """)
 
-  @Argument(help: "A scenario file, or the directory of a run.", completion: .file(extensions: ["yaml", "yml"]))
+  @Argument(help: "A scenario file or a run directory.", completion: .file(extensions: ["yaml", "yml"]))
   var path: String
 
   @Option(help: "Run this seed instead of the scenario's own.")
@@ -29,7 +29,7 @@ struct ShrinkCommand: ParsableCommand {
 
   @OptionGroup var settings: Settings
 
-  @Option(help: ArgumentHelp("Maximum real time of the search.", valueName: "time"))
+  @Option(help: ArgumentHelp("Wall-clock time limit for the search.", valueName: "time"))
   var budget = VirtualTime(time: .seconds(60))
 
   @Option(
@@ -58,14 +58,14 @@ struct ShrinkCommand: ParsableCommand {
     let file = out ?? defaultFile(scenario, seed)
     let start = ContinuousClock.now
     let end = start + .nanoseconds(budget.time.count)
-    if !quiet { Terminal.tell("faultline \(Version.current): shrinking \(scenario.name), seed \(seed)\n") }
-    // With `--pin`, a third of the time is reserved for fixing the random choices that the failure needs.
+    if !quiet { Terminal.log("faultline \(Version.current): shrinking \(scenario.name), seed \(seed)\n") }
+    // With `--pin`, a third of the time is reserved for pinning the random choices that the failure needs.
     var searchEnd = pin ? start + .nanoseconds(budget.time.count / 3 * 2) : end
     let line = StatusLine(isOn: !quiet)
     let shrinker = Shrinker(
-      scenario, seed: seed, jobs: jobs.count, goesOn: { ContinuousClock.now < searchEnd },
+      scenario, seed: seed, jobs: jobs.count, shouldContinue: { ContinuousClock.now < searchEnd },
       isInterrupted: { Interruption.isRequested },
-      tell: { line.show("\(words($0.size)) after \($0.runs) runs; trying \($0.stage)") })
+      onProgress: { line.show("\(describe($0.size)) after \($0.runs) runs; trying \($0.stage)") })
     guard var shrinker else {
       if Interruption.isRequested { throw ExitCode.interrupted }
       throw CommandError(
@@ -78,33 +78,33 @@ struct ShrinkCommand: ParsableCommand {
     line.clear()
     let sentence = sentence(of: (try? shrinker.best.diagnosed()) ?? shrinker.best)
     let command = Invocation.command(["run", file])
-    let head = story(shrinker, scenario.name, seed, start.elapsed) + ["", command]
+    let head = summaryLines(shrinker, scenario.name, seed, start.elapsed) + ["", command]
     try OutputFile.prepare(file)
     let smallest = ScenarioWriter.brief(
       shrinker.scenario.named(scenario.name), comments: [sentence, ""] + head,
       in: URL(fileURLWithPath: file).deletingLastPathComponent().path)
-    try OutputFile.write(smallest.utf8, to: file, makesDirectory: true, what: "scenario")
+    try OutputFile.write(smallest.utf8, to: file, createsDirectory: true, what: "scenario")
     guard !quiet else { return }
     let report =
       isRun && out == nil && self.seed == nil
-      ? ["", "\(Invocation.command(["report", path])) shows it on the run's page"] : []
+      ? ["", "\(Invocation.command(["report", path])) adds it to the run's report"] : []
     try Terminal.print("\n  \(sentence)\n\n" + (head + report).map { "  \($0)\n" }.joined())
   }
 
   private var isRun: Bool { !ScenarioFiles.isScenario(path) }
 
-  /// The result is stored in the run's directory only if it was made with the seed of that run.
+  /// Returns the default output path. It is inside the run directory only if the run's own seed is used.
   private func defaultFile(_ scenario: Scenario, _ seed: UInt64) -> String {
     isRun && self.seed == nil
       ? "\(path)/\(RunRecord.smallestName)" : "results/shrunk/\(scenario.name)-\(seed).yaml"
   }
 
-  /// The outcome of a run, in the words of its summary.
+  /// Returns a one-line description of a run's outcome.
   private func sentence(of result: RunResult) -> String {
     "\(result.scenario.name) \(result.summary().sentence)".replacing("\u{A0}", with: " ")
   }
 
-  private func story(_ shrinker: Shrinker, _ name: String, _ seed: UInt64, _ time: Nanoseconds) -> [String] {
+  private func summaryLines(_ shrinker: Shrinker, _ name: String, _ seed: UInt64, _ time: Nanoseconds) -> [String] {
     let before = shrinker.before
     let after = shrinker.size
     let cluster = shrinker.scenario.cluster
@@ -114,26 +114,26 @@ struct ShrinkCommand: ParsableCommand {
     let keepsOperations = shrinker.scenario.workload?.isGenerated == false
     let minimal =
       switch (keepsOperations, keepsNodes) {
-      case (false, false): "Nothing can be left out of it: no fault, no operation, no node alone."
-      case (false, true): "No single fault or operation can be left out. Leaving out nodes was not tried."
+      case (false, false): "No single fault, operation or node can be removed."
+      case (false, true): "No single fault or operation can be removed. Removing nodes was not tried."
       case (true, _):
-        "No single fault can be left out. Leaving out operations\(keepsNodes ? " or nodes" : "") was not tried, "
+        "No single fault can be removed. Removing operations\(keepsNodes ? " or nodes" : "") was not tried, "
           + "because the clients choose their own."
       }
     let end =
       shrinker.isMinimal
       ? minimal
-      : "The search ended before everything was tried: it may be smaller still."
+      : "The search ended early, so a smaller scenario may exist."
     let seeds =
       shrinker.isPinned
-      ? ["It fails with any seed."] : pin ? ["It fails with this seed: its random choices could not be fixed."] : []
+      ? ["It fails with any seed."] : pin ? ["It fails with this seed: its random choices could not be pinned."] : []
     let lines = [
-      "From \(words(before)) of \(name) with seed \(seed)", "to \(words(after)), in \(shrinker.runs) runs.", end,
+      "From \(describe(before)) of \(name) with seed \(seed)", "to \(describe(after)), in \(shrinker.runs) runs.", end,
     ]
     return (lines + seeds).map { $0.replacing("\u{A0}", with: " ") }
   }
 
-  private func words(_ size: Shrinker.Size) -> String {
+  private func describe(_ size: Shrinker.Size) -> String {
     [
       HumanFormat.count(UInt64(size.faults), "fault"), HumanFormat.count(UInt64(size.operations), "operation"),
       HumanFormat.count(UInt64(size.nodes), "node"),

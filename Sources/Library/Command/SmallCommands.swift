@@ -24,7 +24,7 @@ struct ValidateCommand: ParsableCommand {
 
   func run() throws {
     let files = try ScenarioFiles.validate(paths, settings: settings.texts)
-    if !quiet { ScenarioFiles.tellLeftovers(in: paths) }
+    if !quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
     for file in files where !quiet {
       if show {
         try Terminal.print(ScenarioWriter.yaml(file.scenario))
@@ -45,7 +45,7 @@ struct ListCommand: ParsableCommand {
 
   func run() throws {
     let files = try ScenarioFiles.validate(paths.isEmpty ? try Self.subjects() : paths)
-    ScenarioFiles.tellLeftovers(in: paths)
+    ScenarioFiles.warnAboutSkippedEntries(in: paths)
     for file in files {
       let scenario = file.scenario
       let nodes = HumanFormat.count(UInt64(scenario.cluster.nodes.count), "node")
@@ -63,7 +63,7 @@ struct ListCommand: ParsableCommand {
     let directories = names.sorted().map { "\(home)/\($0)" }.filter { !(ScenarioFiles.yamlFiles(in: $0) ?? []).isEmpty }
     guard !directories.isEmpty else {
       throw CommandError(
-        .badInput, "\(home): found no scenarios here; name files or directories, or change to the directory that holds it")
+        .badInput, "\(home): found no scenarios here; pass files or directories, or change to its parent directory")
     }
     return directories
   }
@@ -74,7 +74,7 @@ struct SchemaCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "schema", abstract: "Print the JSON Schema of scenario files.")
 
-  /// For maintainers of the documentation.
+  /// A Markdown document whose key tables to regenerate. Used to maintain the documentation.
   @Option(
     help: ArgumentHelp("Print this document with updated tables of keys instead.", visibility: .hidden),
     completion: .file(extensions: ["md"]))

@@ -22,7 +22,7 @@ struct Sweep {
   let failsFast: Bool
   let workers: Int
   let isQuiet: Bool
-  /// Whether the same command continues a sweep that has stopped.
+  /// Whether rerunning the command resumes a stopped sweep.
   var continues = true
   /// The files that the command writes outside of `directory`.
   var reports: [String] = []
@@ -36,18 +36,18 @@ struct Sweep {
     let results = try ResultSet.openOrCreate(directory)
     let versions = try SweepVersions(grid, outputs: [directory] + reports)
     let sets = try versions.resume(results).sets
-    if retries { for set in sets { _ = try results.forgetUnfinished(set) } }
+    if retries { for set in sets { _ = try results.deleteUnfinishedRuns(set) } }
     let jobs = try self.jobs(results, sets)
-    let asked = jobs.asked
+    let requested = jobs.requested
     let left = jobs.left.reduce(0) { count, _ in count + 1 }
-    announce(asked: asked, left: left)
-    let stop = left == 0 ? .done : try work(jobs.left, left, Keeper(results, versions), sets)
-    if continues { tell(stop) }
+    announce(requested: requested, left: left)
+    let stop = left == 0 ? .done : try work(jobs.left, left, BatchWriter(results, versions), sets)
+    if continues { reportStop(stop) }
     return (results, stop)
   }
 
   /// The number of runs in this shard, and the jobs among them that have no result yet.
-  private func jobs(_ results: ResultSet, _ sets: [Int64]) throws -> (asked: Int, left: SweepJobs) {
+  private func jobs(_ results: ResultSet, _ sets: [Int64]) throws -> (requested: Int, left: SweepJobs) {
     var finished: [[Set<Int64>]] = []
     for (index, set) in grid.sets.enumerated() {
       finished.append(try results.finished(sets[index], points: set.points.count))
@@ -58,9 +58,9 @@ struct Sweep {
     return (everything.reduce(0) { count, _ in count + 1 }, left)
   }
 
-  // MARK: Working
+  // MARK: Execution
 
-  private func work(_ jobs: SweepJobs, _ count: Int, _ keeper: Keeper, _ sets: [Int64]) throws -> Stop {
+  private func work(_ jobs: SweepJobs, _ count: Int, _ writer: BatchWriter, _ sets: [Int64]) throws -> Stop {
     let pool = WorkerPool(
       executable: "/proc/self/exe", arguments: ["sweep-worker", "--memory", "\(memory)"], workers: workers,
       timeout: timeout.duration, scenario: { grid.points[$0].text })
@@ -68,7 +68,7 @@ struct Sweep {
     let progress = ProgressDisplay(isOn: !isQuiet, runs: UInt64(count), logs: true)
     defer { progress.clear() }
     var jobs = jobs
-    var keeper = keeper
+    var writer = writer
     var stop = Stop.done
     _ = try pool.run {
       jobs.next()
@@ -76,42 +76,42 @@ struct Sweep {
       let response = try response(job, outcome)
       let row = response.row
       let point = grid.points[job.point]
-      keeper.accesses[point.set, default: []] += response.accesses
-      try keeper.keep((set: sets[point.set], point: point.number, run: row))
+      writer.accesses[point.set, default: []] += response.accesses
+      try writer.keep((set: sets[point.set], point: point.number, run: row))
       progress.finishRun(row.summary.verdict)
       if failsFast, row.summary.verdict.isFailure { stop = .failed }
       return stop == .done
     } tick: {
-      try keeper.flush(atLeast: .milliseconds(200))
+      try writer.flush(atLeast: .milliseconds(200))
       progress.show()
       if Interruption.isRequested { stop = .interrupted }
       if let budget, ContinuousClock.now - start >= budget.duration { stop = .outOfBudget }
       return stop == .done
     }
-    try keeper.flush(atLeast: .zero)
+    try writer.flush(atLeast: .zero)
     return stop
   }
 
   private func response(_ job: SweepJob, _ outcome: WorkerPool.Outcome) throws -> WorkerResponse {
     func ended(_ verdict: Verdict, _ shape: String, _ sentence: String) -> WorkerResponse {
-      let fingerprint = FailureFingerprint(promise: verdict.words, role: "", detail: shape).description
+      let fingerprint = FailureFingerprint(check: verdict.words, role: "", detail: shape).description
       return WorkerResponse(
         row: RunRow(seed: job.seed, endedAs: verdict, fingerprint: fingerprint, sentence: sentence))
     }
     switch outcome {
-    case .answered(let line):
+    case .responded(let line):
       do {
         return try JSONDecoder().decode(WorkerResponse.self, from: Data(line))
       } catch {
         let text = String(decoding: line.prefix(80), as: UTF8.self)
-        throw WorkerPool.WorkerError(description: "a worker process answered '\(text)'; expected a run")
+        throw WorkerPool.WorkerError(description: "a worker process returned '\(text)'; expected a run result")
       }
     case .crashed(let reason, let said):
       let cause = Self.cause(said)
       return ended(.crashed, cause ?? reason, "crashed: its process was \(reason)\(cause.map { ": \($0)" } ?? "")")
     case .outOfMemory:
       let limit = HumanFormat.figure(Double(memory) / Double(1 << 30), unit: "GiB")
-      return ended(.outOfMemory, "", "ran out of memory: its process may have \(limit)")
+      return ended(.outOfMemory, "", "ran out of memory: the limit is \(limit)")
     case .hung:
       return ended(
         .hung, "", "hung: it took more than \(HumanFormat.duration(timeout.nanoseconds.count)) of real time")
@@ -125,39 +125,39 @@ struct Sweep {
     return line.map { String($0.prefix(300)) }
   }
 
-  // MARK: Telling
+  // MARK: Output
 
-  private func announce(asked: Int, left: Int) {
+  private func announce(requested: Int, left: Int) {
     guard !isQuiet else { return }
     let names = grid.sets.map(\.scenario)
     let scenarios = names.count == 1 ? names[0] : HumanFormat.count(UInt64(names.count), "scenario")
     let points =
       grid.points.count == grid.sets.count ? "" : " at \(HumanFormat.count(UInt64(grid.points.count), "point"))"
-    let part = shard == .whole ? "" : ", part \(shard.number) of \(shard.count)"
-    let done = left == asked ? "" : "; \(HumanFormat.count(UInt64(asked - left))) have their results"
-    Terminal.tell(
-      "faultline \(Version.current): \(HumanFormat.count(UInt64(asked), "run")) of \(scenarios)\(points)\(part)\(done)\n"
+    let part = shard == .whole ? "" : ", shard \(shard.number) of \(shard.count)"
+    let done = left == requested ? "" : "; \(HumanFormat.count(UInt64(requested - left))) already have results"
+    Terminal.log(
+      "faultline \(Version.current): \(HumanFormat.count(UInt64(requested), "run")) of \(scenarios)\(points)\(part)\(done)\n"
     )
   }
 
-  private func tell(_ stop: Stop) {
+  private func reportStop(_ stop: Stop) {
     switch stop {
     case .done: break
     case .interrupted:
-      Terminal.tell("Interrupted; what is finished is kept, and the same command goes on with the rest.\n")
+      Terminal.log("Interrupted; finished runs are kept. Rerun the command to resume.\n")
     case .outOfBudget:
-      if !isQuiet { Terminal.tell("The budget is used up; the same command goes on with the rest.\n") }
+      if !isQuiet { Terminal.log("The budget is exhausted. Rerun the command to resume.\n") }
     case .failed:
-      if !isQuiet { Terminal.tell("Stopped at the first failure; the same command goes on with the rest.\n") }
+      if !isQuiet { Terminal.log("Stopped at the first failure. Rerun the command to resume.\n") }
     }
   }
 }
 
 /// Collects rows and writes them in batches. If a row is lost before it is written, the next sweep runs its seed again.
-private struct Keeper {
+private struct BatchWriter {
   private let results: ResultSet
   private let versions: SweepVersions
-  /// What the collected runs have used, by the index of their set.
+  /// The file accesses of the buffered runs, keyed by set index.
   var accesses: [Int: [FileAccess]] = [:]
   private var rows: [ResultSet.Finished] = []
   private var last = ContinuousClock.now

@@ -13,7 +13,7 @@ struct SweepCommand: ParsableCommand {
     discussion: """
       The 'sweep' section of each scenario gives its seeds and settings. --seeds replaces these seeds. A scenario \
       without seeds runs with its own seed. The results are stored continuously in DIR/results.sqlite, and the \
-      same command continues an interrupted sweep. For each kind of failure, the files of one run are kept in \
+      same command resumes an interrupted sweep. For each kind of failure, the files of one run are kept in \
       DIR/failures. If a seed crashes, or exceeds --timeout or --memory, this is stored as its result, and the \
       sweep continues.
 
@@ -32,23 +32,23 @@ struct SweepCommand: ParsableCommand {
 
   @OptionGroup var settings: Settings
 
-  @Option(help: ArgumentHelp("Maximum real time for one seed.", valueName: "duration"))
+  @Option(help: ArgumentHelp("Wall-clock timeout for one seed.", valueName: "duration"))
   var timeout = TimeSpan(argument: "60s")!
 
   @Option(help: ArgumentHelp("Maximum memory of a worker process, at least 256MiB.", valueName: "size"))
   var memory = MemorySize(argument: "4GiB")!
 
-  @Option(help: ArgumentHelp("Stop after this much real time.", valueName: "duration"))
+  @Option(help: ArgumentHelp("Stop after this much wall-clock time.", valueName: "duration"))
   var budget: TimeSpan?
 
   @Flag(help: "Stop at the first seed that fails.")
   var failFast = false
 
   @Option(
-    help: ArgumentHelp("Run only part K of N; 'faultline merge' merges the parts.", valueName: "k/n"))
+    help: ArgumentHelp("Run only shard K of N; 'faultline merge' combines the shards.", valueName: "k/n"))
   var shard: ShardName?
 
-  @Flag(help: "Repeat seeds that crashed, hung or ran out of memory.")
+  @Flag(help: "Retry seeds that crashed, hung or ran out of memory.")
   var retry = false
 
   @Option(help: "Number of worker processes; by default one for each core.")
@@ -56,7 +56,7 @@ struct SweepCommand: ParsableCommand {
 
   @OptionGroup var engine: EngineOptions
 
-  @Flag(name: .customLong("no-report"), help: "Keep no files and pages of failures.")
+  @Flag(name: .customLong("no-report"), help: "Do not store artifacts or HTML reports for failures.")
   var noReport = false
 
   @OptionGroup var output: ResultsOutput
@@ -67,20 +67,20 @@ struct SweepCommand: ParsableCommand {
       ("--jobs", jobs != nil),
     ])
     try Jobs.check(jobs)
-    guard memory.bytes >= 256 << 20 else { throw ValidationError("--memory is a size from 256MiB") }
+    guard memory.bytes >= 256 << 20 else { throw ValidationError("--memory must be at least 256MiB") }
   }
 
   func run() throws {
     let shard = try shard?.shard() ?? .whole
     let grid = try SweepGrid.read(paths, settings: settings.texts, seeds: seeds?.seeds)
-    if !output.quiet { ScenarioFiles.tellLeftovers(in: paths) }
+    if !output.quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
     Interruption.listen()
     for file in reports { try OutputFile.prepare(file) }
     let end = engine.isSlurm ? try SlurmSweep(command: self, grid: grid).run() : try local(grid, shard).run()
     var summary = try end.results.summary()
     summary.isStopped = end.stop != .done
     if !noReport, end.stop != .interrupted {
-      try SweptFailures(in: out).keep(summary, of: grid, isQuiet: output.quiet)
+      try SweepFailureStore(in: out).keep(summary, of: grid, isQuiet: output.quiet)
     }
     try output.show(end.results, summary)
     if end.stop == .interrupted { throw ExitCode.interrupted }
@@ -95,7 +95,7 @@ struct SweepCommand: ParsableCommand {
 
   var reports: [String] { [output.junit, output.csv].compactMap(\.self) }
 
-  /// The arguments of `sweep` in each task of Slurm, except `--shard` and `--out`.
+  /// The `sweep` arguments for each Slurm task, except `--shard` and `--out`.
   var taskArguments: [String] {
     paths + ["--timeout", timeout.defaultValueDescription, "--memory", memory.defaultValueDescription]
       + (seeds.map { ["--seeds", $0.defaultValueDescription] } ?? []) + settings.texts.flatMap { ["--set", $0] }

@@ -20,19 +20,21 @@ struct SweepGrid {
 
   private(set) var sets: [PlannedSet] = []
   private(set) var points: [Point] = []
-  /// For each set, the scenarios at those of its points that start processes.
+  /// For each set, the scenarios of the grid points that start processes.
   private(set) var pointsWithProcesses: [[Scenario]] = []
 
-  /// - Parameter seeds: replace the scenarios' own seeds, which are those of the `sweep` section or else the scenario's
-  ///   one seed.
+  /// Reads the scenarios and expands their grids.
+  ///
+  /// - Parameter seeds: overrides `sweep.seeds` and the scenario's own seed.
   /// - Throws: an error with exit code 65, and a usage error if a seed is too large for a sweep.
   static func read(_ paths: [String], settings: [String], seeds: ClosedRange<UInt64>?) throws -> SweepGrid {
-    if let seeds, seeds.upperBound > SweepPlan.greatestSeed {
-      throw ValidationError("--seeds of a sweep end at \(SweepPlan.greatestSeed)")
+    if let seeds, seeds.upperBound > SweepPlan.maxSeed {
+      throw ValidationError("--seeds of a sweep must not exceed \(SweepPlan.maxSeed)")
     }
     let given = try ScenarioFiles.settings(settings)
     let files = try ScenarioFiles.each(paths) { path throws(ScenarioError) in
-      var (points, impossible): ([String], Scenario?) = ([], nil)
+      var points: [String] = []
+      var impossible: Scenario?
       var withProcesses: [Scenario] = []
       let scenario = try ScenarioReader.read(path: path, settings: given) {
         points.append(ScenarioWriter.yaml($0))
@@ -45,23 +47,23 @@ struct SweepGrid {
       )
     }
     var grid = SweepGrid()
-    var places: [String: String] = [:]
+    var pathsByName: [String: String] = [:]
     for (file, points, impossible, withProcesses) in files {
-      try (impossible ?? file.scenario).requireMachine(file.path)
+      try (impossible ?? file.scenario).requireHostSupport(file.path)
       if let reason = file.scenario.cluster.program.processes?.realTimeReason {
-        Terminal.tell("warning: \(file.path) runs in real time and cannot be repeated, because \(reason)\n")
+        Terminal.log("warning: \(file.path) runs in real time and is not reproducible, because \(reason)\n")
       }
       let name = file.scenario.name
-      if let other = places[name] {
+      if let other = pathsByName[name] {
         throw CommandError(
           .badInput,
-          "\(file.path): the name '\(name)' is that of \(other) too; expected scenarios with names of their own")
+          "\(file.path): the name '\(name)' is also used by \(other); expected unique scenario names")
       }
-      places[name] = file.path
+      pathsByName[name] = file.path
       let seeds = seeds ?? file.scenario.sweep?.seeds ?? file.scenario.seed...file.scenario.seed
-      guard seeds.upperBound <= SweepPlan.greatestSeed else {
+      guard seeds.upperBound <= SweepPlan.maxSeed else {
         throw ValidationError(
-          "\(file.path.harmless): seeds of a sweep end at \(SweepPlan.greatestSeed); found \(seeds.upperBound)")
+          "\(file.path.sanitized): seeds of a sweep must not exceed \(SweepPlan.maxSeed); found \(seeds.upperBound)")
       }
       grid.add(file, points, settings, seeds)
       grid.pointsWithProcesses.append(withProcesses)
@@ -76,7 +78,7 @@ struct SweepGrid {
     }?.text
   }
 
-  /// - Parameter texts: the scenarios at the points of the grid, in canonical form; empty if nothing varies.
+  /// Adds a scenario's grid. `texts` holds the canonical YAML of each point, or is empty if nothing varies.
   private mutating func add(
     _ file: ScenarioFile, _ texts: [String], _ settings: [String], _ seeds: ClosedRange<UInt64>
   ) {
@@ -88,12 +90,12 @@ struct SweepGrid {
     let text = ScenarioWriter.yaml(scenario)
     var planned: [PlannedSet.Point] = []
     for (number, (point, pointText)) in zip(grid, texts.isEmpty ? [text] : texts).enumerated() {
-      let words =
+      let arguments =
         ["run", file.path]
         + (settings.filter { !$0.hasPrefix("sweep=") } + point.map(\.text)).flatMap { ["--set", $0] }
       planned.append(
         PlannedSet.Point(
-          settings: point.map(\.text).joined(separator: ", "), command: Invocation.command(words)))
+          settings: point.map(\.text).joined(separator: ", "), command: Invocation.command(arguments)))
       points.append(Point(set: sets.count, number: number, text: pointText, seeds: seeds))
     }
     sets.append(

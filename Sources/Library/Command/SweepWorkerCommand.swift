@@ -10,7 +10,7 @@ import FaultlineScenarios
 import FaultlineSearch
 import Foundation
 
-/// `faultline sweep-worker`: a worker process of a sweep. It reads orders as lines from standard input, and writes one
+/// `faultline sweep-worker`: a worker process of a sweep. It reads requests as lines from standard input, and writes one
 /// line for each seed to standard output.
 struct SweepWorkerCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -24,7 +24,7 @@ struct SweepWorkerCommand: ParsableCommand {
     signal(SIGINT, SIG_IGN)
     signal(SIGTERM, SIG_IGN)
     Self.endWithSweep()
-    // The hard limit stays, so that hosted processes can lift this one.
+    // Leave the hard limit unchanged, so that hosted processes can raise the soft limit.
     var limit = rlimit()
     _ = getrlimit(__rlimit_resource_t(RLIMIT_AS.rawValue), &limit)
     limit.rlim_cur = min(rlim_t(memory), limit.rlim_max)
@@ -33,23 +33,23 @@ struct SweepWorkerCommand: ParsableCommand {
     var scenarios: [Int: Scenario] = [:]
     let decoder = JSONDecoder()
     while let line = readLine() {
-      let order = try decoder.decode(WorkerOrder.self, from: Data(line.utf8))
+      let order = try decoder.decode(WorkerRequest.self, from: Data(line.utf8))
       if let text = order.scenario { scenarios[order.point] = try ScenarioReader.read(text: text, file: "<order>") }
       guard let scenario = scenarios[order.point] else {
         throw ValidationError("point \(order.point) has no scenario; expected one with its first seeds")
       }
       FileAccessLog.enable(scope: scenario.name)
-      for seed in order.seeds { try Terminal.write(Self.answer(scenario, seed)) }
+      for seed in order.seeds { try Terminal.write(Self.encodedResponse(scenario, seed)) }
     }
   }
 
-  private static func answer(_ scenario: Scenario, _ seed: UInt64) throws -> [UInt8] {
+  private static func encodedResponse(_ scenario: Scenario, _ seed: UInt64) throws -> [UInt8] {
     let start = ContinuousClock.now
     let cpu = ProcessorTime.used
     let result = try Run(scenario, seed: seed, telemetry: .off).perform()
     var summary = result.summary(wall: start.elapsed)
     // Expected events are included even if they did not occur.
-    let awaited = scenario.awaitedMarks.map(\.name)
+    let awaited = scenario.expectedMarks.map(\.name)
     summary.marks = result.marks.filter {
       $0.count > 0 || awaited.contains($0.name) || MarkCount.isProperty($0.name)
     }
@@ -63,10 +63,10 @@ struct SweepWorkerCommand: ParsableCommand {
   private static func fingerprint(_ result: RunResult, _ summary: RunSummary) -> String? {
     if let fingerprint = result.fingerprint { return fingerprint.description }
     guard summary.verdict != .pass else { return nil }
-    return FailureFingerprint(promise: "", role: "", detail: summary.sentence).description
+    return FailureFingerprint(check: "", role: "", detail: summary.sentence).description
   }
 
-  /// Ends this process as soon as the pipe from the sweep is closed, so that no worker is left, however the sweep ends.
+  /// Exits as soon as the pipe from the sweep closes, so that workers are never orphaned.
   private static func endWithSweep() {
     Thread.detachNewThread {
       var watched = pollfd(fd: STDIN_FILENO, events: 0, revents: 0)
@@ -79,15 +79,15 @@ struct SweepWorkerCommand: ParsableCommand {
   }
 }
 
-/// What a worker writes for each seed.
+/// The response that a sweep worker writes for each seed.
 struct WorkerResponse: Codable {
   let row: RunRow
-  /// Those that this worker has not yet reported for the scenario.
+  /// The file accesses that this worker has not yet reported for the scenario.
   var accesses: [FileAccess] = []
 }
 
 enum ProcessorTime {
-  /// That of this process and of the real processes of its finished runs.
+  /// The CPU time used by this process and by the child processes of its finished runs.
   static var used: Nanoseconds {
     var time = timespec()
     clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &time)

@@ -16,7 +16,7 @@ struct DashboardsCommand: ParsableCommand {
 
   func run() throws {
     for (path, text) in MonitoringFiles.all(in: URL(fileURLWithPath: out).standardizedFileURL.path) {
-      try OutputFile.write(text.utf8, to: "\(out)/\(path)", makesDirectory: true)
+      try OutputFile.write(text.utf8, to: "\(out)/\(path)", createsDirectory: true)
       try Terminal.print("\(out)/\(path)\n")
     }
   }
@@ -28,10 +28,10 @@ struct TracesCommand: ParsableCommand {
     commandName: "traces", abstract: "Print traces of a run.",
     discussion: """
       Without a filter, it prints the violations and the traces that they link to, or the longest traces if there is no \
-      violation. With filters, it prints the traces that have such a span, those with the longest first.
+      violation. With filters, it prints the traces with a matching span, longest span first.
       """)
 
-  @Argument(help: "The directory of a run.", completion: .directory)
+  @Argument(help: "A run directory.", completion: .directory)
   var directory: String
 
   @Option(help: "Filter by the trace ID, or its first digits.")
@@ -64,7 +64,7 @@ struct TracesCommand: ParsableCommand {
     }
     try Terminal.print(found.prefix(Int(limit)).map(traces.text).joined(separator: "\n"))
     if found.count > limit {
-      Terminal.tell(
+      Terminal.log(
         "\(limit) of \(HumanFormat.count(UInt64(found.count), "trace")) are shown; --limit shows more.\n")
     }
   }
@@ -76,13 +76,13 @@ struct HeadersCommand: ParsableCommand {
     commandName: "headers", abstract: "Convert trace headers from one format to another.",
     discussion: """
       Reads a JSON object of headers from each line of standard input, extracts the context, and prints the headers that \
-      would be sent on. Malformed headers are left out, as their specifications say.
+      would be propagated. Malformed headers are dropped, as their specifications require.
       """)
 
-  @Option(parsing: .upToNextOption, help: "The propagators that extract.")
+  @Option(parsing: .upToNextOption, help: "The propagators that extract the context.")
   var from: [Propagator] = [.b3, .traceContext, .baggage]
 
-  @Option(parsing: .upToNextOption, help: "The propagators that inject.")
+  @Option(parsing: .upToNextOption, help: "The propagators that inject the context.")
   var to: [Propagator] = [.traceContext, .baggage]
 
   func run() throws {

@@ -6,18 +6,18 @@ import Foundation
 
 /// Standard output and standard error, and the properties of the terminals behind them.
 package enum Terminal {
-  /// The style of text for standard output or standard error, and the number of columns. These are 100 if neither a
-  /// terminal nor the variable COLUMNS gives their number.
-  package static func page(_ descriptor: Int32) -> (style: TerminalStyle, width: Int) {
+  /// Returns the text style and column count for a file descriptor. The width comes from the terminal, then from
+  /// `COLUMNS`, and defaults to 100.
+  package static func format(of descriptor: Int32) -> (style: TerminalStyle, width: Int) {
     let environment = ProcessInfo.processInfo.environment
     let wantsNone = environment["NO_COLOR"].map { !$0.isEmpty } ?? false || environment["TERM"] == "dumb"
-    let style: TerminalStyle = isatty(descriptor) == 1 && !wantsNone ? .colour : .plain
+    let style: TerminalStyle = isatty(descriptor) == 1 && !wantsNone ? .color : .plain
     var size = winsize()
     if ioctl(descriptor, UInt(TIOCGWINSZ), &size) == 0, size.ws_col > 0 { return (style, Int(size.ws_col)) }
     return (style, environment["COLUMNS"].flatMap { Int($0) }.flatMap { $0 >= 40 ? $0 : nil } ?? 100)
   }
 
-  package static func print(_ text: String) throws { try print(styled: text.harmless) }
+  package static func print(_ text: String) throws { try print(styled: text.sanitized) }
 
   /// Prints text with escape codes. Names and details in it must already be free of control characters, as in all text
   /// made with a `TerminalStyle`.
@@ -25,7 +25,7 @@ package enum Terminal {
     try write(raw: Array(WorkflowCommands.escaped(inText: text).utf8))
   }
 
-  /// Writes JSON for programs.
+  /// Writes JSON to standard output.
   package static func write(_ json: [UInt8]) throws { try write(raw: WorkflowCommands.escaped(inJSON: json)) }
 
   /// Writes bytes unchanged.
@@ -39,20 +39,20 @@ package enum Terminal {
     }
   }
 
-  package static func tell(_ text: String) { tell(styled: text.harmless) }
+  package static func log(_ text: String) { log(styled: text.sanitized) }
 
   /// Writes to standard error, with the same requirements as `print(styled:)`.
-  package static func tell(styled text: String) {
+  package static func log(styled text: String) {
     try? FileHandle.standardError.write(contentsOf: Data(WorkflowCommands.escaped(inText: text).utf8))
   }
 
   /// Prints an error message.
-  package static func complain(_ message: String) { tell("error: \(message)\n") }
+  package static func logError(_ message: String) { log("error: \(message)\n") }
 }
 
 extension Interruption {
-  /// From now on, SIGINT, SIGTERM and SIGHUP request a clean end. A later signal ends the process at once. One that follows
-  /// immediately does not, because `timeout` signals both the process and its group.
+  /// Installs signal handlers so that SIGINT, SIGTERM and SIGHUP request a graceful shutdown. A second signal
+  /// terminates the process, unless it arrives within 100 ms: `timeout` signals both the process and its group.
   package static func listen() {
     // Under nohup, SIGHUP stays ignored.
     let ignoresHangup = unsafeBitCast(signal(SIGHUP, SIG_IGN), to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self)

@@ -9,50 +9,57 @@ import FaultlineSearch
 import FaultlineSystem
 import Foundation
 
-/// The results of the runs of `crashes` or `hunt` in a directory: a file of JSON lines for each part.
+/// The persistent results of `crashes` or `hunt`: a directory with one JSON Lines file per shard.
 final class TrialLog {
   struct Row: Codable {
-    /// Rows with another one are about another scenario or program.
+    /// A hash that identifies the scenario, options and program that produced this row.
     var identity: String
     let trial: String
     let verdict: Verdict
     let fingerprint, cause: String?
     let sentence: String
-    /// The automatic restarts in a trial of `crashes`.
+    /// The number of automatic restarts in a `crashes` trial.
     var restarts: Int?
 
-    // Only a hunt has the following.
-    var lesson: Lesson?
-    /// The assertions and rare events that the run was the first to name or to meet, with whether it has met them.
+    // The remaining fields are used only by hunts.
+    var feedback: RunFeedback?
+    /// The assertions and rare events that this run was the first to declare or reach; true means reached.
     var marks: [String: Bool]?
-    /// The run, if no earlier one has failed in this way with as few faults.
-    var failed: Trial?
-    /// The run, if it is the first one that was inconclusive for this reason.
-    var unjudged: Trial?
+    /// The trial, stored only if it failed with fewer faults than any earlier run with the same fingerprint.
+    var failed: HuntTrial?
+    /// The trial, stored only if it is the first to be inconclusive for this reason.
+    var inconclusiveTrial: HuntTrial?
+
+    private enum CodingKeys: String, CodingKey {
+      case identity, trial, verdict, fingerprint, cause, sentence
+      case restarts, marks, failed
+      case feedback = "lesson"
+      case inconclusiveTrial = "unjudged"
+    }
   }
 
-  /// A line with inputs of the rows after it. Only scenarios that start processes have such lines.
+  /// A log line that lists the inputs of subsequent rows. Written only for scenarios that start processes.
   private struct Inputs: Codable {
     let inputs: SystemVersion
   }
 
-  /// The identity of the rows of another version of the system under test.
+  /// The identity assigned to rows from a different version of the system under test.
   private static let outdatedIdentity = ""
 
-  /// Those of all parts, by `Row.trial`.
+  /// The rows of all shards, keyed by `Row.trial`.
   private(set) var rows: [String: Row] = [:]
-  /// Those of this part, in their order.
+  /// The rows of this shard, in log order.
   private(set) var own: [Row]
-  /// The runs that a hunt has kept for another version of the scenario or the program, and that have not been repeated since.
+  /// The runs that a hunt kept for an earlier version of the scenario or program and has not rerun yet.
   private(set) var outdated: [Row] = []
-  /// The highest number among the runs of this part, in any version.
+  /// The highest run number in this shard, across all versions.
   private(set) var lastNumber = 0
   let identity: String
   private let path: String
   private let system: SystemUnderTest?
   private let lock: DirectoryLock
 
-  /// - Parameter isFresh: whether the earlier results of this part are dropped.
+  /// Locks the shard's log and loads the existing results. If `isFresh` is true, discards this shard's results.
   init(in directory: String, _ shard: Shard, identity: String, of system: SystemUnderTest?, isFresh: Bool) throws {
     self.system = system
     self.identity = identity
@@ -66,7 +73,7 @@ final class TrialLog {
       change = change ?? part.change
       if part.damaged > 0 {
         let count = HumanFormat.count(UInt64(part.damaged), "damaged row")
-        Terminal.tell("warning: \(path): dropping \(count), which may have had failures; --again starts over\n")
+        Terminal.log("warning: \(path): dropping \(count), which may have had failures; --again starts over\n")
       }
       return part.rows
     }
@@ -77,23 +84,24 @@ final class TrialLog {
     for name in names where name.hasPrefix("trials-") && "\(directory)/\(name)" != path {
       if !isFresh || name.hasSuffix("-of-\(shard.count).jsonl") { all += read("\(directory)/\(name)") }
     }
-    if let change, own.isEmpty { Terminal.tell("\(change), so earlier results in \(directory) no longer count.\n") }
+    if let change, own.isEmpty { Terminal.log("\(change), so earlier results in \(directory) are no longer valid.\n") }
     for row in all where row.identity == identity { rows[row.trial] = row }
-    let isOutdated = { [rows] (row: Row) in rows[row.trial] == nil && (row.failed ?? row.lesson?.kept) != nil }
+    let isOutdated = { [rows] (row: Row) in rows[row.trial] == nil && (row.failed ?? row.feedback?.kept) != nil }
     outdated = all.filter(isOutdated).grouped(by: \.trial).map { $0.elements[0] }
     lastNumber = all.compactMap { Int($0.trial) }.filter(shard.has).max() ?? 0
-    // This also drops a last line that is cut short.
+    // Rewriting the file also drops a truncated last line.
     let needed = earlier.filter { $0.identity == identity || isOutdated($0) || Int($0.trial) == lastNumber }
     let inputs = try system.map { try Self.line(Inputs(inputs: $0.version)) } ?? Data()
     let lines = try needed.flatMap { try Self.line($0) }
     try OutputFile.write(inputs + lines, to: path)
   }
 
-  /// Changes with the scenario, its baseline run and Faultline. `SystemUnderTest` covers the files of real programs.
+  /// Hashes the scenario, its baseline run and the Faultline version. `SystemUnderTest` tracks real programs'
+  /// files.
   ///
   /// - Parameters:
-  ///   - path: that of the scenario.
-  ///   - options: whatever else the trials depend on.
+  ///   - path: the path of the scenario file.
+  ///   - options: any other settings that affect the trials.
   static func identity(of run: RunResult, at path: String, options: String) -> String {
     var digest = run.digest
     let directory = URL(fileURLWithPath: path).deletingLastPathComponent().path
@@ -103,7 +111,7 @@ final class TrialLog {
     return "\(digest)"
   }
 
-  /// The number of results that a part has so far.
+  /// Returns the number of valid results in a shard's log.
   static func count(in directory: String, part: Int, of parts: Int, identity: String, system: SystemUnderTest?) -> Int
   {
     read(path(in: directory, part: part, of: parts), identity: identity, of: system).rows.count {
@@ -115,7 +123,8 @@ final class TrialLog {
     "\(directory)/trials-\(part)-of-\(parts).jsonl"
   }
 
-  /// Returns the rows of a file, and the reason if they are not valid for the present system.
+  /// Parses a log file. Returns its rows, the number of corrupt lines, and the change that invalidated the rows, if
+  /// any.
   private static func read(_ path: String, identity: String, of system: SystemUnderTest?) -> (
     rows: [Row], damaged: Int, change: String?
   ) {
@@ -124,10 +133,10 @@ final class TrialLog {
     let decoder = JSONDecoder()
     var rows: [Row] = []
     var stored = SystemVersion()
-    // An unfinished last line is no damage: its writer was killed, or still runs.
+    // A truncated last line is not corruption: its writer was killed or is still running.
     var damaged = 0
     for (index, line) in lines.enumerated() {
-      let isIntact = line.lastIndex(of: UInt8(ascii: ",")).map { line[$0...] == ending(of: line[..<$0]) } ?? false
+      let isIntact = line.lastIndex(of: UInt8(ascii: ",")).map { line[$0...] == checksumSuffix(of: line[..<$0]) } ?? false
       if isIntact, let row = try? decoder.decode(Row.self, from: line) {
         rows.append(row)
       } else if isIntact, let inputs = try? decoder.decode(Inputs.self, from: line) {
@@ -147,8 +156,9 @@ final class TrialLog {
     return (rows, damaged, change)
   }
 
-  /// The last member of a row is a checksum, so that nothing in a row needs a check of its own.
-  private static func ending(of members: Data) -> Data {
+  /// Returns the checksum member that ends a JSON line. The checksum makes validating individual fields
+  /// unnecessary.
+  private static func checksumSuffix(of members: Data) -> Data {
     var digest = Digest()
     digest.fold(bytes: Array(members))
     return Data(",\"sum\":\(digest.words.low >> 32)}".utf8)
@@ -158,7 +168,7 @@ final class TrialLog {
     let encoder = JSONEncoder()
     encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
     let members = try encoder.encode(row).dropLast()
-    return members + ending(of: members) + [UInt8(ascii: "\n")]
+    return members + checksumSuffix(of: members) + [UInt8(ascii: "\n")]
   }
 
   /// Stores the inputs that runs have used so far.
@@ -188,13 +198,13 @@ final class TrialLog {
 }
 
 extension RunResult {
-  /// The outcome with what was lost. The sentence about a missed expectation has that already.
+  /// A description of the outcome, including any data loss. A violated expectation's message already includes it.
   var sentence: String {
     summary().sentence + (violations.isEmpty ? "" : losses.map { " (\($0))" } ?? "")
   }
 }
 
 extension Shard {
-  /// Runs are numbered from 1, as parts are.
+  /// Returns true if the run number belongs to this shard. Runs and shards are both numbered from 1.
   func has(_ run: Int) -> Bool { run % count == number % count }
 }

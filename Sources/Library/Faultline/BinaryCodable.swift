@@ -1,7 +1,7 @@
-/// A message or stored value with a binary format of its own, such as the one that your service uses.
+/// A message or stored value with a custom binary format, such as your service's wire format.
 ///
-/// With it, values have the same size in the simulation as in reality, and a damaged message looks the same. Other values
-/// are encoded as CBOR, from what `Codable` tells about them.
+/// Conforming values have their real size in the simulation, and message corruption affects their real encoding.
+/// All other values are encoded as CBOR through `Codable`.
 ///
 /// ```swift
 /// struct Heartbeat: BinaryCodable {
@@ -17,7 +17,7 @@
 /// }
 /// ```
 public protocol BinaryCodable: Codable {
-  /// Decodes a value. The network can damage messages, so this must throw an error for bytes that are no value.
+  /// Decodes a value. Must throw for invalid bytes, because the network can corrupt messages.
   init(binary bytes: [UInt8]) throws
   /// The encoded value. Equal values must have equal bytes.
   func binary() throws -> [UInt8]
@@ -26,14 +26,14 @@ public protocol BinaryCodable: Codable {
 }
 
 extension BinaryCodable {
-  /// None, so that all messages are of one kind.
+  /// Returns nil by default, so that all messages have the same kind.
   public var messageKind: String? { nil }
 
-  /// Decodes a value that is a part of another one.
+  /// Decodes a value that is nested in another `Codable` value.
   public init(from decoder: any Decoder) throws {
     try self.init(binary: try decoder.singleValueContainer().decode([UInt8].self))
   }
-  /// Encodes a value that is a part of another one.
+  /// Encodes a value that is nested in another `Codable` value.
   public func encode(to encoder: any Encoder) throws {
     var container = encoder.singleValueContainer()
     try container.encode(try binary())

@@ -4,7 +4,7 @@ import FaultlinePrimitives
 import FaultlineTelemetry
 import FaultlineWorkloads
 
-/// Lets the workloads of Faultline use your nodes. It turns an operation into a message, and the reply into an outcome.
+/// Adapts Faultline's workloads to your nodes by converting operations to messages and replies to outcomes.
 ///
 /// ```swift
 /// static var client: Client<Message>? {
@@ -14,14 +14,14 @@ import FaultlineWorkloads
 /// }
 /// ```
 ///
-/// A scenario can then have each `workload` whose functions the client has; see `docs/reference/workloads.md`. Clients have hosts of
-/// their own, and send each request once, to one node after another.
+/// A scenario can then use any `workload` whose functions the client supports; see `docs/reference/workloads.md`.
+/// Clients run on their own hosts, select nodes round-robin, and do not retry.
 public struct Client<Message: Sendable>: Sendable {
   let functions: [Function]
   let request: @Sendable (Operation) -> Message
   let outcome: @Sendable (Message) -> Outcome
 
-  /// - Parameter functions: those that `request` accepts, such as `[.get, .put]`.
+  /// - Parameter functions: the functions that `request` accepts, such as `[.get, .put]`.
   public init(
     _ functions: [Function], request: @escaping @Sendable (Operation) -> Message,
     outcome: @escaping @Sendable (Message) -> Outcome
@@ -42,11 +42,11 @@ struct GuestClient<N: Node>: HostedNode {
   private var turn: Int
   private var memory: ClientMemory
   private var host = GuestHost<N>()
-  /// In the order of their deadlines.
+  /// The pending requests, ordered by deadline.
   private var calls: [(request: RequestID, operation: Operation, argument: Value?, node: Int, deadline: Instant)] =
     []
 
-  /// - Parameter number: the number of the client, from 0.
+  /// - Parameter number: the zero-based client index.
   init(_ client: Client<N.Message>, number: Int, nodes: [String], timeout: Nanoseconds, _ memory: ClientMemory) {
     self.memory = memory
     self.client = client
@@ -57,7 +57,7 @@ struct GuestClient<N: Node>: HostedNode {
 
   var status: Status { Status(tags: 0, epoch: 0) }
   var details: [(name: StaticText, value: Detail)] { [("open calls", .number(UInt64(calls.count)))] }
-  var mistake: String? { host.mistake }
+  var usageError: String? { host.usageError }
 
   mutating func step(_ input: Input<Hosted>, context: inout StepContext, effects: inout Effects<Hosted>) {
     switch input {
@@ -70,10 +70,10 @@ struct GuestClient<N: Node>: HostedNode {
       calls.append((request, operation, argument, node, context.monotonic + timeout))
       effects.send(GuestHost<N>.message(content, for: request), to: Endpoint(NodeID(UInt32(node))))
     case .message(let message, _):
-      guard let place = calls.firstIndex(where: { $0.request == message.content.request }),
+      guard let index = calls.firstIndex(where: { $0.request == message.content.request }),
         let reply = host.decode(message.content)
       else { return }
-      end(place, client.outcome(reply), &effects)
+      end(index, client.outcome(reply), &effects)
     case .timerFired:
       while calls.first?.deadline ?? .never <= context.monotonic { end(0, .unknown("timeout"), &effects) }
     default: return
@@ -83,8 +83,8 @@ struct GuestClient<N: Node>: HostedNode {
     }
   }
 
-  private mutating func end(_ place: Int, _ outcome: Outcome, _ effects: inout Effects<Hosted>) {
-    let call = calls.remove(at: place)
+  private mutating func end(_ index: Int, _ outcome: Outcome, _ effects: inout Effects<Hosted>) {
+    let call = calls.remove(at: index)
     var outcome = outcome
     outcome.server = nodes[call.node]
     outcome.argument = call.argument

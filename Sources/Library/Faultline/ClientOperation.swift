@@ -3,19 +3,19 @@ import FaultlineHosted
 import FaultlineNode
 import FaultlinePrimitives
 
-/// A client's request, and the reply that it got.
+/// A client request and its reply.
 public struct ClientOperation<Message: Codable & Sendable>: Sendable {
-  /// The number of the request, from 0.
+  /// The zero-based request number.
   public let number: Int
-  /// The message of the client.
+  /// The message that the client sent.
   public let request: Message
-  /// When the request reached a node, in time since the beginning of the run.
+  /// The time at which the request reached a node, relative to the start of the run.
   public let sentAt: Duration
-  /// nil if there was no reply. The request may have had its effect all the same.
+  /// The reply; nil if there was none. A request without a reply may still have taken effect.
   public let reply: Message?
-  /// When the reply was sent, in time since the beginning of the run; nil if there was none.
+  /// The time at which the reply was sent, relative to the start of the run; nil if there was none.
   public let repliedAt: Duration?
-  /// The encoded reply, by which replies are compared.
+  /// The encoded reply, used for comparison.
   let encodedReply: [UInt8]?
 
   init?(_ operation: HostedOperation) {
@@ -29,7 +29,8 @@ public struct ClientOperation<Message: Codable & Sendable>: Sendable {
   }
 }
 
-/// What one node without faults would do: the standard by which the replies of a cluster are judged.
+/// A sequential specification: the behavior of a single fault-free node, against which a cluster's replies are
+/// checked.
 ///
 /// ```swift
 /// struct Register: SequentialModel {
@@ -43,9 +44,9 @@ public struct ClientOperation<Message: Codable & Sendable>: Sendable {
 /// }
 /// ```
 public protocol SequentialModel: Hashable, Sendable {
-  /// The message of the node: requests and replies.
+  /// The node's message type, which covers requests and replies.
   associatedtype Message: Codable & Sendable
-  /// Carries out a request, and returns the reply.
+  /// Applies a request and returns the reply.
   mutating func reply(to request: Message) -> Message
 }
 
@@ -54,7 +55,7 @@ extension Cluster where N: Node {
   /// without faults would have given the same replies, and in which every request takes effect between its invocation
   /// and its reply (Herlihy and Wing, "Linearizability: a correctness condition for concurrent objects", 1990).
   ///
-  /// - Parameter model: the node without faults, in its first state.
+  /// - Parameter model: the sequential model in its initial state.
   /// - Throws: `ClusterError` if there is no such order, if too few requests had a reply to tell, or if the search takes
   ///   more than ten million steps.
   public func checkLinearizability<Model: SequentialModel>(_ model: Model) throws where Model.Message == N.Message {
@@ -70,14 +71,14 @@ extension Cluster where N: Node {
     case .unexplained(let call):
       let operation = numbered[call.number]!
       throw ClusterError(
-        "the replies are not linearizable: no order of the requests explains that request \(operation.number), "
+        "the replies are not linearizable: no order of the requests explains why request \(operation.number), "
           + "\(operation.request), got the reply \(operation.reply.map { "\($0)" } ?? "")")
     case .violated, .inconclusive: throw ClusterError("linearizability was not decided within ten million steps")
     }
   }
 }
 
-/// A `SequentialModel` that finds the messages of each call by its number.
+/// Adapts a `SequentialModel` to the linearizability checker by looking up each call's messages by number.
 private struct Specification<Model: SequentialModel>: SequentialSpecification {
   var model: Model
   let operations: [UInt64: ClientOperation<Model.Message>]
@@ -86,7 +87,7 @@ private struct Specification<Model: SequentialModel>: SequentialSpecification {
   func hash(into hasher: inout Hasher) { hasher.combine(model) }
 
   mutating func apply(_ call: Call) -> Bool {
-    // A request that never reached its node has had no effect.
+    // A request that never reached its node had no effect.
     guard let operation = operations[call.number] else { return true }
     let reply = model.reply(to: operation.request)
     return operation.encodedReply.map { (try? ValueEncoder.encode(reply)) == $0 } ?? true

@@ -9,8 +9,8 @@ import FaultlineScenarios
 import FaultlineTelemetry
 import FaultlineWorld
 
-/// A simulated cluster of your nodes, with the faults that it suffers, the requests that it gets, and the rules that it
-/// must keep. The nodes conform to `Node` or to `FastProgram`.
+/// A simulated cluster of your nodes, with its faults, client requests and rules to check. The nodes conform to
+/// `Node` or `FastProgram`.
 ///
 /// ```swift
 /// let cluster = Cluster(nodes: 5) { _ in Gauge() }
@@ -25,46 +25,46 @@ public final class Cluster<N: Sendable> {
   private var faults: [String] = []
   private var settings: [(key: String, value: String)] = []
   private var requests: RequestSchedule?
-  /// What clients send to a `Node`, and what became of it in the last run.
+  /// The source of client requests for a `Node`. `sent` holds the resulting operations of the last run.
   private var source: HostedRequests?
   private var sent: [HostedOperation] = []
   private(set) var recording = Recording(processes: [])
   private var rules: [Rule<N>] = []
-  /// Why the cluster cannot run.
+  /// A configuration error that prevents the cluster from running.
   private var problem: String?
   /// The nodes that were up when the last run ended, in the order of their numbers.
   public private(set) var nodes: [N] = []
-  /// Identifies the last run: two runs with the same digest have taken the same course. Empty before the first run.
+  /// The digest of the last run. Runs with the same digest executed identically. Empty before the first run.
   public private(set) var digest = ""
   /// The number of events of the last run.
   public private(set) var eventCount = 0
-  /// Whether spans and metrics are recorded. Without them a run is faster, and takes the same course.
+  /// Whether spans and metrics are recorded. Disabling them speeds up a run without changing its behavior.
   public var recordsTelemetry = true
 
   /// - Parameters:
   ///   - nodes: the number of nodes, from 1 to 10,000.
-  ///   - make: makes the node with a given number, from 0, as it is whenever its process starts.
+  ///   - make: creates the node with a given zero-based index. Called whenever its process starts.
   public init(nodes: Int, make: @escaping @Sendable (Int) -> N) {
     count = nodes
     self.make = make
   }
 
-  // MARK: What happens
+  // MARK: Faults and requests
 
   /// Injects a fault.
   ///
-  /// - Parameter length: how long it lasts; nil for a fault that is over at once, such as a restart, or that lasts until
-  ///   the end.
+  /// - Parameter length: the fault's duration; nil if it is instantaneous, like a restart, or lasts until the end
+  ///   of the run.
   public func inject(_ fault: Fault, at time: Duration, for length: Duration? = nil) {
     faults.append("{at: \(time.text), \(length.map { "for: \($0.text), " } ?? "")\(fault)}")
   }
 
-  /// Injects faults again and again, each time one of these at random.
+  /// Repeatedly injects a fault chosen at random from `faults`.
   ///
   /// - Parameters:
   ///   - pause: the time from one injection to the next.
-  ///   - period: the time in which the faults begin.
-  ///   - length: how long each one lasts, unless it is over at once.
+  ///   - period: the interval in which the faults start.
+  ///   - length: the duration of each fault that is not instantaneous.
   public func inject(
     oneOf faults: [Fault], every pause: Range<Duration>, between period: Range<Duration>, for length: Duration
   ) {
@@ -77,10 +77,10 @@ public final class Cluster<N: Sendable> {
 
   private func scheduleRequests(every pause: Duration, from start: Duration, until stop: Duration) {
     guard requests == nil else {
-      return problem = "it has two sources of requests; expected one, which can make different requests"
+      return problem = "found two sources of requests; expected one, which can generate different requests"
     }
     guard pause > .zero, start >= .zero, start < stop else {
-      return problem = "its requests begin at \(start), end at \(stop), and come every \(pause)"
+      return problem = "invalid request schedule: from \(start) until \(stop), every \(pause)"
     }
     requests = .init(
       milliPerSecond: UInt64(max(1, 1_000_000_000_000 / Nanoseconds(pause).count)),
@@ -90,24 +90,24 @@ public final class Cluster<N: Sendable> {
   /// Changes a setting of the scenario, such as `set("network.latency", "1ms..20ms")`. `docs/reference/scenarios.md` lists them.
   public func set(_ key: String, _ value: String) { settings.append((key, value)) }
 
-  // MARK: What must hold
+  // MARK: Rules
 
   /// Adds rules, such as those of a `ScenarioNode`.
   public func require(_ rules: [Rule<N>]) { self.rules += rules }
 
-  /// A rule that must hold after every event. It is given the nodes that are up.
+  /// Adds an invariant that must hold after every event. `holds` receives the nodes that are up.
   public func always(_ name: String, _ holds: @escaping @Sendable ([N]) -> Bool) {
     rules.append(.always(name, holds))
   }
 
-  /// A rule that must hold at least once within this time after the last fault has ended.
+  /// Adds a condition that must hold at least once within `time` after the last fault ends.
   public func eventually(_ name: String, within time: Duration, _ holds: @escaping @Sendable ([N]) -> Bool) {
     rules.append(.eventually(name, within: time, holds))
   }
 
   // MARK: Running
 
-  /// - Parameter take: is given the checker at the end of the run.
+  /// - Parameter take: receives the checker at the end of the run.
   private func run<Host: Hosting>(
     _: Host.Type, _ source: Host.Member.Requests?, for duration: Duration, take: (Host.Checker) -> Void = { _ in }
   ) throws where Host.Guest == N {
@@ -132,13 +132,13 @@ public final class Cluster<N: Sendable> {
     Simulated.current?.add(result, log: simulation.takeLog())
     if let violation = result.violations.first {
       throw ClusterError(
-        "\(violation.invariant) was broken at \(HumanFormat.moment(violation.at.nanoseconds)) "
+        "\(violation.invariant) was violated at \(HumanFormat.moment(violation.at.nanoseconds)) "
           + "on \(recording.processes[violation.process]): \(violation.detail)")
     }
     guard let problem = result.problem else { return }
     // With many seeds, a fault may have no effect in some of them.
     guard result.verdict == .inconclusive, let test = Simulated.current else { throw ClusterError(problem) }
-    test.doubt(problem)
+    test.markInconclusive(problem)
   }
 
   private func scenario<S: ProgramSettings>(of program: S, _ duration: Duration) throws(ScenarioError) -> Scenario {
@@ -157,8 +157,8 @@ public final class Cluster<N: Sendable> {
     do throws(ScenarioError) {
       scenario = try ScenarioReader.read(text: text, file: "", settings: settings, guest: S.self)
     } catch {
-      // The user has not seen this text, so the error shows it.
-      throw ScenarioError(at: Place(file: text, line: error.line, column: error.column), error.description)
+      // Include the generated scenario in the error, because the user has never seen it.
+      throw ScenarioError(at: FileLocation(file: text, line: error.line, column: error.column), error.description)
     }
     scenario.cluster.program = Scenario.ProgramChoice(program)
     return scenario
@@ -173,7 +173,7 @@ extension Cluster where N: Node {
   ///
   /// - Parameters:
   ///   - pause: the mean time between two requests.
-  ///   - message: makes the request with a given number, from 0. It must always make the same one.
+  ///   - message: creates the request with a given zero-based number. Must be deterministic.
   public func requests(
     every pause: Duration, from start: Duration = .zero, until stop: Duration,
     _ message: @escaping @Sendable (Int) -> N.Message
@@ -191,10 +191,10 @@ extension Cluster where N: Node {
     source = NodeHosting<N>.requests(expectsReply: false, message)
   }
 
-  /// Runs the cluster from the beginning, on virtual time. A run proves nothing if a fault had no effect; with the trait
-  /// `.simulated`, this is an error only if it is so with every seed.
+  /// Runs the cluster from the beginning, on virtual time. A run is inconclusive if a fault had no effect. With the
+  /// `.simulated` trait, this is an error only if all seeds are inconclusive.
   ///
-  /// - Throws: `ClusterError` if a rule was broken, a node made a mistake, or the settings are wrong.
+  /// - Throws: `ClusterError` if a rule was violated, a node misused the API, or the settings are invalid.
   public func run(for duration: Duration) async throws { try runNow(for: duration) }
 
   package func runNow(for duration: Duration) throws {
@@ -216,19 +216,19 @@ extension Cluster where N: FastProgram {
 
   /// Runs the cluster from the beginning, on virtual time.
   ///
-  /// - Throws: `ClusterError` if a rule was broken, or the settings are wrong.
+  /// - Throws: `ClusterError` if a rule was violated, or the settings are invalid.
   public func run(for duration: Duration) async throws { try runNow(for: duration) }
 
   package func runNow(for duration: Duration) throws { try run(ProgramHosting<N>.self, N.requests, for: duration) }
 }
 
-/// Lets a `Cluster` be the program of a scenario.
+/// Adapts a `Cluster` for use as the program of a scenario.
 struct ClusterSettings<Host: Hosting>: GuestSettings {
   typealias Member = Host.Member
   typealias Checker = Host.Checker
 
   let nodes: Int
-  /// nil until the scenario is read.
+  /// The nodes, requests and rules of the cluster; nil while the scenario is being parsed.
   var plan: GuestPlan<Host>?
 
   static func == (left: Self, right: Self) -> Bool { left.nodes == right.nodes && left.plan === right.plan }
@@ -238,16 +238,16 @@ struct ClusterSettings<Host: Hosting>: GuestSettings {
     Section("The settings of the program `\(name)`.", Self(nodes: nodes.count)) {}
   }
 
-  /// Also needed while the scenario is read.
+  /// Returns the request interval. Must work without a plan, because it is also called during parsing.
   func requestWindow(in duration: Nanoseconds) -> Range<Instant>? { plan?.requests?.window }
 
   func guests(over duration: Nanoseconds) -> GuestPlan<Host> {
-    guard let plan else { preconditionFailure("a cluster makes the nodes before it runs") }
+    guard let plan else { preconditionFailure("the plan must be set before the cluster runs") }
     return plan
   }
 }
 
-/// Why a run of a cluster failed, or could not begin.
+/// An error indicating that a cluster run failed or could not start.
 public struct ClusterError: Error, CustomStringConvertible, Sendable {
   public let description: String
   // Plain spaces, so that users can search for the text.
@@ -255,12 +255,12 @@ public struct ClusterError: Error, CustomStringConvertible, Sendable {
 }
 
 extension Duration {
-  /// The duration as in a scenario file.
+  /// The duration in scenario file syntax.
   var text: String { "\(Nanoseconds(self).count)ns" }
 }
 
 extension RunResult {
-  /// Why the run failed or proves nothing, if not because of a violation.
+  /// The reason why a run without invariant violations failed or was inconclusive; nil if it passed.
   fileprivate var problem: String? {
     let summary = summary()
     return summary.verdict == .pass ? nil : "\(summary.sentence)"

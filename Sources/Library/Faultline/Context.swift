@@ -2,34 +2,34 @@ import FaultlineHosted
 import FaultlineNode
 import FaultlinePrimitives
 
-/// What a node can do while it handles an event: send messages, set timers, store data, and make random choices.
+/// The API through which a node sends messages, sets timers, stores data and makes random choices while handling an
+/// event.
 ///
-/// Everything takes effect after the event, in order. Messages that follow a `save` or `append` leave once the data is
-/// durable, as after a successful `fsync`; so do replies.
+/// All effects are applied in order after the event. Messages and replies that follow a `save` or `append` are sent
+/// once the data is durable, as after a successful `fsync`.
 public struct Context<N: Node> {
-  /// This node.
+  /// The identity of this node.
   public let id: Peer
   /// The number of nodes, which are numbered from 0.
   public let nodeCount: Int
 
-  /// What the node had saved when it started; nil if there was nothing, or if it cannot be read. Only set in `start`.
+  /// The saved state recovered at startup; nil if there is none or it is unreadable. Only set in `start`.
   public var saved: N.Stored? {
     guard let state = disk?[GuestHost<N>.stateFile], state.count > 0, case .intact(let record) = state[state.first]
     else { return nil }
     return record.content.value as? N.Stored
   }
-  /// The records that the node had appended when it started, up to the first one that cannot be read. Only set in
-  /// `start`.
+  /// The log records recovered at startup, up to the first unreadable one. Only set in `start`.
   public var log: [N.Stored] {
     (disk?[GuestHost<N>.logFile].prefix ?? []).compactMap { $0.content.value as? N.Stored }
   }
-  /// Whether the disk has lost or damaged data that was durable. Only set in `start`.
+  /// Whether durable data on the disk was lost or corrupted. Only set in `start`.
   public var hasLostData: Bool {
     guard let disk else { return false }
-    return disk.isNewDisk || disk[GuestHost<N>.stateFile].hasLost || disk[GuestHost<N>.logFile].hasLost
+    return disk.isNewDisk || disk[GuestHost<N>.stateFile].hasDataLoss || disk[GuestHost<N>.logFile].hasDataLoss
   }
 
-  /// nil after `start`.
+  /// The recovered disk contents; nil after `start`.
   var disk: Recovered<HostedRecord>?
   var step: StepContext
   var effects: Effects<Hosted>
@@ -61,7 +61,7 @@ public struct Context<N: Node> {
     let write = endWrite()
     guard peer.isClient else {
       guard (0..<nodeCount).contains(peer.number) else {
-        return host.blame("it sent a message to \(peer), and there are only \(nodeCount) nodes")
+        return host.reportUsageError("the node sent a message to \(peer), but there are only \(nodeCount) nodes")
       }
       return effects.send(HostedMessage(content), to: Endpoint(NodeID(UInt32(peer.number))), after: write)
     }
@@ -70,11 +70,11 @@ public struct Context<N: Node> {
 
   // MARK: Timers
 
-  /// Sets a timer, or sets it again. It fires once, after the given time on the node's monotonic clock.
+  /// Sets or resets a timer. It fires once, after the given time on the node's monotonic clock.
   ///
-  /// - Parameter timer: its name. A node can have up to 16 different timers.
+  /// - Parameter timer: the timer's name. A node can have up to 16 different timers.
   public mutating func setTimer(_ timer: String, after time: Duration) {
-    guard time >= .zero else { return host.blame("it set the timer '\(timer)' for \(time), which is in the past") }
+    guard time >= .zero else { return host.reportUsageError("the node set the timer '\(timer)' for \(time), which is in the past") }
     guard let number = host.number(ofTimer: timer) else { return }
     effects.append(.setTimer(number, after: Nanoseconds(time)))
   }
@@ -92,13 +92,13 @@ public struct Context<N: Node> {
 
   // MARK: Random choices
 
-  /// A random number. Use this and no other source, because a run has to be repeatable.
+  /// Returns a random number. Do not use any other source of randomness, because runs must be deterministic.
   ///
-  /// - Parameter name: what the number is for. An added choice changes only those few others whose names share its
-  ///   counter.
+  /// - Parameter name: a label for the choice. Adding a choice affects only the few others whose names hash to the
+  ///   same counter.
   public mutating func random(in range: Range<Int>, for name: String = "") -> Int {
     guard !range.isEmpty else {
-      host.blame("it chose a number from the empty range \(range)")
+      host.reportUsageError("the node chose a number from the empty range \(range)")
       return range.lowerBound
     }
     let (purpose, slot) = Self.purpose(name)
@@ -128,7 +128,7 @@ public struct Context<N: Node> {
 
   // MARK: Storage
 
-  /// Replaces what the node has saved. After a crash, the disk has either the old or the new value.
+  /// Atomically replaces the node's saved state. After a crash, the disk has either the old or the new value.
   public mutating func save(_ value: N.Stored) {
     guard let content = host.encode(stored: value) else { return }
     effects.append(.replace(GuestHost<N>.stateFile, with: HostedRecord(content)))
@@ -144,7 +144,7 @@ public struct Context<N: Node> {
 
   /// Removes all records of the log after the first `count`.
   public mutating func truncateLog(to count: Int) {
-    guard count >= 0 else { return host.blame("it truncated its log to \(count) records") }
+    guard count >= 0 else { return host.reportUsageError("the node truncated its log to \(count) records") }
     effects.append(.truncate(GuestHost<N>.logFile, keeping: count))
     host.isWriting = true
   }
@@ -159,7 +159,7 @@ public struct Context<N: Node> {
     }
   }
 
-  /// Syncs what this step has written so far. Returns the last write that is not known to be durable.
+  /// Syncs the writes of this step so far. Returns the last write that is not known to be durable.
   @discardableResult
   mutating func endWrite() -> WriteToken? {
     if host.isWriting {
@@ -172,7 +172,7 @@ public struct Context<N: Node> {
 }
 
 extension Nanoseconds {
-  /// Durations below a nanosecond are cut off.
+  /// Converts a `Duration`, truncating fractions of a nanosecond.
   init(_ duration: Duration) {
     let (seconds, attoseconds) = duration.components
     self.init(seconds * 1_000_000_000 + attoseconds / 1_000_000_000)

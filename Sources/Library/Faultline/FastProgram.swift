@@ -5,21 +5,21 @@ import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineWorld
 
-/// A node that is written like the included programs, and runs as fast as they do.
+/// A node that uses the same low-level API as the built-in programs and runs as fast as they do.
 ///
-/// A `Node` gets its encoding, its digests and the syncs of its disk from Faultline. A `Program` states all of them
-/// itself, and the simulation is compiled for its type. Import the modules `Node`, `Primitives` and `Telemetry` besides
-/// `Faultline`; they have the types that a `Program` uses. `Examples/Rumors` is a whole package.
+/// Faultline handles encoding, digests and disk syncs for a `Node`. A `Program` implements these itself, and the
+/// simulation is specialized for its type. In addition to `Faultline`, import the modules `Node`, `Primitives` and
+/// `Telemetry`, which define the required types. See `Examples/Rumors` for a complete package.
 ///
-/// It runs in a `Cluster`, and in scenario files under the name of its type, as a `ScenarioNode` does.
+/// Like a `ScenarioNode`, a conforming type runs in a `Cluster`, and in scenario files under its type name.
 public protocol FastProgram: Program {
-  /// The node `id` of a cluster of `nodes` nodes, with the default settings, as it is whenever its process starts.
+  /// Creates the startup state of node `id` in a cluster of `nodes` nodes, with the default settings.
   init(id: NodeID, nodes: Int)
   /// The source of client requests; nil if there are none.
   static var requests: Requests? { get }
   /// The properties that scenario files can set.
   static var settings: [Setting<Self>] { get }
-  /// The rules that a cluster must keep in every scenario file.
+  /// The rules that a cluster must satisfy in every scenario file.
   static var rules: [Rule<Self>] { get }
   /// Runs the simulation. Do not implement this: the default implementation is compiled in your module, which lets the
   /// compiler specialize the simulation for your type.
@@ -40,7 +40,7 @@ extension FastProgram {
     loop.stop = loop.simulation.pointee.run(until: loop.end, budget: loop.budget)
   }
 
-  /// Lets scenarios have this program. Returns false if another program has its name.
+  /// Registers this program for use in scenarios. Returns false if its name is already taken.
   package static func addToPrograms() -> Bool { Catalog.add(NodeSettings<ProgramHosting<Self>>.self) }
 }
 
@@ -65,7 +65,7 @@ extension RuleChecker: ProgramChecker where Watched: FastProgram {
   }
 }
 
-/// Runs a `FastProgram` as it is.
+/// Runs a `FastProgram` directly, without a wrapper.
 enum ProgramHosting<Guest: FastProgram>: ScenarioHosting {
   typealias Checker = RuleChecker<Guest>
 

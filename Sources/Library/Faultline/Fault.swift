@@ -1,35 +1,35 @@
-/// A fault that is injected into a cluster. The common ones have functions here. Every other one can be written as in a
-/// scenario file, such as `"slow: {nodes: n2, each: 1ms..3ms}"`; see `docs/reference/scenarios.md`.
+/// A fault to inject into a cluster. Common faults have factory methods. Any other fault can be written in scenario
+/// syntax, such as `"slow: {nodes: n2, each: 1ms..3ms}"`; see `docs/reference/scenarios.md`.
 public struct Fault: ExpressibleByStringLiteral, Sendable, CustomStringConvertible {
-  /// The fault as in a scenario file.
+  /// The fault in scenario syntax.
   public let description: String
-  /// Whether the fault is over at once, such as a restart.
+  /// Whether the fault is instantaneous, like a restart.
   let isInstant: Bool
 
   public init(stringLiteral text: String) { self.init(text) }
-  /// A fault as in a scenario file, such as `slow: {nodes: n2, each: 1ms..3ms}`.
+  /// Creates a fault from scenario syntax, such as `slow: {nodes: n2, each: 1ms..3ms}`.
   public init(_ text: String) {
     description = text
     isInstant = ["restart", "damage", "reconfigure"].contains { text.hasPrefix("\($0):") }
   }
 
-  /// The processes crash, and start again when the fault ends. Data that was not durable is lost.
+  /// Crashes the nodes and restarts them when the fault ends. Data that was not durable is lost.
   public static func crash(_ nodes: NodeSelector = .random) -> Fault { Fault("crash: \(nodes)") }
-  /// The processes crash and start again at once.
+  /// Crashes the nodes and restarts them immediately.
   public static func restart(_ nodes: NodeSelector = .random) -> Fault { Fault("restart: \(nodes)") }
-  /// The processes stand still until the fault ends.
+  /// Pauses the nodes until the fault ends.
   public static func pause(_ nodes: NodeSelector = .random) -> Fault { Fault("pause: \(nodes)") }
   /// Cuts links between nodes.
   public static func partition(_ shape: Partition) -> Fault { Fault("partition: \(shape.text)") }
-  /// The nodes lose power at the same instant, and all data that is not durable.
+  /// Cuts power to the nodes simultaneously. All data that is not durable is lost.
   public static func powerLoss(_ nodes: NodeSelector = .all) -> Fault { Fault("power: \(nodes)") }
-  /// The processes start again with empty disks.
+  /// Restarts the nodes with empty disks.
   public static func wipe(_ nodes: NodeSelector = .random) -> Fault { Fault("wipe: \(nodes)") }
-  /// The clocks run fast by this share, such as `0.1` for 10 %. A negative share makes them slow.
+  /// Makes the nodes' clocks run fast by a fraction, such as `0.1` for 10 %. A negative value makes them run slow.
   public static func clockDrift(_ nodes: NodeSelector = .random, by share: Double) -> Fault {
     Fault("clock: {nodes: \(nodes), \(share < 0 ? "slow" : "fast"): \(abs(share).percent)}")
   }
-  /// The clocks stand still, and no timer fires.
+  /// Freezes the nodes' clocks, so that no timer fires.
   public static func frozenClock(_ nodes: NodeSelector = .random) -> Fault {
     Fault("clock: {nodes: \(nodes), freeze: true}")
   }
@@ -38,7 +38,7 @@ public struct Fault: ExpressibleByStringLiteral, Sendable, CustomStringConvertib
     Fault("link: {from: \(from), to: \(to), drop: \(share.percent)}")
   }
 
-  /// Which links a partition cuts.
+  /// The shape of a network partition.
   public struct Partition: Sendable {
     let text: String
 
@@ -48,9 +48,9 @@ public struct Fault: ExpressibleByStringLiteral, Sendable, CustomStringConvertib
     public static var bridge: Partition { Partition(text: "bridge") }
     /// Each node reaches only its two neighbors in a random circle.
     public static var ring: Partition { Partition(text: "ring") }
-    /// These nodes are cut off from all others.
+    /// Partitions the given nodes from all others.
     public static func isolate(_ nodes: NodeSelector) -> Partition { Partition(text: "{isolate: \(nodes)}") }
-    /// Messages from some nodes do not reach others.
+    /// Blocks messages in one direction, from `from` to `to`.
     public static func oneWay(from: NodeSelector, to: NodeSelector) -> Partition {
       Partition(text: "{from: \(from), to: \(to)}")
     }
@@ -59,7 +59,7 @@ public struct Fault: ExpressibleByStringLiteral, Sendable, CustomStringConvertib
 
 /// Selects nodes when a fault begins.
 public struct NodeSelector: ExpressibleByStringLiteral, Sendable, CustomStringConvertible {
-  /// The selector as in a scenario file.
+  /// The selector in scenario syntax.
   public let description: String
 
   public init(stringLiteral text: String) { description = text }
@@ -69,7 +69,7 @@ public struct NodeSelector: ExpressibleByStringLiteral, Sendable, CustomStringCo
   public static var random: NodeSelector { NodeSelector("random") }
   /// All nodes.
   public static var all: NodeSelector { NodeSelector("all") }
-  /// A random majority, or a random minority, of the nodes.
+  /// A random majority of the nodes.
   public static var majority: NodeSelector { NodeSelector("majority") }
   /// Fewer than half of the nodes, at random.
   public static var minority: NodeSelector { NodeSelector("minority") }
@@ -77,12 +77,12 @@ public struct NodeSelector: ExpressibleByStringLiteral, Sendable, CustomStringCo
   public static var others: NodeSelector { NodeSelector("others") }
   /// The node that has the role now; the one with the highest epoch if there are several.
   public static func role(_ name: String) -> NodeSelector { NodeSelector(name) }
-  /// The node with this number, from 0.
+  /// The node with this zero-based index.
   public static func node(_ number: Int) -> NodeSelector { NodeSelector("n\(number + 1)") }
 }
 
 extension Double {
-  /// The share as in a scenario file, in steps of a millionth.
+  /// This fraction as a percentage in scenario syntax, rounded to one part per million.
   fileprivate var percent: String {
     let parts = Int((self * 1_000_000).rounded())
     let decimals = String(parts % 10_000 + 10_000).dropFirst()

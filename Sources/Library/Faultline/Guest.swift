@@ -8,15 +8,15 @@ struct GuestNode<N: Node>: HostedNode {
   let id: Int
   let nodeCount: Int
   let make: @Sendable (Int) -> N
-  /// This is no optional, because looking up the type of one takes a sixth of the time of a step.
+  /// The user's node. Not optional, because looking up the optional's type metadata takes a sixth of each step.
   private(set) var node: N
   private var hasStarted = false
   private var host = GuestHost<N>()
   private let tags: [Tag]
 
   /// - Parameters:
-  ///   - tags: those of `N.roles`.
-  ///   - make: makes the node with a given number, as it is before its first event.
+  ///   - tags: the tags for `N.roles`.
+  ///   - make: creates the initial state of the node with a given index.
   init(id: Int, of nodeCount: Int, tags: [Tag], make: @escaping @Sendable (Int) -> N) {
     self.id = id
     self.nodeCount = nodeCount
@@ -25,7 +25,7 @@ struct GuestNode<N: Node>: HostedNode {
     node = make(id)
   }
 
-  var mistake: String? { host.mistake }
+  var usageError: String? { host.usageError }
 
   var status: Status {
     guard hasStarted, !tags.isEmpty else { return Status(tags: 0, epoch: 0) }
@@ -35,7 +35,7 @@ struct GuestNode<N: Node>: HostedNode {
   }
 
   var details: [(name: StaticText, value: Detail)] {
-    hasStarted ? node.shownState.map { (Names.keep($0.name), .text($0.value)) } : []
+    hasStarted ? node.shownState.map { (InternedNames.intern($0.name), .text($0.value)) } : []
   }
 
   mutating func step(_ input: Input<Hosted>, context step: inout StepContext, effects: inout Effects<Hosted>) {
@@ -87,12 +87,12 @@ struct GuestNode<N: Node>: HostedNode {
   }
 }
 
-/// What the host of a node keeps for it.
+/// The runtime state that Faultline maintains for a user's node: timers, writes and pending requests.
 struct GuestHost<N: Node>: Sendable {
   static var stateFile: FileID { FileID(0) }
   static var logFile: FileID { FileID(1) }
-  /// How many values of each kind are decoded again, to check that this gives the same value.
-  private static var checksOfEachKind: Int { 10 }
+  /// The number of values of each kind that are verified by an encoding round trip.
+  private static var roundTripChecksPerKind: Int { 10 }
 
   /// The names of the node's timers, by number.
   private(set) var timers: [String] = []
@@ -103,20 +103,20 @@ struct GuestHost<N: Node>: Sendable {
   var durable: UInt64 = 0
   /// The replies that wait for a write.
   private var waiting: [(after: WriteToken, request: RequestID, reply: HostedReply)] = []
-  /// The requests that were not answered yet, each with its client's host if it has one.
+  /// The pending requests, each with its client's endpoint if it has one.
   private var open: [(request: RequestID, client: Endpoint?)] = []
-  private(set) var mistake: String?
+  private(set) var usageError: String?
   private var checks: [String: Int] = [:]
-  /// The message that was encoded last, with its bits in memory.
+  /// A cache of the last encoded message, keyed by its in-memory representation.
   private var last: (bits: [UInt8], encoded: HostedValue)?
 
-  /// Records a mistake of the node. Only the first one is reported.
-  mutating func blame(_ mistake: String) { if self.mistake == nil { self.mistake = mistake } }
+  /// Records an API usage error by the node. Only the first one is reported.
+  mutating func reportUsageError(_ usageError: String) { if self.usageError == nil { self.usageError = usageError } }
 
   mutating func number(ofTimer name: String) -> TimerID? {
-    if let place = timers.firstIndex(of: name) { return TimerID(UInt8(place)) }
+    if let index = timers.firstIndex(of: name) { return TimerID(UInt8(index)) }
     guard timers.count < StepLimits.timers else {
-      blame("it has more than \(StepLimits.timers) different timers, the last one '\(name)'")
+      reportUsageError("the node has more than \(StepLimits.timers) different timers, the last one '\(name)'")
       return nil
     }
     timers.append(name)
@@ -127,8 +127,9 @@ struct GuestHost<N: Node>: Sendable {
 
   mutating func encode(_ message: N.Message) -> HostedValue? {
     withUnsafeBytes(of: message) { bits in
-      // Nodes often send the same message again, such as a heartbeat, and encoding it takes most of the time of a step. The
-      // same bits are the same value: `last` keeps alive what they refer to, so that nothing else can be in its place.
+      // Nodes often resend the same message, such as a heartbeat, and encoding dominates the cost of a step. Equal
+      // bits imply equal values, because `last` retains any referenced objects, so their addresses cannot be
+      // reused.
       if let last, last.bits.count == bits.count, last.bits.elementsEqual(bits) { return last.encoded }
       last = encodeNew(message).map { (Array(bits), $0) }
       return last?.encoded
@@ -140,7 +141,7 @@ struct GuestHost<N: Node>: Sendable {
     guard let bytes = encode(message, "message", output) else { return nil }
     guard !N.messageKinds.isEmpty else { return HostedValue(bytes, message) }
     let kind = output.firstKey.flatMap { N.messageKinds.firstIndex(of: $0) } ?? N.messageKinds.count
-    return HostedValue(bytes, message, kind: UInt8(min(kind, Self.mostKinds)))
+    return HostedValue(bytes, message, kind: UInt8(min(kind, Self.maxKinds)))
   }
 
   mutating func encode(stored value: N.Stored) -> HostedValue? {
@@ -153,41 +154,41 @@ struct GuestHost<N: Node>: Sendable {
     do {
       let bytes = try ValueEncoder.encode(value, into: output)
       let kind = output.firstKey ?? what
-      if checks[kind, default: 0] < Self.checksOfEachKind {
+      if checks[kind, default: 0] < Self.roundTripChecksPerKind {
         checks[kind, default: 0] += 1
         let back = try ValueDecoder.decode(Value.self, from: bytes)
         guard try ValueEncoder.encode(back) == bytes, Self.isSame(value, back) else {
-          blame("its \(what) \(value) is \(back) after encoding and decoding; check that it is Codable")
+          reportUsageError("the \(what) \(value) is \(back) after encoding and decoding; check that it is Codable")
           return nil
         }
       }
       return bytes
     } catch {
-      blame("its \(what) \(value) cannot be encoded and decoded: \(error)")
+      reportUsageError("the \(what) \(value) cannot be encoded and decoded: \(error)")
       return nil
     }
   }
 
-  /// Whether a decoded value is the original one, as far as its type can tell.
+  /// Whether a decoded value equals the original. Always true for types that are not `Equatable`.
   private static func isSame<Value>(_ value: Value, _ other: Value) -> Bool {
     func equals<E: Equatable>(_ value: E) -> Bool { value == other as? E }
     guard let value = value as? any Equatable else { return true }
-    // Some values are not equal to themselves, such as a number that is none.
+    // Some values, such as NaN, are not equal to themselves.
     return equals(value) || "\(value)" == "\(other)"
   }
 
   mutating func decode(_ content: HostedValue) -> N.Message? {
     if let value = content.value { return value as? N.Message }
-    // The network has damaged the message in a way that its checksum did not notice, so it can be anything.
+    // The network corrupted the message without failing its checksum, so the bytes are arbitrary.
     return try? ValueDecoder.decode(N.Message.self, from: content.bytes)
   }
 
   // MARK: Requests
 
-  /// The number of kinds of messages that a node can name. `other` and `client` follow them.
-  static var mostKinds: Int { StepLimits.kinds - 2 }
+  /// The maximum number of message kinds that a node can declare. Two more are reserved for `other` and `client`.
+  static var maxKinds: Int { StepLimits.kinds - 2 }
   /// The kind of the messages between clients and nodes.
-  static var clientKind: UInt8 { UInt8(min(N.messageKinds.count, mostKinds) + 1) }
+  static var clientKind: UInt8 { UInt8(min(N.messageKinds.count, maxKinds) + 1) }
 
   static func message(_ content: HostedValue, for request: RequestID) -> HostedMessage {
     HostedMessage(HostedValue(content.bytes, content.value, kind: clientKind, request: request))
@@ -196,22 +197,22 @@ struct GuestHost<N: Node>: Sendable {
   mutating func reply(
     to request: RequestID, _ content: HostedValue, after write: WriteToken?, _ effects: inout Effects<Hosted>
   ) {
-    answer(request, .reply(content), after: write, &effects)
+    respond(request, .reply(content), after: write, &effects)
   }
 
   mutating func begin(_ request: RequestID, of client: Endpoint? = nil) { open.append((request, client)) }
 
-  /// Ends a request that expects no reply, once what it has changed is durable.
+  /// Completes a request that expects no reply, once its writes are durable.
   mutating func take(_ request: RequestID, _ effects: inout Effects<Hosted>) {
-    answer(request, .taken, after: writes > durable ? WriteToken(writes) : nil, &effects)
+    respond(request, .taken, after: writes > durable ? WriteToken(writes) : nil, &effects)
   }
 
-  private mutating func answer(
+  private mutating func respond(
     _ request: RequestID, _ reply: HostedReply, after write: WriteToken?, _ effects: inout Effects<Hosted>
   ) {
-    // A client takes the first reply, and only from the node to which it has sent the request.
-    guard let place = open.firstIndex(where: { $0.request == request }) else { return }
-    if let client = open.remove(at: place).client, case .reply(let content) = reply {
+    // A client accepts only the first reply, and only from the node that received the request.
+    guard let index = open.firstIndex(where: { $0.request == request }) else { return }
+    if let client = open.remove(at: index).client, case .reply(let content) = reply {
       return effects.send(Self.message(content, for: request), to: client, after: write)
     }
     guard let write else { return effects.append(.reply(request, reply)) }

@@ -6,9 +6,9 @@ import FaultlineTelemetry
 import FaultlineWorkloads
 import FaultlineWorld
 
-/// How the simulation runs the nodes of another package: `NodeHosting` or `ProgramHosting`.
+/// An adapter that runs user-defined nodes in the simulation: `NodeHosting` or `ProgramHosting`.
 protocol Hosting: Sendable {
-  /// The user's type.
+  /// The user's node type.
   associatedtype Guest: Sendable
   associatedtype Checker: ProgramChecker
   typealias Member = Checker.Watched
@@ -17,7 +17,7 @@ protocol Hosting: Sendable {
   static func member(_ id: Int, of nodes: Int, _ make: @escaping @Sendable (Int) -> Guest) -> Member
   static func guest(in member: Member) -> Guest?
   static func checker(_ rules: RuleChecker<Member>) -> Checker
-  /// nil if no `workload` can use the nodes.
+  /// The client capabilities; nil if the nodes do not support a `workload`.
   static var client: ClientDescription? { get }
   /// The plan of a run with the scenario's `workload`; nil if there is none.
   static func plan(_ scenario: Scenario, seed: UInt64, nodes: [Member], _ telemetry: TelemetryPlan)
@@ -31,10 +31,10 @@ enum NodeHosting<Guest: Node>: Hosting {
   static var interface: ProgramInterface {
     var interface = ProgramInterface(of: Hosted.self)
     if !Guest.messageKinds.isEmpty {
-      interface.messageKinds = Guest.messageKinds.prefix(GuestHost<Guest>.mostKinds) + ["other"]
+      interface.messageKinds = Guest.messageKinds.prefix(GuestHost<Guest>.maxKinds) + ["other"]
     }
     if Guest.client != nil { interface.messageKinds.append("client") }
-    interface.tags = Guest.roles.prefix(32).enumerated().map { Tag(Names.keep($0.element), bit: UInt8($0.offset)) }
+    interface.tags = Guest.roles.prefix(32).enumerated().map { Tag(InternedNames.intern($0.element), bit: UInt8($0.offset)) }
     return interface
   }
 
@@ -60,14 +60,14 @@ enum NodeHosting<Guest: Node>: Hosting {
       HostedRequests { .operation(generator.request(number: $0, choices: $1)) }
     }
     var plan = scenario.plan(seed: seed, programs: nodes + clients, workload: arrivals, telemetry)
-    // A node cannot tell a copy from a second request.
-    plan.kindsWithoutCopies = [GuestHost<Guest>.clientKind]
+    // A node cannot distinguish a duplicated message from a new request.
+    plan.neverDuplicatedKinds = [GuestHost<Guest>.clientKind]
     return plan
   }
 
-  /// Makes the requests of clients.
+  /// Creates a source of client requests.
   ///
-  /// - Parameter message: makes the request with a given number. It must always make the same one.
+  /// - Parameter message: creates the request with a given number. Must be deterministic.
   static func requests(
     expectsReply: Bool, _ message: @escaping @Sendable (Int) -> Guest.Message
   ) -> HostedRequests {
@@ -75,29 +75,29 @@ enum NodeHosting<Guest: Node>: Hosting {
       var host = GuestHost<Guest>()
       let message = message(Int(number))
       guard let content = host.encode(message) else {
-        preconditionFailure("request \(number), \(message): \(host.mistake ?? "cannot be encoded")")
+        preconditionFailure("request \(number), \(message): \(host.usageError ?? "cannot be encoded")")
       }
       return .message(content, expectsReply: expectsReply)
     }
   }
 }
 
-/// The settings of a program of another package.
+/// The settings of a user-defined program.
 protocol GuestSettings: ProgramSettings where Checker == Host.Checker {
   associatedtype Host: Hosting
   var nodes: Int { get }
   func guests(over duration: Nanoseconds) -> GuestPlan<Host>
 }
 
-/// When clients send their requests.
+/// The rate and time window of client requests.
 struct RequestSchedule {
   let milliPerSecond: UInt64
   let window: Range<Instant>
 }
 
-/// What happens in a run besides the scenario's faults, and what must hold.
+/// The user-defined parts of a run: the nodes, the requests and the rules.
 final class GuestPlan<Host: Hosting>: Sendable {
-  /// Makes the node with a given number, as it is before its first event.
+  /// Creates the initial state of the node with a given index.
   let make: @Sendable (Int) -> Host.Guest
   let source: Host.Member.Requests?
   let requests: RequestSchedule?
@@ -123,7 +123,7 @@ extension GuestSettings {
       client: Host.client)
   }
 
-  /// The name of the type in lower case, with a dash before each inner capital letter.
+  /// The type name in kebab case, such as `lease-lock` for `LeaseLock`.
   private static var typeName: String {
     var name = ""
     for letter in "\(Host.Guest.self)".prefix(while: { $0 != "<" }) {
@@ -162,7 +162,7 @@ extension GuestSettings {
 }
 
 extension PlannedFault.Schedule {
-  /// The latest moment at which the fault can act.
+  /// The latest time at which the fault can be active.
   fileprivate var end: Instant {
     switch self {
     case .once(_, let until, _): until
@@ -171,25 +171,25 @@ extension PlannedFault.Schedule {
   }
 }
 
-/// A rule that a cluster must keep.
+/// A safety or liveness property that a cluster must satisfy.
 public struct Rule<N: Sendable>: Sendable {
   let name: StaticText
-  /// How long after the last fault the rule must hold for the first time; nil if it must hold after every event.
+  /// The time after the last fault within which the rule must hold once; nil if it must hold after every event.
   let deadline: Duration?
   let holds: @Sendable ([N]) -> Bool
 
   private init(_ name: String, _ deadline: Duration?, _ holds: @escaping @Sendable ([N]) -> Bool) {
-    self.name = Names.keep("“\(name)”")
+    self.name = InternedNames.intern("“\(name)”")
     self.deadline = deadline
     self.holds = holds
   }
 
-  /// A rule that must hold after every event. It is given the nodes that are up.
+  /// An invariant that must hold after every event. `holds` receives the nodes that are up.
   public static func always(_ name: String, _ holds: @escaping @Sendable ([N]) -> Bool) -> Rule {
     Rule(name, nil, holds)
   }
 
-  /// A rule that must hold at least once within this time after the last fault has ended.
+  /// A rule that must hold at least once within this time after the last fault ends.
   public static func eventually(
     _ name: String, within time: Duration, _ holds: @escaping @Sendable ([N]) -> Bool
   ) -> Rule {

@@ -1,7 +1,7 @@
 /// A node of your protocol: a value that handles one event at a time.
 ///
-/// A node talks to the world only through its `Context`. It has no threads, no clock and no randomness of its own.
-/// Therefore a run with the same seed always takes the same course, and can be repeated, forked and shrunk.
+/// A node interacts with its environment only through its `Context`, and has no threads, clock or randomness of its
+/// own. Runs are therefore deterministic for a given seed, and can be reproduced, forked and shrunk.
 ///
 /// ```swift
 /// /// Keeps the highest value that anyone has reported.
@@ -17,15 +17,15 @@
 /// }
 /// ```
 public protocol Node: Sendable {
-  /// What nodes send to each other, and what clients send to nodes. An enumeration with a case for each kind is usual.
+  /// The type of messages between nodes and from clients, typically an enum with one case per kind.
   associatedtype Message: Codable & Sendable
-  /// What the node stores on its disk.
+  /// The type of the values that the node stores on disk.
   associatedtype Stored: Codable & Sendable = Never
 
   /// Called when the process starts, at the beginning of the run and after each crash. Only what the node has stored
   /// survives a crash; it is in `context.saved` and `context.log`.
   mutating func start(_ context: inout Context<Self>)
-  /// Called for each message from another node or from a client. Send the reply to a client to `peer`.
+  /// Called for each message from another node or a client. To reply to a client, send to `peer`.
   mutating func receive(_ message: Message, from peer: Peer, _ context: inout Context<Self>)
   /// Called when a timer that the node has set fires.
   mutating func timerFired(_ timer: String, _ context: inout Context<Self>)
@@ -34,21 +34,21 @@ public protocol Node: Sendable {
   static var roles: [String] { get }
   /// The roles that this node has now.
   var roles: Set<String> { get }
-  /// A number that grows with each leader, such as Raft's term. If two nodes have the role `leader`, the one with the
-  /// higher epoch counts.
+  /// A number that increases with each leader, such as Raft's term. If two nodes have the role `leader`, the one
+  /// with the higher epoch is selected.
   var epoch: UInt64 { get }
-  /// The names of the cases of `Message`, at most 14. With them, faults and counts can tell kinds of messages apart.
+  /// The case names of `Message`, at most 14. They let faults and statistics distinguish message kinds.
   static var messageKinds: [String] { get }
-  /// What the page of a run and `replay` show of this node, in this order. By default, these are its stored properties.
+  /// The node state shown in the HTML report and by `replay`, in display order. Defaults to the stored properties.
   var shownState: [(name: String, value: String)] { get }
-  /// How the operations of a `workload` reach the nodes; nil if they cannot.
+  /// The client that sends `workload` operations to the nodes; nil if workloads are not supported.
   static var client: Client<Message>? { get }
 }
 
 extension Node {
   public mutating func start(_ context: inout Context<Self>) {}
   public mutating func timerFired(_ timer: String, _ context: inout Context<Self>) {
-    context.host.blame("its timer '\(timer)' fired, and it has no method `timerFired(_:_:)` with these labels")
+    context.host.reportUsageError("the timer '\(timer)' fired, but the node does not implement `timerFired(_:_:)`")
   }
   public static var client: Client<Message>? { nil }
   public static var roles: [String] { [] }
@@ -62,12 +62,12 @@ extension Node {
 
 /// A sender or receiver of messages: a node, or a client that waits for the reply to one request.
 public struct Peer: Hashable, Codable, Sendable, CustomStringConvertible {
-  /// The number of the node, from 0. For a client, the number of its request.
+  /// The zero-based node index or, for a client, the request number.
   public let number: Int
-  /// Whether it is a client, and not a node.
+  /// Whether the peer is a client rather than a node.
   public let isClient: Bool
 
-  /// The node with this number, from 0.
+  /// The node with this zero-based index.
   public static func node(_ number: Int) -> Peer { Peer(number: number, isClient: false) }
 
   init(number: Int, isClient: Bool) {
@@ -75,6 +75,6 @@ public struct Peer: Hashable, Codable, Sendable, CustomStringConvertible {
     self.isClient = isClient
   }
 
-  /// `n1` for node 0; `request 7` for a client.
+  /// The display name: `n1` for node 0, or `request 7` for a client.
   public var description: String { isClient ? "request \(number)" : "n\(number + 1)" }
 }

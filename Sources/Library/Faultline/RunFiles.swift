@@ -9,35 +9,36 @@ import FaultlineWorld
 import Foundation
 
 extension RunStore {
-  /// Stores all files of a run that has just ended, and returns their directory.
+  /// Stores all files of a finished run and returns their directory.
   ///
   /// - Parameters:
-  ///   - draws: whether the files include a page.
-  ///   - gzips: whether all files but the page are compressed, or none. With nil, only a large run has compressed files.
+  ///   - rendersReport: whether to render an HTML report.
+  ///   - gzips: whether to compress all files except the HTML report; nil to compress only if the run is large.
   ///   - omitted: the names of files that are not stored.
-  ///   - goesOn: called from time to time while the page is drawn.
-  /// - Throws: `Run.Interrupted` if `goesOn` returned false.
+  ///   - shouldContinue: called periodically while the report is rendered.
+  /// - Throws: `Run.Interrupted` if `shouldContinue` returned false.
   package func keep(
-    _ result: RunResult, _ summary: RunSummary, draws: Bool, gzips: Bool? = nil,
+    _ result: RunResult, _ summary: RunSummary, rendersReport: Bool, gzips: Bool? = nil,
     omitting omitted: Set<String> = [], adding more: [File] = [],
-    while goesOn: @escaping () -> Bool = { true }
+    while shouldContinue: @escaping () -> Bool = { true }
   ) throws -> String {
     var summary = summary
-    summary.machine = summary.machine ?? result.startedFiles.map(Machine.init(hashing:))
+    summary.machine = summary.machine ?? result.startedFiles.map(HostEnvironment.init(hashing:))
     let files = File.all(result, summary) + more
-    let page = draws ? [try DrawnRun.file(result, files, while: goesOn)] : []
+    let report = rendersReport ? [try HTMLReportFile.file(result, files, while: shouldContinue)] : []
     var stored = files.filter { !omitted.contains($0.name) }
-    for place in stored.indices.sorted(by: { stored[$0].bytes.count > stored[$1].bytes.count }) {
-      let isTooLarge = (stored + page).reduce(0) { $0 + $1.bytes.count } > Self.usualSize
-      if gzips ?? (isTooLarge && stored[place].bytes.count > Self.smallFile) {
-        stored[place] = stored[place].gzipped
+    for index in stored.indices.sorted(by: { stored[$0].bytes.count > stored[$1].bytes.count }) {
+      let isTooLarge = (stored + report).reduce(0) { $0 + $1.bytes.count } > Self.compressionThreshold
+      if gzips ?? (isTooLarge && stored[index].bytes.count > Self.minCompressedFileSize) {
+        stored[index] = stored[index].gzipped
       }
     }
-    return try write(stored + page, scenario: summary.scenario, seed: summary.seed, digest: summary.digest)
+    return try write(stored + report, scenario: summary.scenario, seed: summary.seed, digest: summary.digest)
   }
 
-  /// In bytes: the size of a run above which files are compressed, and the size of a file for which that does not pay.
-  private static let usualSize = 10_000_000, smallFile = 500_000
+  /// The run size above which files are compressed, and the file size below which compression is not worthwhile, in
+  /// bytes.
+  private static let compressionThreshold = 10_000_000, minCompressedFileSize = 500_000
 }
 
 extension RunResult {
@@ -49,7 +50,7 @@ extension RunResult {
 }
 
 extension RunStore.File {
-  /// All files of a run, except its page.
+  /// Returns all files of a run except the HTML report.
   package static func all(_ result: RunResult, _ summary: RunSummary) -> [RunStore.File] {
     let scenario = result.scenario
     let recording = result.recording
@@ -85,25 +86,25 @@ extension RunStore.File {
   }
 }
 
-/// The page of a run, which is stored with its other files.
-package enum DrawnRun {
+/// Renders the HTML report that is stored with a run's other files.
+package enum HTMLReportFile {
   package static let name = "report.html"
 
-  /// The path that a report of failures links to: the page in a run's directory, or the directory if it has no page.
+  /// Returns the path that failure summaries link to: the run's HTML report, or its directory if there is none.
   package static func attachment(in directory: String) -> String {
-    let page = "\(directory)/\(name)"
-    return FileManager.default.fileExists(atPath: page) ? page : directory
+    let report = "\(directory)/\(name)"
+    return FileManager.default.fileExists(atPath: report) ? report : directory
   }
 
-  /// Draws the page of a run that has just ended. It repeats the run, unless that has recorded its trace.
+  /// Renders the HTML report of a finished run. Replays the run unless its trace was recorded.
   fileprivate static func file(
-    _ result: RunResult, _ files: [RunStore.File], while goesOn: @escaping () -> Bool
+    _ result: RunResult, _ files: [RunStore.File], while shouldContinue: @escaping () -> Bool
   ) throws -> RunStore.File {
     if let trace = result.recordedTrace { return try file(files, .success(trace.events)) }
     let run = Run(result.scenario, seed: result.seed, telemetry: .off)
-    guard let (trace, end) = run.trace(progress: { _ in goesOn() }) else { throw Run.Interrupted() }
+    guard let (trace, end) = run.trace(progress: { _ in shouldContinue() }) else { throw Run.Interrupted() }
     return try file(
-      files, end.digest == result.digest ? .success(trace) : .failure(.init("repeated, it comes to another digest"))
+      files, end.digest == result.digest ? .success(trace) : .failure(.init("the replay produced a different digest"))
     )
   }
 
@@ -112,7 +113,7 @@ package enum DrawnRun {
   ) throws -> RunStore.File {
     let record = try RunRecord(
       files: { name in
-        files.first { $0.name == name }.map { .success($0.bytes) } ?? .failure(.init("the run has left none"))
+        files.first { $0.name == name }.map { .success($0.bytes) } ?? .failure(.init("the run did not write this file"))
       }, trace: trace)
     return RunStore.File(name, RunPage(record, compressed: Gzip.compressed).bytes)
   }

@@ -5,10 +5,10 @@ import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineWorld
 
-/// A node that the command line can run: in scenario files, sweeps, and everywhere else where the included programs run.
+/// A node that the command line can run like a built-in program, for example in scenario files and sweeps.
 ///
-/// In a scenario, the program has the name of the type, such as `lease-lock` for `LeaseLock`. Its section there has the
-/// keys in `settings`, and `requests`, which is the rate of requests, if there are any:
+/// In a scenario, the program is named after the type, such as `lease-lock` for `LeaseLock`. Its section accepts
+/// the keys in `settings` and, if the node defines requests, the request rate `requests`:
 ///
 /// ```yaml
 /// cluster:
@@ -21,9 +21,9 @@ public protocol ScenarioNode: Node {
   init()
   /// The properties that scenarios can set.
   static var settings: [Setting<Self>] { get }
-  /// The rules that every cluster of these nodes must keep.
+  /// The rules that every cluster of these nodes must satisfy.
   static var rules: [Rule<Self>] { get }
-  /// The request with a given number, from 0. It must always be the same one. nil if there are no requests.
+  /// Returns the request with a given zero-based number, or nil if there are no requests. Must be deterministic.
   static func request(_ number: Int) -> Message?
   /// Whether clients wait for replies to their requests.
   static var repliesToRequests: Bool { get }
@@ -34,7 +34,7 @@ extension ScenarioNode {
   public static func request(_ number: Int) -> Message? { nil }
   public static var repliesToRequests: Bool { true }
 
-  /// Lets scenarios have this program. Call it before any scenario is read.
+  /// Registers this program for use in scenarios. Must be called before any scenario is parsed.
   ///
   /// - Returns: false if another program has this name.
   package static func addToPrograms() -> Bool { Catalog.add(NodeSettings<NodeHosting<Self>>.self) }
@@ -43,7 +43,7 @@ extension ScenarioNode {
 /// A property of a node that scenarios can set.
 public struct Setting<N: Sendable>: Sendable {
   fileprivate let key: Key<N>
-  /// Gives the second node the first one's value of the property.
+  /// Copies the property from the first node to the second.
   fileprivate let copy: @Sendable (N, inout N) -> Void
 
   private init<Value>(
@@ -73,7 +73,7 @@ public struct Setting<N: Sendable>: Sendable {
     self.init(name, path, as: .flag, explanation)
   }
 
-  /// - Parameter range: the values that are accepted, from 0 on.
+  /// - Parameter range: the accepted values, which must be nonnegative.
   public init(
     _ name: String, _ path: any WritableKeyPath<N, Int> & Sendable, in range: ClosedRange<Int> = 0...1_000_000_000,
     _ explanation: String
@@ -82,7 +82,7 @@ public struct Setting<N: Sendable>: Sendable {
   }
 }
 
-/// What scenario files need to know about the nodes of another package.
+/// The information needed to run user-defined nodes from scenario files.
 protocol ScenarioHosting: Hosting {
   static var settings: [Setting<Guest>] { get }
   static var rules: [Rule<Guest>] { get }
@@ -113,9 +113,9 @@ struct NodeSettings<Host: ScenarioHosting>: GuestSettings {
   typealias Checker = Host.Checker
 
   let nodes: Int
-  /// A node that has the values of the settings.
+  /// A template node that holds the configured setting values.
   var prototype: Host.Guest
-  /// In thousandths of a request per second; nil for none.
+  /// The request rate in thousandths of a request per second; nil for no requests.
   var rate: UInt64?
 
   init(nodes: Int) {
@@ -124,7 +124,7 @@ struct NodeSettings<Host: ScenarioHosting>: GuestSettings {
     if Host.source != nil { rate = 10_000 }
   }
 
-  /// The settings as in a scenario, by which they are compared.
+  /// The settings in scenario syntax, used for equality and hashing.
   private var text: [String] { Self.keys([]).write(self).map { "\($0.key): \($0.value)" } }
   static func == (left: Self, right: Self) -> Bool { left.nodes == right.nodes && left.text == right.text }
   func hash(into hasher: inout Hasher) { hasher.combine(text) }
@@ -140,7 +140,8 @@ struct NodeSettings<Host: ScenarioHosting>: GuestSettings {
 
   func without(node: Int) -> Self? {
     var settings = Self(nodes: nodes - 1)
-    (settings.prototype, settings.rate) = (prototype, rate)
+    settings.prototype = prototype
+    settings.rate = rate
     return settings
   }
 

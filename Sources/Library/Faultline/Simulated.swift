@@ -11,10 +11,10 @@ public final class Simulated: Sendable {
   /// The seed and the runs of the current test; nil outside of one.
   @TaskLocal static var current: Simulated?
 
-  /// The seed of the next run: that of the current test, or `FAULTLINE_SEED`, or 1.
+  /// The seed for the next run: the current test's seed, else `FAULTLINE_SEED`, else 1.
   static var seed: UInt64 { current?.seed ?? seeds(of: ProcessInfo.processInfo.environment)?.lowerBound ?? 1 }
 
-  /// The seeds that the user asks for with `FAULTLINE_SEED=7` or `FAULTLINE_SEEDS=1..100000`; nil if there are none.
+  /// Returns the seeds requested by `FAULTLINE_SEED=7` or `FAULTLINE_SEEDS=1..100000`; nil if there are none.
   public static func seeds(of environment: [String: String]) -> ClosedRange<UInt64>? {
     if let one = environment["FAULTLINE_SEED"].flatMap({ UInt64($0) }) { return one...one }
     let ends = environment["FAULTLINE_SEEDS"]?.split(separator: ".").compactMap { UInt64($0) } ?? []
@@ -28,10 +28,10 @@ public final class Simulated: Sendable {
   private let keepsLog: Bool
   private let results = Mutex<[RunResult]>([])
   private let log = Mutex<[String]>([])
-  private let doubts = Mutex<[String]>([])
+  private let inconclusiveReasons = Mutex<[String]>([])
 
   /// - Parameters:
-  ///   - name: the name of the test. Everything but small letters and digits becomes a dash.
+  ///   - name: the test name, which is converted to kebab case.
   ///   - keepsLog: whether to record each event, so that the first difference between two runs can be found.
   public init(seed: UInt64, name: String, keepsLog: Bool = false) {
     self.seed = seed
@@ -51,10 +51,10 @@ public final class Simulated: Sendable {
     try await Self.$current.withValue(self, operation: body)
   }
 
-  func doubt(_ reason: String) { doubts.withLock { $0.append(reason) } }
+  func markInconclusive(_ reason: String) { inconclusiveReasons.withLock { $0.append(reason) } }
 
-  /// Why the runs prove nothing; nil if they do.
-  public var doubt: String? { doubts.withLock { $0.first } }
+  /// The reason why a run was inconclusive; nil if all runs were conclusive.
+  public var inconclusiveReason: String? { inconclusiveReasons.withLock { $0.first } }
 
   var eventRecording: EventRecording { keepsLog ? .log : .nothing }
 
@@ -63,28 +63,28 @@ public final class Simulated: Sendable {
     if keepsLog { log.withLock { $0 += entries.map { LogText.line($0) } } }
   }
 
-  /// Whether two tests with the same seed took the same course.
+  /// Whether two tests with the same seed executed identically.
   public func isEqual(to other: Simulated) -> Bool { digests == other.digests }
 
   private var digests: [Digest] { results.withLock { $0.map(\.digest) } }
 
-  /// The first event that differs between two runs with a log, as the user sees it; nil if there is none.
+  /// Formats the first event that differs between two logged runs; nil if there is none.
   public func firstDifference(from other: Simulated) -> String? {
     let mine = log.withLock { $0 }
     let others = other.log.withLock { $0 }
-    guard let place = (0..<max(mine.count, others.count)).first(where: { mine[at: $0] != others[at: $0] }) else {
+    guard let index = (0..<max(mine.count, others.count)).first(where: { mine[at: $0] != others[at: $0] }) else {
       return nil
     }
     return
-      "   first  \(mine[at: place] ?? "the run is over\n")  second  \(others[at: place] ?? "the run is over\n")"
+      "   first  \(mine[at: index] ?? "end of run\n")  second  \(others[at: index] ?? "end of run\n")"
   }
 
-  /// Writes the files of the last run, with its page, to a directory in `directory`.
+  /// Writes the files and HTML report of the last run to a subdirectory of `directory`.
   ///
   /// - Parameters:
-  ///   - replay: the command that repeats the run.
-  ///   - failure: what the test has found after the run, which the page then shows.
-  /// - Returns: the path of the page; nil if nothing ran.
+  ///   - replay: the command that reproduces the run.
+  ///   - failure: a test failure detected after the run, to show in the report.
+  /// - Returns: the path of the report; nil if nothing ran.
   public func keep(in directory: String, replay: String, failure: String? = nil) throws -> String? {
     guard let result = results.withLock({ $0.last }) else { return nil }
     var summary = result.summary(version: Version.current, replay: replay)
@@ -94,13 +94,13 @@ public final class Simulated: Sendable {
         .init(invariant: "an expectation of the test", atNS: result.end.nanoseconds, node: nil, detail: failure)
       ]
     }
-    // The scenario alone does not have the requests and the rules of the test, so that no command could repeat the run.
+    // Omit the scenario and the tape. Without the test's requests and rules, they cannot reproduce the run.
     let kept = try RunStore(root: directory).keep(
-      result, summary, draws: result.events <= Run.mostDrawnEvents, omitting: ["scenario.yaml", TapeFile.name])
-    return DrawnRun.attachment(in: kept)
+      result, summary, rendersReport: result.events <= Run.maxRenderedEvents, omitting: ["scenario.yaml", TapeFile.name])
+    return HTMLReportFile.attachment(in: kept)
   }
 }
 
 extension [String] {
-  fileprivate subscript(at place: Int) -> String? { place < count ? self[place] : nil }
+  fileprivate subscript(at index: Int) -> String? { index < count ? self[index] : nil }
 }

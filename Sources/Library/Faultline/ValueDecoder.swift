@@ -1,4 +1,4 @@
-/// Decodes what `ValueEncoder` wrote. Damaged input throws an error and never traps.
+/// Decodes the output of `ValueEncoder`. Corrupt input throws an error and never traps.
 package struct ValueDecoder: Decoder {
   package static func decode<Value: Decodable>(_ type: Value.Type, from bytes: [UInt8]) throws -> Value {
     if let type = type as? any BinaryCodable.Type, let value = try type.init(binary: bytes) as? Value {
@@ -6,7 +6,7 @@ package struct ValueDecoder: Decoder {
     }
     let input = Input(bytes: bytes)
     let value = try ValueDecoder(input: input, start: 0).read(type)
-    guard try input.end(of: 0) == bytes.count else { throw input.damage(at: 0, "more bytes than the value has") }
+    guard try input.end(of: 0) == bytes.count else { throw input.corruption(at: 0, "trailing bytes after the value") }
     return value
   }
 
@@ -30,16 +30,16 @@ package struct ValueDecoder: Decoder {
     return try Value(from: self)
   }
 
-  /// The bytes of a value, and the structure of CBOR.
+  /// The encoded bytes, with methods for parsing CBOR items.
   struct Input {
     let bytes: [UInt8]
 
-    func damage(at position: Int, _ problem: String) -> DecodingError {
+    func corruption(at position: Int, _ problem: String) -> DecodingError {
       .dataCorrupted(.init(codingPath: [], debugDescription: "byte \(position): \(problem)"))
     }
 
     func byte(_ position: Int) throws -> UInt8 {
-      guard bytes.indices.contains(position) else { throw damage(at: position, "the value ends here") }
+      guard bytes.indices.contains(position) else { throw corruption(at: position, "unexpected end of input") }
       return bytes[position]
     }
 
@@ -48,7 +48,7 @@ package struct ValueDecoder: Decoder {
       let head = try byte(position)
       let short = head & 31
       if short < 24 { return (head >> 5, UInt64(short), position + 1) }
-      guard short < 28 else { throw damage(at: position, "an item of an unknown kind") }
+      guard short < 28 else { throw corruption(at: position, "unknown item type") }
       let length = 1 << Int(short - 24)
       var value: UInt64 = 0
       for byte in try slice(from: position + 1, UInt64(length)) { value = value << 8 | UInt64(byte) }
@@ -58,14 +58,14 @@ package struct ValueDecoder: Decoder {
     func argument(at position: Int, major: UInt8) throws -> (value: UInt64, end: Int) {
       let (found, value, end) = try argument(at: position)
       guard found == major else {
-        throw damage(at: position, "found an item of kind \(found); expected one of kind \(major)")
+        throw corruption(at: position, "found major type \(found); expected major type \(major)")
       }
       return (value, end)
     }
 
     func slice(from start: Int, _ length: UInt64) throws -> ArraySlice<UInt8> {
       guard start <= bytes.count, length <= UInt64(bytes.count - start) else {
-        throw damage(at: start, "a length beyond the end")
+        throw corruption(at: start, "the length exceeds the input")
       }
       return bytes[start..<(start + Int(length))]
     }
@@ -82,7 +82,7 @@ package struct ValueDecoder: Decoder {
         switch major {
         case 2, 3: position = try slice(from: end, value).endIndex
         case 4, 5:
-          guard value <= UInt64(bytes.count) else { throw damage(at: position, "a count beyond the end") }
+          guard value <= UInt64(bytes.count) else { throw corruption(at: position, "the count exceeds the input") }
           open += major == 4 ? value : 2 * value
         default: break
         }
@@ -107,19 +107,19 @@ extension ValueDecoder: SingleValueDecodingContainer {
       case 1: value <= UInt64(Int64.max) ? Number(exactly: -1 - Int64(value)) : nil
       default: nil
       }
-    guard let number else { throw input.damage(at: start, "expected a number of type \(Number.self)") }
+    guard let number else { throw input.corruption(at: start, "expected a number of type \(Number.self)") }
     return number
   }
 
   private func float(_ head: UInt8) throws -> UInt64 {
-    guard try input.byte(start) == head else { throw input.damage(at: start, "expected a floating-point number") }
+    guard try input.byte(start) == head else { throw input.corruption(at: start, "expected a floating-point number") }
     return try input.argument(at: start).value
   }
 
   package func decodeNil() -> Bool { (try? input.byte(start)) == 0xF6 }
   package func decode(_: Bool.Type) throws -> Bool {
     let byte = try input.byte(start)
-    guard byte == 0xF4 || byte == 0xF5 else { throw input.damage(at: start, "expected true or false") }
+    guard byte == 0xF4 || byte == 0xF5 else { throw input.corruption(at: start, "expected true or false") }
     return byte == 0xF5
   }
   package func decode(_: String.Type) throws -> String { try input.text(at: start).text }
@@ -143,35 +143,35 @@ extension ValueDecoder: SingleValueDecodingContainer {
 private struct MapReader<Key: CodingKey>: KeyedDecodingContainerProtocol {
   let decoder: ValueDecoder
   /// The keys, with the positions of their values.
-  private let places: [(key: String, value: Int)]
+  private let entries: [(key: String, value: Int)]
   var codingPath: [any CodingKey] { [] }
 
   init(_ decoder: ValueDecoder) throws {
     self.decoder = decoder
     let input = decoder.input
     var (count, position) = try input.argument(at: decoder.start, major: 5)
-    guard count <= UInt64(input.bytes.count) else { throw input.damage(at: position, "a count beyond the end") }
-    var places: [(String, Int)] = []
+    guard count <= UInt64(input.bytes.count) else { throw input.corruption(at: position, "the count exceeds the input") }
+    var entries: [(String, Int)] = []
     while count > 0 {
       let (key, value) = try input.text(at: position)
-      places.append((key, value))
+      entries.append((key, value))
       count -= 1
       // The last value's end is not needed.
       if count > 0 { position = try input.end(of: value) }
     }
-    self.places = places
+    self.entries = entries
   }
 
   private func value(_ key: some CodingKey) throws -> ValueDecoder {
     let name = key.stringValue
-    guard let place = places.first(where: { $0.key == name }) else {
+    guard let entry = entries.first(where: { $0.key == name }) else {
       throw DecodingError.keyNotFound(key, .init(codingPath: [], debugDescription: "there is no key '\(name)'"))
     }
-    return ValueDecoder(input: decoder.input, start: place.value)
+    return ValueDecoder(input: decoder.input, start: entry.value)
   }
 
-  var allKeys: [Key] { places.compactMap { Key(stringValue: $0.key) } }
-  func contains(_ key: Key) -> Bool { places.contains { $0.key == key.stringValue } }
+  var allKeys: [Key] { entries.compactMap { Key(stringValue: $0.key) } }
+  func contains(_ key: Key) -> Bool { entries.contains { $0.key == key.stringValue } }
   func decodeNil(forKey key: Key) throws -> Bool { try value(key).decodeNil() }
   func decode<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value { try value(key).read(type) }
   func nestedContainer<Inner: CodingKey>(
@@ -198,13 +198,14 @@ private struct ListReader: UnkeyedDecodingContainer {
     self.decoder = decoder
     let (count, start) = try decoder.input.argument(at: decoder.start, major: 4)
     guard count <= UInt64(decoder.input.bytes.count) else {
-      throw decoder.input.damage(at: start, "a count beyond the end")
+      throw decoder.input.corruption(at: start, "the count exceeds the input")
     }
-    (self.count, position) = (Int(count), start)
+    self.count = Int(count)
+    position = start
   }
 
   private mutating func next<Value>(_ read: (ValueDecoder) throws -> Value) throws -> Value {
-    guard !isAtEnd else { throw decoder.input.damage(at: position, "the list has no more elements") }
+    guard !isAtEnd else { throw decoder.input.corruption(at: position, "the list has no more elements") }
     let value = try read(ValueDecoder(input: decoder.input, start: position))
     position = try decoder.input.end(of: position)
     currentIndex += 1

@@ -1,16 +1,17 @@
-/// Encodes values in CBOR (RFC 8949), which is compact, and which other tools can read. Equal values have equal bytes:
-/// dictionaries and sets are written in the order of their bytes.
+/// Encodes values as CBOR (RFC 8949), a compact format that other tools can read. The encoding is deterministic:
+/// dictionaries and sets are sorted by their encoded bytes.
 ///
-/// Maps and arrays have a 32-bit count, which is set as their elements are written. Containers have to be written one
-/// after the other, as the code that the compiler generates does.
+/// Maps and arrays have a 32-bit count that is updated as elements are written. Containers must be written
+/// sequentially, as synthesized `Codable` code does.
 package struct ValueEncoder: Encoder {
-  /// The bytes of all containers of one value.
+  /// The output buffer shared by all containers of one value.
   package final class Output {
     package init() {}
-    // Checks for overlapping accesses would take a fifth of the time. There are none: each method changes it at once.
+    // Exclusivity checks would take a fifth of the time. Accesses never overlap, because each mutation completes
+    // immediately.
     @exclusivity(unchecked) var bytes: [UInt8] = []
-    /// The first key of the outermost map. For an enumeration, it is the name of the case. For a value with a format of its
-    /// own, it is the kind of message.
+    /// The first key of the outermost map, which is the case name for an enum. For a `BinaryCodable` value, this is
+    /// its message kind.
     var firstKey: String?
   }
 
@@ -50,8 +51,8 @@ package struct ValueEncoder: Encoder {
 
   func append(_ head: UInt8, _ word: UInt64, bytes: Int) {
     output.bytes.append(head)
-    for place in (0..<bytes).reversed() {
-      output.bytes.append(UInt8(truncatingIfNeeded: word >> UInt64(place * 8)))
+    for index in (0..<bytes).reversed() {
+      output.bytes.append(UInt8(truncatingIfNeeded: word >> UInt64(index * 8)))
     }
   }
 
@@ -64,12 +65,12 @@ package struct ValueEncoder: Encoder {
     if number >= 0 { write(major: 0, UInt64(number)) } else { write(major: 1, UInt64(-1 - number)) }
   }
 
-  /// The identities of common lists. Looking up a generic type takes longer than writing a number.
+  /// Cached type identifiers of common arrays. Looking up a generic type takes longer than writing a number.
   private static let integerList = ObjectIdentifier([Int].self)
   private static let byteList = ObjectIdentifier([UInt8].self)
 
-  /// Most values are numbers, texts, and lists of numbers. They are written here, because `Codable` calls several functions
-  /// for each element, and casts are slow even if they succeed.
+  /// Writes a value, with fast paths for integers, strings and integer arrays. `Codable` makes several calls per
+  /// element, and even successful casts are slow.
   func write<Value: Encodable>(_ value: Value) throws {
     let type = ObjectIdentifier(Value.self)
     if type == ObjectIdentifier(Int.self) {
@@ -105,15 +106,15 @@ package struct ValueEncoder: Encoder {
 
   /// Adds one to the count of a map or an array.
   func grow(_ head: Int) {
-    var place = head + 4
-    while output.bytes[place] == 255 {
-      output.bytes[place] = 0
-      place -= 1
+    var index = head + 4
+    while output.bytes[index] == 255 {
+      output.bytes[index] = 0
+      index -= 1
     }
-    output.bytes[place] += 1
+    output.bytes[index] += 1
   }
 
-  /// Writes the elements of a map or an array, each of which is encoded already, in the order of their bytes.
+  /// Writes the pre-encoded elements of a map or an array in lexicographic byte order.
   fileprivate func write(major: UInt8, count: Int, sorted elements: [[UInt8]]) {
     append(major << 5 | 26, UInt64(count), bytes: 4)
     for element in elements.sorted(by: { $0.lexicographicallyPrecedes($1) }) { output.bytes += element }
@@ -132,8 +133,8 @@ extension Set: HashedCollection where Element: Encodable {
 }
 
 extension Dictionary: HashedCollection where Key: Encodable, Value: Encodable {
-  /// The form that `Dictionary` itself has: a map if the keys are texts or numbers, and otherwise a list in which each
-  /// value follows its key.
+  /// Writes the same layout as `Dictionary`'s own encoding: a map for string or integer keys, and otherwise an
+  /// array of alternating keys and values.
   fileprivate func write(to encoder: ValueEncoder) throws {
     let isMap = Key.self == String.self || Key.self == Int.self
     let entries = try map { key, value in
@@ -218,7 +219,7 @@ private struct ListWriter: UnkeyedEncodingContainer {
   mutating func superEncoder() -> any Encoder { next() }
 }
 
-/// The key under which a class encodes what it inherits.
+/// The key under which a class encodes its superclass.
 struct SuperKey: CodingKey {
   var stringValue: String { "super" }
   var intValue: Int? { nil }

@@ -2,9 +2,9 @@ import CFaultlineCommit
 import FaultlinePrimitives
 import Foundation
 
-/// What identifies the program.
+/// The version and build identifiers of Faultline.
 package enum Version {
-  /// The version number. As long as it is the same, a scenario and a seed give the same digest.
+  /// The version number. Within one version, a scenario and a seed always produce the same digest.
   /// `scenarios/versions.json` has the golden digests of each version.
   package static let number = "0.3.0"
 
@@ -15,10 +15,10 @@ package enum Version {
   /// The version that is stored with runs: `0.3.0+8884fdf3c1`, or only the number if the commit is unknown.
   package static let current = commit.isEmpty ? number : "\(number)+\(commit)"
 
-  /// Whether two programs with the same `current` are certainly the same program.
+  /// Whether `current` identifies the source code exactly, with a known commit and no local changes.
   package static let isExact = !commit.isEmpty && !commit.hasSuffix(".modified")
 
-  /// For `--version`.
+  /// The output of `--version`.
   package static let text =
     commit.isEmpty ? "\(number) (the commit is unknown: built without git or ./faultline)" : current
 

@@ -2,8 +2,8 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// A program whose nodes are only known when it runs, such as those of a Swift package that uses Faultline. All of them
-/// share this one type, so that the simulation is compiled once, and not for each type of node.
+/// A type-erased program for nodes that are known only at run time, such as those of a package that uses Faultline.
+/// The simulation is compiled once for this type instead of for each node type.
 package struct Hosted: Program {
   package typealias Message = HostedMessage
   package typealias Record = HostedRecord
@@ -21,21 +21,21 @@ package struct Hosted: Program {
   package var details: [(name: StaticText, value: Detail)] { node.details }
 }
 
-/// A node of a `Hosted` program. It does what a `Program` does, and keeps the same rules.
+/// A node of a `Hosted` program, with the same contract as `Program`.
 package protocol HostedNode: Sendable {
   mutating func step(_ input: Input<Hosted>, context: inout StepContext, effects: inout Effects<Hosted>)
   var status: Status { get }
   var details: [(name: StaticText, value: Detail)] { get }
-  /// What the node did wrong, such as sending a message that cannot be decoded; nil if nothing.
-  var mistake: String? { get }
+  /// The node's first API usage error, such as sending an undecodable message; nil if there is none.
+  var usageError: String? { get }
 }
 
 /// An encoded value together with the value itself, which receivers use so that they do not have to decode it.
 package final class HostedValue: Sendable {
   package let bytes: [UInt8]
-  /// nil if the value was decoded from the wire, and only its bytes are known.
+  /// The original value; nil if it was read from the wire and only its bytes are known.
   package let value: (any Sendable)?
-  /// The number of the kind of message.
+  /// The index of the message kind.
   package let kind: UInt8
   /// The request to which a message between a client and a node belongs.
   package let request: RequestID?
@@ -59,13 +59,13 @@ package struct HostedMessage: WireMessage {
 
   package init(_ content: HostedValue) { self.content = content }
 
-  /// The names of the kinds follow from the nodes (`ProgramInterface.messageKinds`).
+  /// The default message kind. The actual names come from `ProgramInterface.messageKinds`.
   package static let kinds: [StaticString] = ["message"]
   package var kind: UInt8 { content.kind }
   package var wireSize: Int { (content.request == nil ? 5 : 13) + content.bytes.count }
   package var summary: String { content.summary }
 
-  /// A bit of the first byte.
+  /// The flag in the first byte that indicates that a request ID follows.
   private static let hasRequest: UInt8 = 0x80
 
   package func encode(into writer: inout WireWriter) {

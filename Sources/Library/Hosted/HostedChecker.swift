@@ -12,14 +12,14 @@ package struct HostedOperation: Sendable {
   package fileprivate(set) var reply: (content: HostedValue, at: Instant)?
 }
 
-/// Checks the rules that the user of a `Hosted` program has stated, and that the nodes make no mistakes.
+/// Checks the user-defined rules of a `Hosted` program, and reports API usage errors by its nodes.
 package struct HostedChecker: ProgramChecker {
   package typealias Watched = Hosted
 
   private var rules: RuleChecker<Hosted>
   /// The requests that expect a reply, in the order in which they were sent.
   package private(set) var operations: [HostedOperation] = []
-  private var places: [UInt64: Int] = [:]
+  private var pendingIndices: [UInt64: Int] = [:]
   package var violations: [Violation] { rules.violations }
   package var isViolated: Bool { rules.isViolated }
 
@@ -29,21 +29,21 @@ package struct HostedChecker: ProgramChecker {
     _ input: Input<Hosted>, effects: borrowing Effects<Hosted>, program: borrowing Hosted, process: Int,
     at now: Instant
   ) {
-    if let mistake = program.node.mistake { rules.record("correct-node", process, now, mistake) }
+    if let usageError = program.node.usageError { rules.record("correct-node", process, now, usageError) }
     if case .request(let number, .message(let content, expectsReply: true)) = input {
-      places[number.rawValue] = operations.count
+      pendingIndices[number.rawValue] = operations.count
       operations.append(HostedOperation(number: number.rawValue, request: content, sentAt: now))
     }
-    if !places.isEmpty { takeReplies(effects, now) }
+    if !pendingIndices.isEmpty { takeReplies(effects, now) }
     rules.observe(input, effects: effects, program: program, process: process, at: now)
   }
 
   private mutating func takeReplies(_ effects: borrowing Effects<Hosted>, _ now: Instant) {
-    effects.items.lendEach { effect in
+    effects.items.forEachBorrowed { effect in
       guard case .reply(let request, .reply(let content)) = effect,
-        let place = places.removeValue(forKey: request.rawValue)
+        let index = pendingIndices.removeValue(forKey: request.rawValue)
       else { return }
-      operations[place].reply = (content, now)
+      operations[index].reply = (content, now)
     }
   }
 
@@ -51,7 +51,7 @@ package struct HostedChecker: ProgramChecker {
   package mutating func observeCrash(process: Int, at now: Instant) {
     rules.observeCrash(process: process, at: now)
   }
-  package mutating func observeForgetting(process: Int) {}
+  package mutating func observeDataLoss(process: Int) {}
 
   package static func run(
     _ simulation: inout Simulation<Hosted, HostedChecker>, until end: Instant, budget: UInt64

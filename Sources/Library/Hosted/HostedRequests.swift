@@ -7,7 +7,7 @@ package struct HostedRequests: RequestSource {
   package typealias Request = HostedRequest
   package typealias Response = HostedReply
 
-  /// Makes a request from its number.
+  /// Creates a request from its number.
   private let make: @Sendable (UInt64, Choices) -> HostedRequest
 
   package init(_ make: @escaping @Sendable (UInt64, Choices) -> HostedRequest) { self.make = make }
@@ -16,12 +16,12 @@ package struct HostedRequests: RequestSource {
 }
 
 package enum HostedRequest: RecordedOperation {
-  /// For a node. Unless it expects a reply, the request ends when the node has taken it.
+  /// A message for a node. Unless it expects a reply, the request completes when the node has processed it.
   case message(HostedValue, expectsReply: Bool)
-  /// For a client.
+  /// A workload operation for a client.
   indirect case operation(Operation)
 
-  /// What a message is in a history.
+  /// The function that represents a message in a history.
   package static let function = Function("request", of: "node")
 
   package var name: StaticText {
@@ -44,7 +44,7 @@ package enum HostedRequest: RecordedOperation {
 package enum HostedReply: RecordedOutcome {
   indirect case outcome(Outcome)
   case reply(HostedValue)
-  /// The node has taken a message that expects no reply.
+  /// The node processed a message that expects no reply.
   case taken
 
   package var kind: OutcomeKind { if case .outcome(let outcome) = self { outcome.kind } else { .ok } }

@@ -2,13 +2,13 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// Checks the rules that a user has stated about all nodes of a cluster.
+/// Checks user-defined rules over all nodes of a cluster.
 @usableFromInline package struct RuleChecker<Watched: Program>: Checker {
   package struct Rule: Sendable {
     let name: StaticText
-    /// nil if the rule must hold after every event. Otherwise it must hold at least once in this period.
+    /// The period in which the rule must hold at least once; nil if it must hold after every event.
     let period: ClosedRange<Instant>?
-    /// It is given the nodes that are up.
+    /// The rule's predicate, which receives the nodes that are up.
     let holds: @Sendable ([Watched]) -> Bool
 
     package init(
@@ -20,9 +20,9 @@ import FaultlineTelemetry
     }
   }
 
-  /// nil for nodes that are down.
+  /// The latest state of each node; nil for nodes that are down.
   private var nodes: [Watched?]
-  /// A rule that has to hold only once is removed when it has.
+  /// The active rules. An `eventually` rule is removed once it is satisfied.
   private var rules: [Rule] { didSet { hasRules = !rules.isEmpty } }
   @usableFromInline var hasRules: Bool
   @usableFromInline package private(set) var violations: [Violation] = []
@@ -43,7 +43,7 @@ import FaultlineTelemetry
   }
 
   @usableFromInline mutating func check(_ program: Watched, _ process: Int, _ now: Instant) {
-    // Clients follow the nodes.
+    // Skip clients, whose indices follow those of the nodes.
     guard process < nodes.count else { return }
     nodes[process] = program
     for rule in rules where rule.period == nil && !rule.holds(nodes.compactMap { $0 }) {
@@ -52,7 +52,7 @@ import FaultlineTelemetry
     checkOpenRules(at: now, process)
   }
 
-  private static var failure: String { "it did not hold after this event" }
+  private static var failure: String { "the rule was not satisfied after this event" }
 
   private mutating func checkOpenRules(at now: Instant, _ process: Int) {
     guard rules.contains(where: { now >= $0.period?.lowerBound ?? .never }) else { return }
@@ -68,22 +68,22 @@ import FaultlineTelemetry
     }
   }
 
-  /// The rules that never held are broken, however early the run ends.
+  /// Reports each unsatisfied `eventually` rule as a violation, even if the run ended before its deadline.
   package mutating func finish(at end: Instant) {
     guard violations.isEmpty else { return }
     checkOpenRules(at: end, 0)
     for rule in rules where rule.period != nil {
-      record(rule.name, 0, end, "it had not held yet when the run ended")
+      record(rule.name, 0, end, "the rule was never satisfied before the run ended")
     }
   }
 
   @usableFromInline package mutating func observeCrash(process: Int, at now: Instant) {
     if process < nodes.count { nodes[process] = nil }
   }
-  @usableFromInline package mutating func observeForgetting(process: Int) {}
+  @usableFromInline package mutating func observeDataLoss(process: Int) {}
 
   mutating func record(_ rule: StaticText, _ process: Int, _ now: Instant, _ detail: String) {
-    guard violations.count < Violation.most else { return }
+    guard violations.count < Violation.maxRecorded else { return }
     violations.append(Violation(invariant: rule, at: now, process: process, detail: detail))
   }
 }

@@ -11,22 +11,22 @@ public struct SimulatedTrait: TestTrait, TestScoping {
     for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void
   ) async throws {
     let environment = ProcessInfo.processInfo.environment
-    let asked = Simulated.seeds(of: environment)
-    if asked == nil, let text = environment["FAULTLINE_SEED"] ?? environment["FAULTLINE_SEEDS"] {
-      // Other seeds than those that the user asked for would prove something else.
+    let requested = Simulated.seeds(of: environment)
+    if requested == nil, let text = environment["FAULTLINE_SEED"] ?? environment["FAULTLINE_SEEDS"] {
+      // Do not silently fall back to seeds that the user did not request.
       Issue.record("found the seeds '\(text)'; expected FAULTLINE_SEED=7 or FAULTLINE_SEEDS=1..100")
       return
     }
-    let seeds = asked ?? seeds
+    let seeds = requested ?? seeds
     await withoutActuallyEscaping(function) { function in
-      let attempt = Attempt(test: test, testCase: testCase, function: function)
+      let attempt = SeededTest(test: test, testCase: testCase, function: function)
       if let failed = await attempt.firstFailure(of: seeds) {
         await attempt.show(seed: failed)
-        await attempt.checkRepeats(seed: failed)
-      } else if let doubt = attempt.findings.doubt {
-        Issue.record("no seed proved anything: \(doubt)", sourceLocation: test.sourceLocation)
+        await attempt.checkDeterminism(seed: failed)
+      } else if let inconclusiveReason = attempt.findings.inconclusiveReason {
+        Issue.record("all seeds were inconclusive: \(inconclusiveReason)", sourceLocation: test.sourceLocation)
       } else {
-        await attempt.checkRepeats(seed: seeds.lowerBound)
+        await attempt.checkDeterminism(seed: seeds.lowerBound)
       }
     }
   }
@@ -35,12 +35,12 @@ public struct SimulatedTrait: TestTrait, TestScoping {
 extension Trait where Self == SimulatedTrait {
   /// Runs the test once with each of these seeds, on all cores. Every `Cluster` in the test then uses this seed.
   ///
-  /// The test stops at the first seed that fails. It reports the failure of that seed only, with the command that repeats
-  /// it and the page of the run. `FAULTLINE_SEED=7` runs a single seed, and `FAULTLINE_SEEDS=1..100000` others.
+  /// The test stops at the first failing seed and reports only that failure, with a command that reproduces it and
+  /// the path of the HTML report. Override the seeds with `FAULTLINE_SEED=7` or `FAULTLINE_SEEDS=1..100000`.
   ///
-  /// The first seed runs twice. If both runs differ, the test fails too, because no failure could be repeated.
+  /// The first seed runs twice as a determinism check. The test fails if the two runs differ.
   ///
-  /// - Parameter seeds: from 0 on.
+  /// - Parameter seeds: a range of nonnegative seeds.
   ///
   /// ```swift
   /// @Test(.simulated(seeds: 1...200))
@@ -51,26 +51,26 @@ extension Trait where Self == SimulatedTrait {
   }
 }
 
-/// A test and the ways to perform it.
-private struct Attempt: Sendable {
+/// Runs one test case with different seeds.
+private struct SeededTest: Sendable {
   let test: Test
   let testCase: Test.Case?
   let function: @Sendable () async throws -> Void
-  let findings = Findings()
+  let findings = ConclusivenessTracker()
 
-  /// Whether any seed proved something.
-  final class Findings: Sendable {
-    private let state = Mutex<(isProved: Bool, doubt: String?)>((false, nil))
+  /// Tracks whether any seed gave a conclusive result.
+  final class ConclusivenessTracker: Sendable {
+    private let state = Mutex<(isConclusive: Bool, inconclusiveReason: String?)>((false, nil))
 
-    /// nil if some run proved something.
-    var doubt: String? { state.withLock { $0.isProved ? nil : $0.doubt } }
+    /// The first reason for an inconclusive result; nil if any run was conclusive.
+    var inconclusiveReason: String? { state.withLock { $0.isConclusive ? nil : $0.inconclusiveReason } }
 
-    func add(_ doubt: String?) {
-      state.withLock { if let doubt { $0.doubt = $0.doubt ?? doubt } else { $0.isProved = true } }
+    func add(_ inconclusiveReason: String?) {
+      state.withLock { if let inconclusiveReason { $0.inconclusiveReason = $0.inconclusiveReason ?? inconclusiveReason } else { $0.isConclusive = true } }
     }
   }
 
-  /// Performs the test with each seed, in this order, on all cores. Returns the lowest seed that failed.
+  /// Runs the test with each seed in ascending order, on all cores. Returns the lowest seed that failed.
   func firstFailure(of seeds: ClosedRange<UInt64>) async -> UInt64? {
     await withTaskGroup(of: UInt64?.self) { group in
       var next: UInt64? = seeds.lowerBound
@@ -89,7 +89,7 @@ private struct Attempt: Sendable {
     }
   }
 
-  /// Performs the test without reporting anything.
+  /// Runs the test without recording issues, and returns whether it failed.
   private func fails(_ seed: UInt64) async -> Bool {
     let failed = Mutex(false)
     let silence: IssueHandlingTrait = .compactMapIssues { issue in
@@ -99,14 +99,14 @@ private struct Attempt: Sendable {
     do {
       let run = Simulated(seed: seed, name: test.name)
       try await run.run { try await silence.provideScope(for: test, testCase: testCase, performing: function) }
-      findings.add(run.doubt)
+      findings.add(run.inconclusiveReason)
     } catch {
       return true
     }
     return failed.withLock { $0 }
   }
 
-  /// Performs the test with a seed that failed, and reports why.
+  /// Reruns the test with a failing seed and reports the failure.
   func show(seed: UInt64) async {
     let run = Simulated(seed: seed, name: test.name)
     let failed = Mutex(false)
@@ -117,8 +117,8 @@ private struct Attempt: Sendable {
         defer { failed = true }
         return !failed
       }
-      let page = isFirst ? (try? run.keep(in: "results/tests", replay: command, failure: failure)) ?? nil : nil
-      return "seed \(seed); repeat it with: \(command)\(page.map { "\nWhat happened: \($0)" } ?? "")"
+      let report = isFirst ? (try? run.keep(in: "results/tests", replay: command, failure: failure)) ?? nil : nil
+      return "seed \(seed); reproduce it with: \(command)\(report.map { "\nHTML report: \($0)" } ?? "")"
     }
     let adding: IssueHandlingTrait = .compactMapIssues { issue in
       var issue = issue
@@ -130,19 +130,19 @@ private struct Attempt: Sendable {
         try await adding.provideScope(for: test, testCase: testCase, performing: function)
       }
     } catch is ExpectationFailedError {
-      // `#require` has reported it.
+      // `#require` already recorded the issue.
     } catch {
       Issue.record(error, advice(on: "\(error)"), sourceLocation: test.sourceLocation)
     }
     if !failed.withLock({ $0 }) {
       Issue.record(
-        "seed \(seed) failed once, and passed when it was repeated: the test or a node depends on something else",
+        "seed \(seed) failed once but passed when rerun: the test or a node is nondeterministic",
         sourceLocation: test.sourceLocation)
     }
   }
 
-  /// Performs the test twice with the same seed, and reports where both runs differ.
-  func checkRepeats(seed: UInt64) async {
+  /// Runs the test twice with the same seed, and reports the first difference between the runs.
+  func checkDeterminism(seed: UInt64) async {
     func perform(keepsLog: Bool) async -> Simulated {
       let run = Simulated(seed: seed, name: test.name, keepsLog: keepsLog)
       let silence: IssueHandlingTrait = .compactMapIssues { _ in nil }

@@ -3,10 +3,11 @@ import Foundation
 import NIOCore
 import NIOPosix
 
-/// Prepares this process: it may have many connections, and ends with its parent if it is a `WatchedProcess`.
+/// Configures signals and raises the file descriptor limit. If this process was started as a `WatchedProcess`, also
+/// makes it exit with its parent.
 package func prepareProcess() {
   signal(SIGPIPE, SIG_IGN)
-  // A write beyond the limit of a file's size is then an error like that of a full disk.
+  // Make a write beyond the file size limit fail with an error, as on a full disk.
   signal(SIGXFSZ, SIG_IGN)
   var limit = rlimit()
   getrlimit(Int32(RLIMIT_NOFILE.rawValue), &limit)
@@ -20,12 +21,12 @@ package func prepareProcess() {
   }
 }
 
-/// Waits for asynchronous work on a thread that may block.
+/// Blocks the current thread until the asynchronous `work` completes.
 func blocking<Value: Sendable>(_ work: @escaping @Sendable () async throws -> Value) throws -> Value {
   try MultiThreadedEventLoopGroup.singleton.any().makeFutureWithTask(work).wait()
 }
 
-/// Does work that blocks on a thread of its own.
+/// Runs blocking work on a dedicated thread.
 package func onThread<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
   try await withCheckedThrowingContinuation { continuation in
     Thread.detachNewThread { continuation.resume(with: Result(catching: work)) }
@@ -34,12 +35,12 @@ package func onThread<Value: Sendable>(_ work: @escaping @Sendable () throws -> 
 
 private let backgroundQueue = DispatchQueue(label: "background")
 
-/// Does long computations one at a time, so that they delay no heartbeats.
+/// Runs a long computation on a serial background queue so that it does not delay heartbeats.
 func inBackground<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {
   await withCheckedContinuation { continuation in backgroundQueue.async { continuation.resume(returning: work()) } }
 }
 
-/// Runs two tasks until one of them ends, and cancels the other.
+/// Runs two tasks until either finishes, then cancels the other.
 func race(_ one: @escaping @Sendable () async throws -> Void, _ other: @escaping @Sendable () async throws -> Void)
   async throws
 {

@@ -4,20 +4,21 @@ import FaultlineRaftKVProgram
 import FaultlineRecordings
 import FaultlineTelemetry
 
-/// Messages that travel together, in the same bytes on every transport. A batch without messages opens a connection, keeps it
-/// alive, or acknowledges another batch.
+/// A group of messages sent together, encoded identically on every transport. An empty batch serves as a handshake,
+/// keepalive or acknowledgment.
 package struct Batch: Sendable {
-  /// Each lane to a peer has a connection of its own, so that no heartbeat waits behind a snapshot.
+  /// A traffic class. Each lane to a peer has its own connection so that heartbeats are never queued behind
+  /// snapshots.
   package enum Lane: UInt8, CaseIterable, Sendable { case control, entries, snapshots, client }
 
   package struct Header: Hashable, Sendable {
-    /// Differs between clusters that must not be mixed.
+    /// A fingerprint of the cluster configuration, used to reject batches from other clusters.
     package var cluster: UInt64 = 0
     package var from = NodeID(0)
     package var to = NodeID(0)
     package var lane = Lane.client
-    /// A number that the sending process has drawn, and one that grows with each batch of its lane. The receiver refuses a batch
-    /// of the same process in which it has not grown.
+    /// A random ID of the sending process. Within one incarnation and lane, the receiver rejects any batch whose
+    /// `sequence` did not increase.
     package var incarnation: UInt64 = 0
     package var sequence: UInt64 = 0
 
@@ -26,16 +27,21 @@ package struct Batch: Sendable {
 
   package typealias Item = (message: KVMessage, context: TraceContext?)
 
-  /// The process of a span that another process has begun.
+  /// The process index used for spans that were started by another process.
   package static let remoteProcess = Int(UInt16.max)
 
-  package static let mostItems = 4_096
+  package static let maxItems = 4_096
 
   package var header: Header
   package var items: [Item]
 
-  package init(_ header: Header = Header(), _ items: [Item] = []) { (self.header, self.items) = (header, items) }
+  package init(_ header: Header = Header(), _ items: [Item] = []) {
+    self.header = header
+    self.items = items
+  }
 
+  /// Serializes the batch into a frame.
+  ///
   /// - Parameter compresses: whether batches of 4 KiB or more are compressed, if that makes them smaller.
   package func encoded(compresses: Bool = false) -> [UInt8] {
     let size = items.reduce(33) { $0 + $1.message.wireSize + ($1.context == nil ? 5 : 29) }
@@ -53,16 +59,21 @@ package struct Batch: Sendable {
     return Frame.wrap(writer.bytes, as: "FLBA", level: compresses && size >= 4_096 ? 1 : 0)
   }
 
+  /// Parses a batch from a frame.
+  ///
   /// - Parameter limit: the maximum size after decompression, in bytes.
-  /// - Throws: `Frame.Fault` or `WireError`.
+  /// - Throws: `Frame.FormatError` or `WireError`.
   package init(_ bytes: [UInt8], limit: Int) throws {
     self.init()
     var reader = WireReader(try Frame.unwrap(bytes, as: "FLBA", limit: limit))
-    (header.cluster, header.incarnation, header.sequence) = try (reader.word64(), reader.word64(), reader.word64())
-    (header.from, header.to) = try (NodeID(reader.word32()), NodeID(reader.word32()))
+    header.cluster = try reader.word64()
+    header.incarnation = try reader.word64()
+    header.sequence = try reader.word64()
+    header.from = try NodeID(reader.word32())
+    header.to = try NodeID(reader.word32())
     header.lane = try reader.value(expected: "a lane from 0 to 3")
     while reader.remaining > 0 {
-      guard items.count < Self.mostItems else {
+      guard items.count < Self.maxItems else {
         throw WireError(position: reader.position, expected: "fewer messages")
       }
       items.append((try reader.message(), nil))

@@ -3,22 +3,24 @@ import FaultlineRaftKVProgram
 import FaultlineRecordings
 import Foundation
 
-/// Sees every step of a host, on its thread.
+/// Observes every step of a hosted program. Called on the host's thread.
 package protocol StepRecorder<P>: AnyObject, Sendable {
   associatedtype P: Program
 
   func add(_ input: Input<P>, _ context: StepContext, _ effects: Effects<P>)
-  /// Called before any effect of the added steps leaves the process, so that a kill cannot hide a step that others saw.
+  /// Writes the added steps. Called before their effects leave the process, so that a kill cannot lose a step that
+  /// other processes observed.
   func flush()
 }
 
-/// Writes the recording of one incarnation. A node goes on without it if the file is too large or cannot be written.
+/// Writes the input recording of one incarnation. If the file reaches its size limit or a write fails, recording
+/// stops and the node keeps running.
 package final class InputRecorder: StepRecorder, @unchecked Sendable {
   private var encoder: InputRecording.Encoder
   private var file: File?
-  private var room: Int
+  private var remainingBytes: Int
   private let ended: @Sendable (_ reason: String) -> Void
-  /// The digest of the last step in the file. It is read on the host's thread, or after the host has stopped.
+  /// The digest of the last step written. Must be read on the host's thread or after the host has stopped.
   package private(set) var digest: UInt64 = 0
 
   package init(
@@ -27,7 +29,9 @@ package final class InputRecorder: StepRecorder, @unchecked Sendable {
   ) throws(StorageError) {
     let name = name + String(format: "-%06ld", Int(incarnation)) + InputRecording.suffix
     file = try File(Directory(creating: directory)[name], O_WRONLY | O_CREAT | O_EXCL)
-    (encoder, room, self.ended) = (InputRecording.Encoder(header), limit, ended)
+    encoder = InputRecording.Encoder(header)
+    remainingBytes = limit
+    self.ended = ended
   }
 
   package func add(_ input: Input<RaftKV>, _ context: StepContext, _ effects: Effects<RaftKV>) {
@@ -38,8 +42,8 @@ package final class InputRecorder: StepRecorder, @unchecked Sendable {
     guard let file else { return }
     do {
       let blocks = try encoder.takeBlocks()
-      room -= blocks.count
-      guard room >= 0 else { throw StorageError(file.path, "the recording has reached record_limit") }
+      remainingBytes -= blocks.count
+      guard remainingBytes >= 0 else { throw StorageError(file.path, "the recording reached record_limit") }
       try file.append(blocks[...])
       digest = encoder.digest
     } catch {

@@ -16,7 +16,7 @@ package final class LiveTelemetry: Sendable {
   private struct State {
     var metrics: MetricRegistry
     var open: [SpanKey: OpenSpan] = [:]
-    /// The spans that the last step ended. Its messages may still belong to them.
+    /// The spans ended by the last step, kept because that step's messages may still refer to them.
     var ended: [SpanKey: TraceContext] = [:]
     var finished = Traces()
     var limits = Sampler.Limits()
@@ -30,7 +30,7 @@ package final class LiveTelemetry: Sendable {
     }
   }
 
-  private static let mostSpans = 16_384
+  private static let maxSpans = 16_384
 
   private let state: Mutex<State>
   private let process: Int
@@ -38,10 +38,12 @@ package final class LiveTelemetry: Sendable {
 
   package var hasSpans: Bool { sampler != nil }
 
-  /// The wall clock, counted from the moment that writers of telemetry take for zero.
+  /// The wall-clock time relative to the epoch used by the telemetry writers.
   package static var now: Instant { .wall - Nanoseconds(Instant.zero.unixNanoseconds) }
 
-  /// - Parameter sampler: nil to record no spans.
+  /// Creates the telemetry collector for one process.
+  ///
+  /// - Parameter sampler: the span sampler, or nil to disable tracing.
   package init(process: Int, names: [String], sampler: Sampler?) {
     self.process = process
     self.sampler = sampler
@@ -67,7 +69,7 @@ package final class LiveTelemetry: Sendable {
 
   // MARK: Spans
 
-  /// - Returns: nil if the span is not sampled.
+  /// Starts a request span, or returns nil if the request is not sampled.
   package func beginRequest(_ name: StaticText, under parent: TraceContext?) -> OpenSpan? {
     guard hasSpans else { return nil }
     var span = state.withLock { begin(SpanKey(.request), name, under: parent, isRemote: true, &$0) }
@@ -82,7 +84,7 @@ package final class LiveTelemetry: Sendable {
 
   func context(of key: SpanKey) -> TraceContext? { hasSpans ? state.withLock { $0.context(of: key) } : nil }
 
-  /// Takes what a step has reported.
+  /// Records the telemetry effects of one step.
   func take(_ effects: ContiguousArray<TelemetryEffect>, _ incoming: TraceContext?) {
     let now = Self.now
     state.withLock { state in
@@ -100,7 +102,7 @@ package final class LiveTelemetry: Sendable {
         case .start(let key, let reference):
           let parent = reference.flatMap(resolve)
           guard state.open[key] == nil, reference == nil || parent != nil else { continue }
-          if state.open.count >= Self.mostSpans {
+          if state.open.count >= Self.maxSpans {
             for span in exchange(&state.open, with: [:]).values { end(span, .unfinished, &state) }
           }
           let span = begin(
@@ -131,11 +133,12 @@ package final class LiveTelemetry: Sendable {
   }
 
   private func end(_ open: OpenSpan, _ status: SpanStatus, _ state: inout State) {
-    guard state.finished.spans.count < Self.mostSpans else {
+    guard state.finished.spans.count < Self.maxSpans else {
       return state.metrics.add(SeriesKey(.spansDropped), 1, of: process)
     }
     var span = open.span
-    (span.end, span.status) = (max(span.start, Self.now), status)
+    span.end = max(span.start, Self.now)
+    span.status = status
     state.finished.spans.append(span)
     for note in open.notes { state.finished.add(note, to: span.context) }
   }

@@ -5,19 +5,19 @@ import FaultlineTelemetry
 import Foundation
 import Synchronization
 
-/// Runs a program in real time, by the rules in `Program`. One thread steps it, and another one writes to the disk. Long work
-/// has a thread of its own.
+/// Runs a program in real time, following the contract of `Program`. Steps, disk writes and background work each
+/// run on their own thread.
 ///
-/// The thread takes all inputs that have arrived, then the timers that are due, and only then lets their effects leave. So the
-/// requests of a busy moment share one sync and one message to each peer.
+/// The step thread processes all pending inputs, then all expired timers, and only then releases their effects.
+/// Under load, many requests therefore share one sync and one message per peer.
 package final class RealHost<P: Program>: @unchecked Sendable where P.Record: EncodableRecord {
-  /// What leaves the host.
+  /// An event that the host delivers to its owner.
   package enum Output: Sendable {
     case send(P.Message, to: Endpoint, TraceContext?)
     case reply(RequestID, P.Response)
-    /// The program's tags or epoch have changed.
+    /// The program's tags or epoch changed.
     case status(Status)
-    /// The program has ended itself. This is the last output.
+    /// The program exited. This is the last output.
     case exit(String)
   }
 
@@ -48,7 +48,7 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
   private let choices: Choices
   private let takeWork: (inout P) -> BackgroundWork<P>?
 
-  // Only the host's thread uses these.
+  // The following properties are confined to the host's thread.
   private var program: P
   private var effects = Effects<P>()
   private var draws = DrawCounters()
@@ -62,9 +62,12 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
   private var diskFailure: String?
   private var hasExited = false
 
+  /// Creates a host for `program`. Call `start` to run it.
+  ///
   /// - Parameters:
-  ///   - disk: nil for a program that stores nothing.
-  ///   - takeWork: what the program means by the effect `work` of its last step. It may have one piece of work at a time.
+  ///   - disk: the data directory, or nil for a program without storage.
+  ///   - takeWork: returns the background work requested by the program's last `work` effect. At most one work item
+  ///     may run at a time.
   package init(
     _ program: P, seed: UInt64, disk: DataDirectory<P.Record>? = nil, recorder: (any StepRecorder<P>)? = nil,
     telemetry: LiveTelemetry? = nil, takeWork: @escaping (inout P) -> BackgroundWork<P>? = { _ in nil }
@@ -77,7 +80,9 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
     self.takeWork = takeWork
   }
 
-  /// - Parameter deliver: is called on the host's thread, and must not block.
+  /// Starts the step thread and passes the recovered disk state to the program.
+  ///
+  /// - Parameter deliver: receives the outputs on the host's thread. Must not block.
   package func start(_ recovered: Recovered<P.Record>, deliver: @escaping @Sendable ([Output]) -> Void) {
     inbox.withLock { $0.tasks.insert(.input(.started(recovered), nil), at: 0) }
     running.enter()
@@ -87,14 +92,14 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
         inbox.hasEnded = true
         return exchange(&inbox.tasks, with: [])
       }
-      for case .inspect(let look) in rest { look(program) }
+      for case .inspect(let body) in rest { body(program) }
       running.leave()
     }
     thread.name = "steps"
     thread.start()
   }
 
-  /// Returns when the thread and the writes in progress have ended.
+  /// Stops the host and waits for its thread and any in-flight writes to finish.
   package func stop() {
     inbox.withLock { $0.isStopped = true }
     wakeUp.signal()
@@ -106,26 +111,28 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
     wakeUp.signal()
   }
 
-  /// - Parameter bytes: the size of the inputs, for `isBehind`.
+  /// Queues inputs for the program.
+  ///
+  /// - Parameter bytes: the size of the inputs, counted toward `isBacklogged`.
   @_specialize(where P == RaftKV)
-  package func give(_ inputs: [(Input<P>, TraceContext?)], bytes: Int = 0) {
+  package func submit(_ inputs: [(Input<P>, TraceContext?)], bytes: Int = 0) {
     add(inputs.map(Task.input), bytes: bytes)
   }
-  package func give(_ input: Input<P>) { give([(input, nil)]) }
+  package func submit(_ input: Input<P>) { submit([(input, nil)]) }
 
-  /// Whether senders should wait before they give more.
-  package var isBehind: Bool { inbox.withLock { $0.tasks.count > 10_000 || $0.bytes > 32 << 20 } }
+  /// True if the input queue is full and senders should wait before submitting more.
+  package var isBacklogged: Bool { inbox.withLock { $0.tasks.count > 10_000 || $0.bytes > 32 << 20 } }
 
-  /// Looks at the program between two steps, after the inputs that were given before.
-  package func inspect<Value: Sendable>(_ look: @escaping @Sendable (P) -> Value) async -> Value {
+  /// Runs a closure on the program between steps, after all previously submitted inputs.
+  package func inspect<Value: Sendable>(_ body: @escaping @Sendable (P) -> Value) async -> Value {
     await withCheckedContinuation { continuation in
-      if !add([.inspect { continuation.resume(returning: look($0)) }]) {
-        continuation.resume(returning: look(program))
+      if !add([.inspect { continuation.resume(returning: body($0)) }]) {
+        continuation.resume(returning: body(program))
       }
     }
   }
 
-  /// - Returns: false if the thread has ended.
+  /// Enqueues tasks. Returns false if the host's thread has exited.
   @discardableResult
   private func add(_ tasks: [Task], bytes: Int = 0) -> Bool {
     let wasEmpty: Bool? = inbox.withLock { inbox in
@@ -138,7 +145,7 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
     return wasEmpty != nil
   }
 
-  // MARK: The thread
+  // MARK: Step thread
 
   @_specialize(where P == RaftKV)
   private func run(_ deliver: ([Output]) -> Void) {
@@ -146,7 +153,7 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
       for task in tasks {
         switch task {
         case .input(let input, let context): step(input, context)
-        case .inspect(let look): look(program)
+        case .inspect(let body): body(program)
         case .workDone(let id, let handOver):
           handOver(&program)
           step(.workDone(id), nil)
@@ -156,7 +163,7 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
           step(.writeFailed(token), nil)
         }
       }
-      // The bound lets effects leave even if a program sets timers without end.
+      // Bound the loop so that effects are released even if the program keeps setting timers.
       for _ in timers.indices {
         guard let due = timers.min(), due <= .monotonic, let timer = timers.firstIndex(of: due) else { break }
         timers[timer] = .never
@@ -168,7 +175,7 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
     }
   }
 
-  /// Waits for tasks or a timer; nil if the host was stopped.
+  /// Waits until tasks arrive or a timer expires. Returns nil if the host was stopped.
   private func nextTasks() -> [Task]? {
     while true {
       let (tasks, isPaused, isStopped) = inbox.withLock { inbox in
@@ -199,10 +206,10 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
     if exchange(&status, with: program.status) != program.status { outputs.append(.status(program.status)) }
     if !effects.telemetry.isEmpty { telemetry?.take(effects.telemetry, incoming) }
     effects.telemetry.removeAll(keepingCapacity: true)
-    while !hasExited, let effect = effects.items.popFirst() { carryOut(effect, at: context.monotonic) }
+    while !hasExited, let effect = effects.items.popFirst() { execute(effect, at: context.monotonic) }
   }
 
-  private func carryOut(_ effect: Effect<P>, at now: Instant) {
+  private func execute(_ effect: Effect<P>, at now: Instant) {
     switch effect {
     case .send(let message, let to, let after, let span):
       send((message, to, after, span.flatMap { telemetry?.context(of: $0) }))
@@ -219,16 +226,17 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
       outputs.append(.exit(diskFailure ?? "\(reason)"))
     case .work(let id, _): begin(id)
     case .retain, .readResources, .restart, .begin, .output:
-      preconditionFailure("only simulated hosts have these effects")
+      preconditionFailure("only simulated hosts support this effect")
     }
   }
 
-  /// The record is also written in the background, so that replacing the file does not delay the writes of the log.
+  /// Starts background work. The resulting record is also written in the background so that replacing the file does
+  /// not delay log writes.
   private func begin(_ id: WorkID) {
-    guard let work = takeWork(&program), let disk else { preconditionFailure("a real host only prepares files") }
+    guard let work = takeWork(&program), let disk else { preconditionFailure("background work requires a work item and a disk") }
     Thread.detachNewThread { [self] in
-      // With SCHED_IDLE, any other thread that wakes up preempts this one at once. A high nice value does not do that (sched(7)).
-      // New threads inherit it, so this one must not use a dispatch queue.
+      // With SCHED_IDLE, any other runnable thread preempts this one immediately, unlike with a high nice value
+      // (sched(7)). New threads inherit the policy, so this thread must not use a dispatch queue.
       let idle: Int32 = 5
       var parameters = sched_param()
       pthread_setschedparam(pthread_self(), idle, &parameters)
@@ -247,12 +255,12 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
   }
 
   private func commit(_ operations: [DataDirectory<P.Record>.Operation], _ token: WriteToken) {
-    guard let disk else { preconditionFailure("a program that writes has a disk") }
+    guard let disk else { preconditionFailure("a program that writes must have a disk") }
     let since = Instant.monotonic
     diskQueue.async(group: running) { [self] in
       do {
         try disk.commit(operations)
-        give(.writeCompleted(token))
+        submit(.writeCompleted(token))
         telemetry?.add(SeriesKey(.diskWrites))
       } catch {
         add([.syncFailed(token, "\(error)")])

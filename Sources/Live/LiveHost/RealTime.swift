@@ -2,10 +2,10 @@ import FaultlinePrimitives
 import Foundation
 
 extension Instant {
-  /// The machine's clock for timers and leases. It also advances while the machine is suspended.
+  /// The host's monotonic clock, used for timers and leases. Keeps advancing while the host is suspended.
   package static var monotonic: Instant { read(CLOCK_BOOTTIME) }
 
-  /// Nanoseconds since 1970.
+  /// The host's wall clock, in nanoseconds since the Unix epoch.
   package static var wall: Instant { read(CLOCK_REALTIME) }
 
   private static func read(_ clock: clockid_t) -> Instant {

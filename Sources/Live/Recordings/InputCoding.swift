@@ -34,11 +34,11 @@ extension WireWriter {
       tag(11, 0)
       write(nodes)
     case .workDone(let work): tag(12, work.rawValue)
-    case .admin, .resources: preconditionFailure("the program has no such input")
+    case .admin, .resources: preconditionFailure("unsupported input for raft-kv")
     }
   }
 
-  /// Writes the message as a string, since its decoder expects that nothing follows it.
+  /// Writes a length-prefixed message, because the message decoder rejects trailing bytes.
   package mutating func write(_ message: KVMessage) {
     write(UInt32(message.wireSize))
     message.encode(into: &self)
@@ -53,7 +53,7 @@ extension WireWriter {
     write(UInt64(file.first))
     write(UInt32(file.prefix.count))
     for record in file.prefix { record.encode(into: &self) }
-    write(UInt8(file.hasLost ? 1 : 0))
+    write(UInt8(file.hasDataLoss ? 1 : 0))
   }
 }
 
@@ -106,9 +106,9 @@ extension WireReader {
 }
 
 extension Digest {
-  /// Folds what a step has done.
+  /// Hashes the effects of one step into the digest.
   mutating func fold(_ effects: Effects<RaftKV>) {
-    effects.items.lendEach { effect in
+    effects.items.forEachBorrowed { effect in
       switch effect {
       case .send(let message, let to, let after, _):
         fold(UInt64(message.kind) | to.word << 8, after?.rawValue ?? 0)

@@ -7,16 +7,16 @@ import Foundation
 
 /// The inputs of one incarnation of a real process.
 ///
-/// A file is a sequence of blocks, each a 32-bit length and a `Frame`. A block with a header begins a recording, and blocks
-/// with steps follow. The last block may be incomplete, because the process was killed or still runs.
+/// A file is a sequence of blocks, each a 32-bit length followed by a `Frame`. A recording consists of a header
+/// block followed by step blocks. The last block may be incomplete if the process was killed or is still running.
 package struct InputRecording: Sendable {
   package struct Header: Codable, Sendable {
     package let version: String
     package let cluster: String
     package let nodes: [String]
-    /// The index of the process. Clients follow the nodes.
+    /// The process index. Clients are numbered after the nodes.
     package let process: Int
-    /// The seed of its random choices.
+    /// The process's random seed.
     package let seed: UInt64
     /// A node's `raft` section as YAML; nil for a client.
     let raft: String?
@@ -39,7 +39,7 @@ package struct InputRecording: Sendable {
     package let digest: UInt64
   }
 
-  /// Makes the blocks of a recording.
+  /// Serializes steps into recording blocks.
   package struct Encoder: Sendable {
     private var steps = WireWriter()
     private var effects = Digest()
@@ -53,11 +53,11 @@ package struct InputRecording: Sendable {
       effects.fold(done)
       steps.write(input)
       steps.write(UInt64(bitPattern: context.monotonic.nanoseconds))
-      steps.write(UInt64(bitPattern: context.shownWall.nanoseconds))
+      steps.write(UInt64(bitPattern: context.wallReading.nanoseconds))
       steps.write(digest)
     }
 
-    /// The bytes to append to the file for the steps since the last call.
+    /// Returns the encoded blocks for the steps added since the last call.
     package mutating func takeBlocks() throws -> [UInt8] {
       var blocks = WireWriter()
       if let header = header.take() {
@@ -73,18 +73,18 @@ package struct InputRecording: Sendable {
 
   package let header: Header
   package private(set) var steps: [Step] = []
-  /// The size of an incomplete last block.
+  /// The size in bytes of the incomplete last block, if any.
   private(set) var unreadBytes = 0
 
-  /// The part of a file that consists of whole blocks. Another file can be appended to it.
-  package static func wholeBlocks(of bytes: [UInt8]) -> ArraySlice<UInt8> {
+  /// Returns the prefix of a file that consists of complete blocks, so that files can be concatenated.
+  package static func completeBlocks(of bytes: [UInt8]) -> ArraySlice<UInt8> {
     var reader = WireReader(bytes)
     var end = 0
     while (try? reader.string()) != nil { end = reader.position }
     return bytes[..<end]
   }
 
-  /// Reads all recordings of a file that have at least one step.
+  /// Parses all recordings in a file, skipping those without steps.
   package static func read(_ bytes: [UInt8], file: String) throws(ScenarioError) -> [InputRecording] {
     var recordings = [InputRecording]()
     var blocks = WireReader(bytes)
@@ -99,14 +99,14 @@ package struct InputRecording: Sendable {
         }
         position = blocks.position
       }
-      // A damaged length must not pass for an incomplete end. The frame after it has the length too.
+      // Use the frame's own length field to tell a corrupt block length from a truncated file.
       let rest = Array(bytes[position...].dropFirst(4))
-      if let size = Frame.contentSize(of: rest), size <= rest.count - Frame.headerSize { throw Frame.Fault.header }
+      if let size = Frame.contentSize(of: rest), size <= rest.count - Frame.headerSize { throw Frame.FormatError.header }
       if !recordings.isEmpty { recordings[recordings.count - 1].unreadBytes = bytes.count - position }
     } catch {
       throw ScenarioError(
-        at: Place(file: file),
-        "the block at byte \(position) is damaged (\(error)); expected the recording of a live node")
+        at: FileLocation(file: file),
+        "the block at byte \(position) is corrupt (\(error)); expected the recording of a live node")
     }
     return recordings.filter { !$0.steps.isEmpty }
   }

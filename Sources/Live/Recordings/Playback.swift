@@ -5,7 +5,7 @@ import FaultlineRaftKVProgram
 import FaultlineScenarioLanguage
 import FaultlineWorld
 
-/// What was done to the processes of a live run. Times count from `origin`.
+/// The kills, pauses and resumes of the processes in a live run. Times are relative to `origin`.
 package struct ProcessTimeline: Codable, Sendable {
   package struct Change: Codable, Sendable {
     package enum Kind: String, Codable, Sendable { case killed, stopped, continued }
@@ -14,7 +14,7 @@ package struct ProcessTimeline: Codable, Sendable {
     let at: Int64
   }
 
-  /// The machine's monotonic clock at the beginning of the run, in nanoseconds.
+  /// The host's monotonic time at the start of the run, in nanoseconds.
   let origin: Int64
   private(set) var changes: [Change] = []
 
@@ -25,9 +25,9 @@ package struct ProcessTimeline: Codable, Sendable {
   }
 }
 
-/// Steps the programs through their recordings, and compares what they do with what the real processes did.
+/// Replays recorded inputs through the programs and verifies that the effects match those of the real processes.
 package struct Playback {
-  /// A repeated step had other effects than the real one.
+  /// The error thrown when a replayed step's effects differ from the recording.
   package struct Divergence: Error, CustomStringConvertible {
     package let description: String
     /// The version that made the recording.
@@ -41,33 +41,35 @@ package struct Playback {
 
   private let recordings: [InputRecording]
   private var events: [(at: Instant, event: Event)] = []
-  /// How many processes have ended, and how many of them during a sync.
+  /// The number of process kills, and how many of them happened during a sync.
   package private(set) var kills = (all: 0, duringSync: 0)
 
   /// The time of the last event.
   var end: Instant { events.last?.at ?? .zero }
 
-  /// - Parameter timeline: nil if the processes may have run on different machines. Each recording is then placed by the
-  ///   wall clock of its first step.
+  /// Merges the recordings into one sequence of events, ordered by time.
+  ///
+  /// - Parameter timeline: the process timeline, or nil if the processes may have run on different hosts.
+  ///   Recordings are then aligned by the wall-clock time of their first step.
   package init(_ recordings: [InputRecording], _ timeline: ProcessTimeline?) {
     self.recordings = recordings
     let earliest = recordings.map(\.steps[0].wall).min() ?? .zero
     var previousEnd: [Int: Instant] = [:]
-    for (place, recording) in recordings.enumerated() {
+    for (index, recording) in recordings.enumerated() {
       let process = recording.header.process
       let first = recording.steps[0]
       let start = max(
         timeline.map { first.monotonic - Nanoseconds($0.origin) } ?? .zero + (first.wall - earliest),
         previousEnd[process] ?? .zero)
       for (number, step) in recording.steps.enumerated() {
-        events.append((start + (step.monotonic - first.monotonic), .step(recording: place, number: number)))
+        events.append((start + (step.monotonic - first.monotonic), .step(recording: index, number: number)))
       }
       let kill = timeline?.changes.first {
         $0.kind == .killed && $0.process == process && $0.at >= start.nanoseconds
       }
       // A process may take a few more steps before the signal reaches it.
       let ended = max(end, Instant(nanoseconds: kill?.at ?? 0))
-      let next = recordings[(place + 1)...].first { $0.header.process == process }
+      let next = recordings[(index + 1)...].first { $0.header.process == process }
       guard kill != nil || next != nil else { continue }
       let restart = timeline.flatMap { timeline in next.map { $0.steps[0].monotonic - Nanoseconds(timeline.origin) }
       }
@@ -81,7 +83,9 @@ package struct Playback {
     events.sort { $0.at < $1.at }
   }
 
-  /// - Throws: `Divergence`, or `ScenarioError` if the recordings do not fit the plan.
+  /// Replays all events through `checker` and returns the resulting simulation.
+  ///
+  /// - Throws: `Divergence`, or `ScenarioError` if the recordings do not match the plan.
   package mutating func run<J: Checker<RaftKV>>(
     _ plan: SimulationPlan<RaftKV>, checker: J
   ) throws -> RecordedSimulation<RaftKV, J> {
@@ -96,20 +100,20 @@ package struct Playback {
         kills = (kills.all + 1, kills.duringSync + (cluster.kill(process) ? 1 : 0))
       case .change(let kind, let process):
         if plan.names.indices.contains(process) { cluster.set(process, isPaused: kind == .stopped) }
-      case .step(let place, let number):
-        let header = recordings[place].header
-        let step = recordings[place].steps[number]
+      case .step(let index, let number):
+        let header = recordings[index].header
+        let step = recordings[index].steps[number]
         if number == 0 { cluster.load(try program(header, plan), into: header.process) }
         var context = StepContext(
           monotonic: step.monotonic, wall: step.wall, telemetry: plan.telemetry != .off,
-          choices: states[place].choices,
-          process: Entities(0), draws: states[place].draws)
-        states[place].effects.fold(cluster.step(step.input, of: header.process, context: &context))
-        states[place].draws = context.draws
-        guard states[place].effects.words.low != step.digest else { continue }
+          choices: states[index].choices,
+          process: Entities(0), draws: states[index].draws)
+        states[index].effects.fold(cluster.step(step.input, of: header.process, context: &context))
+        states[index].draws = context.draws
+        guard states[index].effects.words.low != step.digest else { continue }
         throw Divergence(
-          description: "\(plan.names[header.process]) acts differently in step \(number + 1), at "
-            + "\(HumanFormat.moment(time.nanoseconds)), than it did in version \(header.version)",
+          description: "\(plan.names[header.process]) diverged in step \(number + 1), at "
+            + "\(HumanFormat.moment(time.nanoseconds)), from the recording made by version \(header.version)",
           version: header.version)
       }
     }
@@ -118,15 +122,15 @@ package struct Playback {
   }
 
   private func program(_ header: InputRecording.Header, _ plan: SimulationPlan<RaftKV>) throws -> RaftKV {
-    let place = Place(file: "the recording")
+    let location = FileLocation(file: "the recording")
     guard header.nodes.elementsEqual(plan.names.prefix(header.nodes.count)),
       plan.names.indices.contains(header.process),
       header.raft != nil || plan.workload != nil
-    else { throw ScenarioError(at: place, "it has other processes; expected those of one cluster or run") }
-    guard let text = header.raft, let tree = try YAMLTree.read(text: text, file: place.file) else {
+    else { throw ScenarioError(at: location, "the processes do not match; expected recordings of one cluster or run") }
+    guard let text = header.raft, let tree = try YAMLTree.read(text: text, file: location.file) else {
       return plan.programs[header.process]
     }
-    let section = try RaftSettings.keys(header.nodes).read(Field(name: "raft", keyPlace: place, value: tree))
+    let section = try RaftSettings.keys(header.nodes).read(Field(name: "raft", keyLocation: location, value: tree))
     return RaftKV(server: NodeID(UInt32(header.process)), of: header.nodes.count, section)
   }
 }

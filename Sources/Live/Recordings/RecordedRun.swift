@@ -24,31 +24,31 @@ package struct RecordedRun: Sendable {
     self.timeline = timeline
   }
 
-  /// - Returns: nil if the directory is not that of a live run.
+  /// Loads a run directory, or returns nil if it does not contain a live run.
   package init?(directory: String) throws {
-    guard let file = try? RunDirectory.file(Self.timelineName, of: directory) else { return nil }
+    guard let file = try? StoredRun.file(Self.timelineName, of: directory) else { return nil }
     guard let timeline = try? JSONDecoder().decode(ProcessTimeline.self, from: Data(file.bytes)),
       timeline.origin >= 0
     else {
-      throw ScenarioError(at: Place(file: file.path), "the file is damaged; expected it as the run left it")
+      throw ScenarioError(at: FileLocation(file: file.path), "the file is corrupt; expected the timeline of a live run")
     }
     self.init(
       try ScenarioReader.read(path: directory + "/scenario.yaml"),
-      inputs: try RunDirectory.file(Self.inputsName, of: directory).bytes, timeline)
+      inputs: try StoredRun.file(Self.inputsName, of: directory).bytes, timeline)
   }
 
-  /// The files that take the place of a simulated run's tape.
+  /// Returns the recording and timeline files, which replace the tape of a simulated run.
   package func files() throws -> [RunStore.File] {
     [.init(Self.inputsName, inputs), .init(Self.timelineName, Array(try JSONEncoder().encode(timeline)))]
   }
 
-  /// Repeats all steps under the program's checker.
+  /// Replays all steps through the program's checker.
   package func replay(_ telemetry: TelemetryPlan = .off) throws -> (
     RecordedSimulation<RaftKV, RaftObserver>, Playback
   ) {
     let scenario = Run(scenario, telemetry: .off).scenario
     guard let raft = scenario.cluster.raft else {
-      throw ScenarioError(at: Place(file: "scenario.yaml"), "found another program; expected raft-kv")
+      throw ScenarioError(at: FileLocation(file: "scenario.yaml"), "found another program; expected raft-kv")
     }
     var plan = raft.plan(scenario, seed: scenario.seed, telemetry)
     plan.eventRecording = .trace
@@ -60,8 +60,9 @@ package struct RecordedRun: Sendable {
 
 /// Recordings of nodes that did not run under a scenario.
 package struct RecordedNodes {
-  /// Invariants compare the nodes at each instant, from their first start on. Separate clocks and partial recordings do not allow that.
-  private struct Unchecked: ProgramChecker {
+  /// A no-op checker. Invariants compare all nodes at every instant since their first start, which is impossible
+  /// with separate clocks and partial recordings.
+  private struct NoOpChecker: ProgramChecker {
     let isViolated = false
     let violations: [Violation] = []
 
@@ -69,28 +70,27 @@ package struct RecordedNodes {
       _: Input<RaftKV>, effects: borrowing Effects<RaftKV>, program: borrowing RaftKV, process: Int, at: Instant
     ) {}
     func observeCrash(process: Int, at: Instant) {}
-    func observeForgetting(process: Int) {}
+    func observeDataLoss(process: Int) {}
     static func run(_ simulation: inout Simulation<RaftKV, Self>, until end: Instant, budget: UInt64) -> StopReason
     { .reached }
   }
 
   package let recordings: [InputRecording]
 
-  /// - Parameter path: a recording, or a directory with recordings.
-  /// - Returns: nil if it is neither.
+  /// Loads a recording file or a directory of recordings. Returns nil if `path` is neither.
   package init?(path: String) throws {
     let names = try? FileManager.default.contentsOfDirectory(atPath: path)
     let files = (names?.sorted().map { "\(path)/\($0)" } ?? [path]).filter { $0.hasSuffix(InputRecording.suffix) }
     guard !files.isEmpty else { return nil }
     recordings = try files.flatMap { file in
       guard let data = FileManager.default.contents(atPath: file) else {
-        throw ScenarioError(at: Place(file: file), "the file cannot be read")
+        throw ScenarioError(at: FileLocation(file: file), "the file cannot be read")
       }
       return try InputRecording.read(Array(data), file: file)
     }
     guard !recordings.isEmpty, recordings.allSatisfy({ $0.header.nodes.indices.contains($0.header.process) }) else {
       throw ScenarioError(
-        at: Place(file: path), "found no steps, or those of clients; expected the recordings of live nodes")
+        at: FileLocation(file: path), "found empty or client recordings; expected recordings of live nodes")
     }
   }
 
@@ -101,7 +101,7 @@ package struct RecordedNodes {
     let name = recordings[0].header.cluster
     scenario.name = ScenarioReader.isName(name, limit: 64) ? name : "recording"
     scenario.description =
-      "What live nodes have recorded. Invariants and linearizability are not checked, and it is not known whether messages to processes without a recording arrived."
+      "A replay of live node recordings. Invariants and linearizability are not checked, and message delivery to unrecorded processes is unknown."
     scenario.cluster.nodes = recordings.map(\.header.nodes).max { $0.count < $1.count } ?? []
     scenario.duration = playback.end - .zero + .milliseconds(1)
     let run = Run(scenario)
@@ -113,22 +113,21 @@ package struct RecordedNodes {
       seed: 1, programs: programs, nodes: nodes.count, names: nodes + ["clients"], duration: scenario.duration,
       telemetry: run.telemetry)
     plan.eventRecording = .trace
-    let cluster = try playback.run(plan, checker: Unchecked())
+    let cluster = try playback.run(plan, checker: NoOpChecker())
     let findings = recordings.map { recording in
-      let (steps, digest) = (
-        HumanFormat.count(UInt64(recording.steps.count), "step"), recording.steps.last?.digest ?? 0
-      )
+      let steps = HumanFormat.count(UInt64(recording.steps.count), "step")
+      let digest = recording.steps.last?.digest ?? 0
       let start =
         if case .started(let disk) = recording.steps[0].input {
           " after \(HumanFormat.count(disk.restarts, "restart"))"
         } else { "" }
       return Finding(
-        name: "replay of \(nodes[recording.header.process])", outcome: .held,
-        detail: "\(steps)\(start) had the recorded effects, up to the digest \(Digest.hexadecimal(digest))"
+        name: "replay of \(nodes[recording.header.process])", outcome: .passed,
+        detail: "\(steps)\(start) reproduced the recorded effects, ending with digest \(Digest.hexadecimal(digest))"
           + (recording.unreadBytes == 0
-            ? "" : "; the file ends within a block, whose \(recording.unreadBytes) bytes were not replayed"))
+            ? "" : "; the file ends with an incomplete block, whose \(recording.unreadBytes) bytes were not replayed"))
     }
-    guard let result = run.judge(cluster, adding: findings) else { throw Run.Interrupted() }
+    guard let result = run.evaluate(cluster, adding: findings) else { throw Run.Interrupted() }
     return (result, cluster.simulation.eventTrace())
   }
 }

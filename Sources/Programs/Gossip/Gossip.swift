@@ -2,19 +2,19 @@ import FaultlineNode
 import FaultlinePrimitives
 
 /// The program `gossip`: each node periodically sends all rumors that it knows to a few random peers, until all nodes
-/// know them (rumor mongering after Demers et al., "Epidemic algorithms for replicated database maintenance", 1987,
+/// know them (rumor mongering as in Demers et al., "Epidemic algorithms for replicated database maintenance", 1987,
 /// section 1.4, in its push form and without loss of interest).
 public struct Gossip: Program {
   public typealias Message = GossipMessage
   public typealias Record = GossipRecord
-  public typealias Requests = RumourSource
+  public typealias Requests = RumorSource
 
   static let roundTimer = TimerID(0)
-  static let rumoursFile = FileID(0)
-  /// A copy of `rumoursFile`, in case one of its sectors is damaged.
+  static let rumorsFile = FileID(0)
+  /// A copy of `rumorsFile`, in case one of its sectors is damaged.
   static let copyFile = FileID(1)
 
-  public static let layout = DiskLayout(mirrors: [(rumoursFile, copyFile)], replicated: [], impaired: nil)
+  public static let layout = DiskLayout(mirrors: [(rumorsFile, copyFile)], replicated: [], impaired: nil)
 
   public let id: NodeID
   let settings: GossipSettings
@@ -23,7 +23,7 @@ public struct Gossip: Program {
   private var writes: UInt64 = 0
   /// The last completed write; equal to `writes` if none is in flight.
   private var durable: UInt64 = 0
-  private var asked: [(token: WriteToken, request: RequestID)] = []
+  private var pendingRequests: [(token: WriteToken, request: RequestID)] = []
 
   public init(id: NodeID, settings: GossipSettings) {
     self.id = id
@@ -34,71 +34,70 @@ public struct Gossip: Program {
     switch input {
     case .started(let recovered):
       recover(from: recovered, &effects)
-      rest(&context, &effects)
-    case .request(let request, let rumour):
-      learn([rumour.number], &effects)
+      scheduleRound(&context, &effects)
+    case .request(let request, let rumor):
+      learn([rumor.number], &effects)
       // The reply waits until no crash can undo the operation. If the rumor was known before, it may be durable
       // already, and there is no write to wait for.
       if writes == durable {
         effects.append(.reply(request, .begun))
       } else {
-        asked.append((WriteToken(writes), request))
+        pendingRequests.append((WriteToken(writes), request))
       }
-    case .message(let heard, _): learn(heard.rumours, &effects)
+    case .message(let message, _): learn(message.rumors, &effects)
     case .timerFired:
-      tell(&context, &effects)
-      rest(&context, &effects)
+      sendRumors(&context, &effects)
+      scheduleRound(&context, &effects)
     case .writeCompleted(let token):
       durable = max(durable, token.rawValue)
-      while let first = asked.first, first.token <= token {
+      while let first = pendingRequests.first, first.token <= token {
         effects.append(.reply(first.request, .begun))
-        asked.removeFirst()
+        pendingRequests.removeFirst()
       }
     case .writeFailed: effects.append(.exit("write failed"))
     case .connectionClosed, .undelivered, .workDone, .resources, .admin: break
     }
   }
 
-  /// Reads the longer one of the two copies, as far as they are readable. A node never forgets a rumor, so the longer
-  /// copy is the newer one.
+  /// Recovers the rumors from the longer readable copy. A node never forgets a rumor, so the longer copy is newer.
   private mutating func recover(from disk: Recovered<GossipRecord>, _ effects: inout Effects<Gossip>) {
-    let copies = [Self.rumoursFile, Self.copyFile].map { file -> [UInt64] in
+    let copies = [Self.rumorsFile, Self.copyFile].map { file -> [UInt64] in
       guard disk[file].count > 0, case .intact(let record) = disk[file][0] else { return [] }
-      return record.rumours
+      return record.rumors
     }
     known = copies[0].count >= copies[1].count ? copies[0] : copies[1]
     // Otherwise the node would send a rumor that only one copy has, and one damaged sector could make it forget that.
     if copies[0] != copies[1] { store(&effects) }
   }
 
-  private mutating func learn(_ rumours: [UInt64], _ effects: inout Effects<Gossip>) {
+  private mutating func learn(_ rumors: [UInt64], _ effects: inout Effects<Gossip>) {
     let before = known.count
-    for rumour in rumours {
-      let place = known.firstIndex { $0 >= rumour } ?? known.count
-      if place == known.count || known[place] != rumour { known.insert(rumour, at: place) }
+    for rumor in rumors {
+      let index = known.firstIndex { $0 >= rumor } ?? known.count
+      if index == known.count || known[index] != rumor { known.insert(rumor, at: index) }
     }
     if known.count > before { store(&effects) }
   }
 
   private mutating func store(_ effects: inout Effects<Gossip>) {
     writes += 1
-    effects.append(.replace(Self.rumoursFile, with: GossipRecord(rumours: known)))
-    effects.append(.replace(Self.copyFile, with: GossipRecord(rumours: known)))
+    effects.append(.replace(Self.rumorsFile, with: GossipRecord(rumors: known)))
+    effects.append(.replace(Self.copyFile, with: GossipRecord(rumors: known)))
     effects.append(.sync(WriteToken(writes), directory: true))
   }
 
-  private func tell(_ context: inout StepContext, _ effects: inout Effects<Gossip>) {
+  private func sendRumors(_ context: inout StepContext, _ effects: inout Effects<Gossip>) {
     guard !known.isEmpty, settings.nodes > 1 else { return }
     for _ in 0..<settings.fanout {
       let other = context.choose(.gossipPeer, slot: 0, below: UInt64(settings.nodes - 1))
       let peer = NodeID(UInt32(other < UInt64(id.rawValue) ? other : other + 1))
       // A node must not forget a rumor that it has sent, so the message waits for the write that contains it.
-      effects.send(GossipMessage(rumours: known), to: Endpoint(peer), after: writes == 0 ? nil : WriteToken(writes))
+      effects.send(GossipMessage(rumors: known), to: Endpoint(peer), after: writes == 0 ? nil : WriteToken(writes))
     }
   }
 
-  private func rest(_ context: inout StepContext, _ effects: inout Effects<Gossip>) {
-    // The pause varies by an eighth in both directions, so that nodes that started together do not send in step.
+  private func scheduleRound(_ context: inout StepContext, _ effects: inout Effects<Gossip>) {
+    // Add ±12.5 % jitter, so that nodes that started together do not send in lockstep.
     let least = settings.interval - settings.interval / 8
     let pause = context.choose(
       .gossipPause, slot: 1, from: .uniform(least, least + settings.interval / 4 + Nanoseconds(1)))

@@ -2,67 +2,67 @@ import FaultlineNode
 import FaultlinePrimitives
 
 extension GossipChecker {
-  // MARK: What a node knows
+  // MARK: Known rumors
 
-  /// Compares what the node knows with all rumors that were begun. Both are ascending, so one pass is enough.
-  mutating func learn(_ known: [UInt64], _ process: Int, _ now: Instant, inNewLife: Bool = false) {
+  /// Compares the node's rumors with all started rumors. Both lists are sorted, so one pass is enough.
+  mutating func learn(_ known: [UInt64], _ process: Int, _ now: Instant, afterRestart: Bool = false) {
     views[process].known = known.count
     var next = 0
-    for position in rumours.indices {
-      let number = rumours[position].number
+    for position in rumors.indices {
+      let number = rumors[position].number
       while next < known.count, known[next] < number {
-        invent(known[next], process, now)
+        reportInvented(known[next], process, now)
         next += 1
       }
       if next < known.count, known[next] == number {
-        if rumours[position].knownAt[process] == nil { rumours[position].knownAt[process] = now }
+        if rumors[position].knownAt[process] == nil { rumors[position].knownAt[process] = now }
         next += 1
       } else {
-        lose(position, process, now, inNewLife: inNewLife)
+        lose(position, process, now, afterRestart: afterRestart)
       }
     }
-    for number in known[next...] { invent(number, process, now) }
+    for number in known[next...] { reportInvented(number, process, now) }
   }
 
-  private mutating func lose(_ position: Int, _ process: Int, _ now: Instant, inNewLife: Bool) {
-    let rumour = rumours[position]
-    if inNewLife, rumour.told[process] {
+  private mutating func lose(_ position: Int, _ process: Int, _ now: Instant, afterRestart: Bool) {
+    let rumor = rumors[position]
+    if afterRestart, rumor.published[process] {
       record(
         GossipInvariant.nothingForgotten, process, now,
-        "n\(process + 1) forgot rumour \(rumour.number) in a restart after it had sent or acknowledged it.")
-    } else if !inNewLife, rumour.knownAt[process] != nil {
+        "n\(process + 1) forgot rumor \(rumor.number) in a restart after it had sent or acknowledged it.")
+    } else if !afterRestart, rumor.knownAt[process] != nil {
       record(
         GossipInvariant.knowledgeGrows, process, now,
-        "n\(process + 1) forgot rumour \(rumour.number) without a restart.")
+        "n\(process + 1) forgot rumor \(rumor.number) without a restart.")
     }
-    rumours[position].knownAt[process] = nil
-    rumours[position].told[process] = false
+    rumors[position].knownAt[process] = nil
+    rumors[position].published[process] = false
   }
 
-  private mutating func invent(_ number: UInt64, _ process: Int, _ now: Instant) {
-    let place = invented.firstIndex { $0 >= number } ?? invented.count
-    guard place == invented.count || invented[place] != number else { return }
-    invented.insert(number, at: place)
+  private mutating func reportInvented(_ number: UInt64, _ process: Int, _ now: Instant) {
+    let index = invented.firstIndex { $0 >= number } ?? invented.count
+    guard index == invented.count || invented[index] != number else { return }
+    invented.insert(number, at: index)
     record(
       GossipInvariant.nothingInvented, process, now,
-      "n\(process + 1) knows rumour \(number), which no request has begun.")
+      "n\(process + 1) knows rumor \(number), which no request started.")
   }
 
-  // MARK: What a node tells
+  // MARK: Sent rumors
 
-  mutating func survey(_ effects: borrowing Effects<Gossip>, _ process: Int, _ now: Instant) {
-    effects.items.lendEach { effect in
+  mutating func inspectEffects(_ effects: borrowing Effects<Gossip>, _ process: Int, _ now: Instant) {
+    effects.items.forEachBorrowed { effect in
       switch effect {
       case .send(let message, _, let token, _):
         // What a node knows only grows until it restarts, so a message with the same number of rumors has the same
         // content.
-        guard views[process].offers(message.rumours.count, after: token) else { return }
-        offer(message.rumours, after: token, process, now)
+        guard views[process].offers(message.rumors.count, after: token) else { return }
+        offer(message.rumors, after: token, process, now)
       case .reply(let request, .begun):
-        if let number = views[process].answer(request) {
-          tell([number], process, now)
-          let (position, isKnown) = place(of: number)
-          if isKnown { rumours[position].spread.isAcknowledged = true }
+        if let number = views[process].completeRequest(request) {
+          markPublished([number], process, now)
+          let (position, isKnown) = index(of: number)
+          if isKnown { rumors[position].spread.isAcknowledged = true }
         }
       default: break
       }
@@ -70,16 +70,16 @@ extension GossipChecker {
   }
 
   private mutating func offer(
-    _ told: [UInt64], after token: WriteToken?, _ process: Int, _ now: Instant
+    _ published: [UInt64], after token: WriteToken?, _ process: Int, _ now: Instant
   ) {
-    guard let token, views[process].completed.map({ token > $0 }) ?? true else { return tell(told, process, now) }
-    views[process].wait(told, for: token)
+    guard let token, views[process].completed.map({ token > $0 }) ?? true else { return markPublished(published, process, now) }
+    views[process].wait(published, for: token)
   }
 
-  mutating func tell(_ told: [UInt64], _ process: Int, _ now: Instant) {
-    for number in told {
-      let (position, isKnown) = place(of: number)
-      if isKnown { rumours[position].told[process] = true } else { invent(number, process, now) }
+  mutating func markPublished(_ published: [UInt64], _ process: Int, _ now: Instant) {
+    for number in published {
+      let (position, isKnown) = index(of: number)
+      if isKnown { rumors[position].published[process] = true } else { reportInvented(number, process, now) }
     }
   }
 }

@@ -5,26 +5,25 @@ import FaultlineTelemetry
 
 /// The invariants that `GossipChecker` checks.
 package enum GossipInvariant {
-  /// A node knows and sends only rumors that a request has begun at some node.
+  /// A node knows and sends only rumors that a request started on some node.
   package static let nothingInvented: StaticText = "nothing-invented"
-  /// After every restart, a node still knows the rumors that it had sent to others or acknowledged as begun.
+  /// After every restart, a node still knows the rumors that it sent or acknowledged.
   package static let nothingForgotten: StaticText = "nothing-forgotten"
   /// A node forgets no rumor until it restarts.
   package static let knowledgeGrows: StaticText = "knowledge-grows"
 }
 
-/// Checks a gossip cluster. It also records since when each node has known each rumor, which is how spreading is
-/// measured.
+/// Checks a gossip cluster, and measures propagation by recording when each node learned each rumor.
 public struct GossipChecker: Checker {
   public typealias Watched = Gossip
 
   let nodes: Int
-  /// Ascending by number.
-  package internal(set) var rumours: [Rumour] = []
+  /// All started rumors, sorted by number.
+  package internal(set) var rumors: [Rumor] = []
   var views: ContiguousArray<GossipView>
   /// For each node: whether it is down and the content of its disk was lost.
-  private var forgetful: ContiguousArray<Bool>
-  /// Numbers of rumors that no request began, ascending. Each is reported once.
+  private var hasLostDisk: ContiguousArray<Bool>
+  /// The sorted numbers of rumors that no request started. Each is reported once.
   var invented: [UInt64] = []
   public private(set) var violations: [Violation] = []
 
@@ -32,11 +31,11 @@ public struct GossipChecker: Checker {
   public init(nodes: Int) {
     self.nodes = nodes
     views = ContiguousArray(repeating: GossipView(), count: nodes)
-    forgetful = ContiguousArray(repeating: false, count: nodes)
+    hasLostDisk = ContiguousArray(repeating: false, count: nodes)
   }
 
   /// The number of rumors that were acknowledged and that no node knows any more.
-  package var lostRumours: Int { rumours.count { $0.spread.isLost(forgetful) } }
+  package var lostRumors: Int { rumors.count { $0.spread.isLost(hasLostDisk) } }
 
   public mutating func observe(
     _ input: Input<Gossip>, effects: borrowing Effects<Gossip>, program: borrowing Gossip, process: Int,
@@ -46,19 +45,19 @@ public struct GossipChecker: Checker {
     switch input {
     case .started:
       views[process].crash()
-      forgetful[process] = false
-      learn(program.known, process, now, inNewLife: true)
-    case .request(let request, let rumour):
-      views[process].ask(request, about: rumour.number)
-      begin(rumour.number, now)
+      hasLostDisk[process] = false
+      learn(program.known, process, now, afterRestart: true)
+    case .request(let request, let rumor):
+      views[process].recordRequest(request, about: rumor.number)
+      begin(rumor.number, now)
       learn(program.known, process, now)
     case .writeCompleted(let token):
       views[process].completed = token
-      for told in views[process].complete(token) { tell(told, process, now) }
+      for published in views[process].complete(token) { markPublished(published, process, now) }
     default: break
     }
     if program.known.count != views[process].known { learn(program.known, process, now) }
-    if !effects.items.isEmpty { survey(effects, process, now) }
+    if !effects.items.isEmpty { inspectEffects(effects, process, now) }
   }
 
   public mutating func observeCrash(process: Int, at now: Instant) {
@@ -66,40 +65,40 @@ public struct GossipChecker: Checker {
     views[process].crash()
   }
 
-  public mutating func observeForgetting(process: Int) {
+  public mutating func observeDataLoss(process: Int) {
     guard process < nodes else { return }
-    for position in rumours.indices { rumours[position].told[process] = false }
-    forgetful[process] = true
+    for position in rumors.indices { rumors[position].published[process] = false }
+    hasLostDisk[process] = true
   }
 
   mutating func record(
     _ invariant: StaticText, _ process: Int, _ now: Instant, _ detail: @autoclosure () -> String
   ) {
-    guard violations.count < Violation.most else { return }
+    guard violations.count < Violation.maxRecorded else { return }
     violations.append(Violation(invariant: invariant, at: now, process: process, detail: detail()))
   }
 
   /// The rumor's index in `rumours`, or the index at which to insert it.
-  func place(of number: UInt64) -> (position: Int, isKnown: Bool) {
-    let place = rumours.indices.partitioningIndex { rumours[$0].number >= number }
-    return (place, place < rumours.count && rumours[place].number == number)
+  func index(of number: UInt64) -> (position: Int, isKnown: Bool) {
+    let index = rumors.indices.partitioningIndex { rumors[$0].number >= number }
+    return (index, index < rumors.count && rumors[index].number == number)
   }
 
   private mutating func begin(_ number: UInt64, _ now: Instant) {
-    let (position, isKnown) = place(of: number)
-    if !isKnown { rumours.insert(Rumour(number: number, begunAt: now, nodes: nodes), at: position) }
+    let (position, isKnown) = index(of: number)
+    if !isKnown { rumors.insert(Rumor(number: number, begunAt: now, nodes: nodes), at: position) }
   }
 }
 
 /// A rumor, and which nodes must not forget it.
-package struct Rumour: Sendable {
+package struct Rumor: Sendable {
   package internal(set) var spread: Spread
   /// For each node: whether it has sent the rumor to others or acknowledged it.
-  var told: [Bool]
+  var published: [Bool]
 
   init(number: UInt64, begunAt: Instant, nodes: Int) {
     spread = Spread(number: number, begunAt: begunAt, nodes: nodes)
-    told = Array(repeating: false, count: nodes)
+    published = Array(repeating: false, count: nodes)
   }
 
   package var number: UInt64 { spread.number }
@@ -115,12 +114,12 @@ struct GossipView: Sendable {
   /// The number of rumors that the node knew after its last step.
   var known = 0
   var completed: WriteToken?
-  /// The number of rumors in its last message, and the write that the message waited for.
+  /// The number of rumors in the node's last message, and the write that the message waited for.
   private var offered: (count: Int, after: WriteToken?) = (0, nil)
-  /// Requests that the node has not answered yet.
-  private var asked: [(request: RequestID, number: UInt64)] = []
-  /// Rumours in messages that wait for a write.
-  private var waiting: [(token: WriteToken, rumours: [UInt64])] = []
+  /// Requests that the node has not responded to yet.
+  private var pendingRequests: [(request: RequestID, number: UInt64)] = []
+  /// Rumors in messages that are waiting for a write.
+  private var waiting: [(token: WriteToken, rumors: [UInt64])] = []
 
   /// Whether a message with `count` rumors that waits for `token` differs from the last one. Repeated messages are not
   /// checked again.
@@ -130,17 +129,17 @@ struct GossipView: Sendable {
     return true
   }
 
-  mutating func ask(_ request: RequestID, about number: UInt64) { asked.append((request, number)) }
+  mutating func recordRequest(_ request: RequestID, about number: UInt64) { pendingRequests.append((request, number)) }
 
-  mutating func answer(_ request: RequestID) -> UInt64? {
-    asked.firstIndex { $0.request == request }.map { asked.remove(at: $0).number }
+  mutating func completeRequest(_ request: RequestID) -> UInt64? {
+    pendingRequests.firstIndex { $0.request == request }.map { pendingRequests.remove(at: $0).number }
   }
 
-  mutating func wait(_ rumours: [UInt64], for token: WriteToken) { waiting.append((token, rumours)) }
+  mutating func wait(_ rumors: [UInt64], for token: WriteToken) { waiting.append((token, rumors)) }
 
   mutating func complete(_ token: WriteToken) -> [[UInt64]] {
     guard !waiting.isEmpty else { return [] }
-    let done = waiting.filter { $0.token <= token }.map(\.rumours)
+    let done = waiting.filter { $0.token <= token }.map(\.rumors)
     waiting.removeAll { $0.token <= token }
     return done
   }

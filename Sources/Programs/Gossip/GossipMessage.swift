@@ -2,53 +2,53 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// All rumors that a node knows: their numbers, ascending.
+/// A message with the sorted numbers of all rumors that the sender knows.
 public struct GossipMessage: WireMessage, Hashable {
-  public let rumours: [UInt64]
+  public let rumors: [UInt64]
 
-  public init(rumours: [UInt64]) { self.rumours = rumours }
+  public init(rumors: [UInt64]) { self.rumors = rumors }
 
   public static let kinds: [StaticString] = ["Rumours"]
   public var kind: UInt8 { 0 }
-  public var wireSize: Int { 4 + 8 * rumours.count }
+  public var wireSize: Int { 4 + 8 * rumors.count }
 
   public func encode(into writer: inout WireWriter) {
-    writer.write(UInt32(rumours.count))
-    for rumour in rumours { writer.write(rumour) }
+    writer.write(UInt32(rumors.count))
+    for rumor in rumors { writer.write(rumor) }
   }
 
   public static func decode(from reader: inout WireReader) throws(WireError) -> GossipMessage {
-    var rumours: [UInt64] = []
-    for _ in 0..<(try reader.word32()) { rumours.append(try reader.word64()) }
+    var rumors: [UInt64] = []
+    for _ in 0..<(try reader.word32()) { rumors.append(try reader.word64()) }
     try reader.end()
-    return GossipMessage(rumours: rumours)
+    return GossipMessage(rumors: rumors)
   }
 
   public func fold(into digest: inout Digest) {
-    digest.fold(UInt64(rumours.count))
-    for rumour in rumours { digest.fold(rumour) }
+    digest.fold(UInt64(rumors.count))
+    for rumor in rumors { digest.fold(rumor) }
   }
 }
 
 /// The rumors that a node knows, as they are stored on its disk.
 public struct GossipRecord: StoredRecord, Hashable {
-  public let rumours: [UInt64]
+  public let rumors: [UInt64]
 
-  package init(rumours: [UInt64]) { self.rumours = rumours }
+  package init(rumors: [UInt64]) { self.rumors = rumors }
 
-  public var storedSize: Int { 8 * rumours.count }
+  public var storedSize: Int { 8 * rumors.count }
 
   public func fold(into digest: inout Digest) {
-    for rumour in rumours { digest.fold(rumour) }
+    for rumor in rumors { digest.fold(rumor) }
   }
 }
 
 /// A workload that starts rumors: operation number n starts rumor n.
-public struct RumourSource: RequestSource {
-  public typealias Request = Rumour
-  public typealias Response = Answer
+public struct RumorSource: RequestSource {
+  public typealias Request = Rumor
+  public typealias Response = Outcome
 
-  public struct Rumour: RecordedOperation, Hashable {
+  public struct Rumor: RecordedOperation, Hashable {
     public let number: UInt64
 
     public var name: StaticText { "begin" }
@@ -58,7 +58,7 @@ public struct RumourSource: RequestSource {
     public func fold(into digest: inout Digest) { digest.fold(number) }
   }
 
-  public enum Answer: RecordedOutcome, Hashable {
+  public enum Outcome: RecordedOutcome, Hashable {
     /// The rumor is durable on the node that started it.
     case begun
 
@@ -69,5 +69,5 @@ public struct RumourSource: RequestSource {
 
   public init() {}
 
-  public func request(number: UInt64, choices: Choices) -> Rumour { Rumour(number: number) }
+  public func request(number: UInt64, choices: Choices) -> Rumor { Rumor(number: number) }
 }

@@ -13,15 +13,15 @@ public struct GossipSettings: Hashable, Sendable {
   /// The number of peers that are sent a message in each round.
   public internal(set) var fanout: Int
   /// The number of rumors. Each starts at a random node, at a random time in the first half of the run.
-  public internal(set) var rumours: Int
+  public internal(set) var rumors: Int
 
   /// - Precondition: an interval above zero, a fanout of at least one.
-  public init(nodes: Int, interval: Nanoseconds, fanout: Int, rumours: Int = 10) {
+  public init(nodes: Int, interval: Nanoseconds, fanout: Int, rumors: Int = 10) {
     precondition(interval > .zero && fanout >= 1)
     self.nodes = nodes
     self.interval = interval
     self.fanout = fanout
-    self.rumours = rumours
+    self.rumors = rumors
   }
 }
 
@@ -38,22 +38,22 @@ extension GossipSettings: ProgramSettings {
         "fanout", \.fanout, .fanout,
         "The number of peers that are sent a message in each round. It must be lower than the number of nodes.")
       Key(
-        "rumours", \.rumours, .integer(1...10_000),
+        "rumours", \.rumors, .integer(1...10_000),
         "The number of rumors. Each starts at a random live node, at a random time in the first half of the run.")
     }
   }
 
-  package func check(_ section: Field?, _ cluster: Place, nodes: Int) throws(ScenarioError) {
-    try Self.refuse(fanout: fanout, section, cluster, nodes: nodes)
+  package func check(_ section: Field?, _ cluster: FileLocation, nodes: Int) throws(ScenarioError) {
+    try Self.validate(fanout: fanout, section, cluster, nodes: nodes)
   }
 
   package func without(node: Int) -> GossipSettings? {
-    GossipSettings(nodes: nodes - 1, interval: interval, fanout: fanout, rumours: rumours)
+    GossipSettings(nodes: nodes - 1, interval: interval, fanout: fanout, rumors: rumors)
   }
 
   package func plan(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan) -> SimulationPlan<Gossip> {
     let programs = (0..<nodes).map { Gossip(id: NodeID(UInt32($0)), settings: self) }
-    let workload = scenario.scattered(RumourSource(), count: rumours)
+    let workload = scenario.scattered(RumorSource(), count: rumors)
     return scenario.plan(seed: seed, programs: programs, workload: workload, telemetry)
   }
 
@@ -67,13 +67,13 @@ extension GossipChecker: ProgramChecker {
     simulation.run(until: end, budget: budget)
   }
 
-  package var spreads: [Spread] { rumours.map(\.spread) }
+  package var spreads: [Spread] { rumors.map(\.spread) }
   package func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] {
-    [.spreadTime(spreads, live, until: end), Figures(.lostChanges, [Double(lostRumours)])]
+    [.spreadTime(spreads, live, until: end), Figures(.lostChanges, [Double(lostRumors)])]
   }
-  package static var spreadWords: SpreadWords { SpreadWords(item: "rumour") }
+  package static var spreadTerms: SpreadTerms { SpreadTerms(item: "rumour") }
 
   package func abstraction(_ programs: [Gossip], _ conditions: [ProcessState]) -> [UInt64] {
-    Spread.abstraction(rumours.lazy.map(\.spread), conditions)
+    Spread.abstraction(rumors.lazy.map(\.spread), conditions)
   }
 }

@@ -5,31 +5,31 @@ import FaultlinePrimitives
 import FaultlineTelemetry
 
 extension Agent {
-  /// The agent's MAPE-K loop, and the remedies that it has ordered.
+  /// The agent's MAPE-K loop and its in-progress remediations.
   struct Healing {
     fileprivate typealias Action = (ticket: Ticket, attempt: Int, remedy: Remedy, stolen: SymbolicSVID?)
 
     fileprivate var loop: StandardLoop
-    fileprivate var orders = Outbox<Order>()
-    /// The remedies that wait for a call to succeed.
+    fileprivate var orders = Outbox<LoopEffect>()
+    /// The remediations that are waiting for a server call to succeed.
     fileprivate var actions: [Action] = []
-    /// The last attack of each peer.
-    fileprivate var suspects: [NodeID: Contact] = [:]
-    /// When the quarantine of each peer ends.
+    /// The most recent attack attempt by each peer.
+    fileprivate var suspects: [NodeID: PeerDecision] = [:]
+    /// The end time of each peer's quarantine.
     fileprivate(set) var quarantined: [NodeID: UnixTime] = [:]
-    /// The remedies that began in the last step.
+    /// The remediations started in the last step.
     fileprivate(set) var begun: [Remedy] = []
 
     init(loop: StandardLoop) { self.loop = loop }
 
-    /// The SVID that the agent should report next.
+    /// The next stolen SVID to report to the servers.
     var stolenSVID: SymbolicSVID? { actions.first { $0.stolen != nil }?.stolen }
 
     mutating func wake(at now: Instant) { loop.wake(at: now, LoopContext(), &orders) }
 
-    mutating func suspect(_ contact: Contact, at now: Instant) {
-      suspects[contact.peer] = contact
-      observe(Series(.trust, contact.peer), isGood: false, at: now)
+    mutating func suspect(_ decision: PeerDecision, at now: Instant) {
+      suspects[decision.peer] = decision
+      observe(Series(.trust, decision.peer), isGood: false, at: now)
     }
 
     mutating func succeeded(_ call: Call, at now: Instant) {
@@ -57,12 +57,12 @@ extension Agent {
     }
   }
 
-  /// Gives the agent's own symptoms to its loop, and carries out what the loop orders.
+  /// Reports the agent's symptoms to its control loop and executes the loop's commands.
   mutating func heal(_ context: inout StepContext, _ effects: inout Effects<Spire>) {
     guard deployment.settings.hasLoop else { return }
-    // The expiry is near if half of the time that the policy leaves for a renewal has passed.
+    // Warn halfway between the latest renewal time and the expiry.
     let share = (1 + deployment.settings.renewal.fraction.double) / 2
-    let warning = held.workload.map {
+    let warning = persisted.workload.map {
       $0.svid.validity.notBefore + Int64(Double($0.svid.validity.lifetime) * share)
     }
     let isAttested = !isRevoked
@@ -84,15 +84,15 @@ extension Agent {
   private mutating func perform(_ action: Healing.Action, _ subject: NodeID, _ context: inout StepContext) {
     var action = action
     switch action.remedy {
-    case .renew: held.workload?.renewAt = 0
+    case .renew: persisted.workload?.renewAt = 0
     case .reattest: beginAttestation(&context)
     case .revoke:
-      // Anybody can copy or forge a certificate. Only a proof of its key shows that its owner is compromised.
-      guard let contact = healing?.suspects[subject], contact.refusal == .breaks(.unexpectedID) else {
+      // Anyone can copy or forge a certificate. Only proof of key possession shows that its owner is compromised.
+      guard let decision = healing?.suspects[subject], decision.rejection == .violates(.unexpectedID) else {
         healing?.complete(action, .refused, at: context.monotonic)
         return
       }
-      action.stolen = contact.svid
+      action.stolen = decision.svid
     default:
       healing?.quarantined[subject] = context.wall.unixTime + deployment.settings.quarantine.wholeSeconds
       versions.trusted += 1
@@ -102,7 +102,7 @@ extension Agent {
     healing?.begun.append(action.remedy)
     guard action.remedy != .quarantine else { return }
     healing?.actions.append(action)
-    pausedUntil = .zero
+    backoffUntil = .zero
   }
 
   private static let causes = Cause.allCases.map { StaticText(keeping: $0.summary) }

@@ -3,7 +3,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// What a sender shows to a receiver.
+/// The credentials that a sender presents to a receiver.
 struct Presentation: Hashable {
   var svid: SymbolicSVID?
   var staple: RevocationStatement?
@@ -11,44 +11,45 @@ struct Presentation: Hashable {
   var hasKey = true
 }
 
-enum PeerRefusal: Hashable {
+enum PeerRejection: Hashable {
   case noSVID, noKey, quarantined
-  case breaks(Refusal.Rule)
+  case violates(VerificationError.Rule)
 
-  private static let ruleLabels = Refusal.Rule.allCases.map { (rule: $0, label: StaticText(keeping: $0.rawValue)) }
+  private static let ruleLabels = VerificationError.Rule.allCases.map { (rule: $0, label: StaticText(keeping: $0.rawValue)) }
 
   var label: StaticText {
     switch self {
     case .noSVID: "no_svid"
     case .noKey: "no_key"
     case .quarantined: "quarantined"
-    case .breaks(let rule): Self.ruleLabels.first { $0.rule == rule }?.label ?? ""
+    case .violates(let rule): Self.ruleLabels.first { $0.rule == rule }?.label ?? ""
     }
   }
 
-  /// Whether only an attack explains it, and no outage or wrong clock.
-  var isAttack: Bool { self == .noKey || self == .breaks(.signature) || self == .breaks(.unexpectedID) }
+  /// True if the rejection can only be caused by an attack, not by an outage or clock skew.
+  var isAttack: Bool { self == .noKey || self == .violates(.signature) || self == .violates(.unexpectedID) }
 }
 
-/// A receiver's decision about a peer. The receiver's agent is told of it if the peer is refused or its status is needed.
-struct Contact: AdministratorCommand {
+/// A receiver's authentication decision about a peer. The receiver's agent is notified if the peer is rejected or
+/// its revocation status must be fetched.
+struct PeerDecision: AdministratorCommand {
   let peer: NodeID
   let svid: SymbolicSVID?
-  var refusal: PeerRefusal?
+  var rejection: PeerRejection?
   var needsStatus = false
-  /// What the receiver knew about the revocation of the SVID.
+  /// The CRL or OCSP response that the decision was based on.
   var statement: RevocationStatement?
-  /// The times on the receiver's wall clock for which the decision is the same.
-  var holds = UnixTime.min..<UnixTime.max
+  /// The interval on the receiver's wall clock during which the decision remains valid.
+  var validDuring = UnixTime.min..<UnixTime.max
 
   var summary: String {
-    (refusal.map { "refuse (\($0.label))" } ?? "check") + (svid.map { " SVID \($0.serial)" } ?? " a peer")
+    (rejection.map { "refuse (\($0.label))" } ?? "check") + (svid.map { " SVID \($0.serial)" } ?? " a peer")
   }
   func fold(into digest: inout Digest) { digest.fold(bytes: Array("\(peer.index) \(summary)".utf8)) }
 
-  /// Ends `holds` at the nearest of these times before and after `now`.
+  /// Narrows `validDuring` to the nearest of `times` on either side of `now`.
   fileprivate mutating func mayChange(at times: [UnixTime], now: UnixTime) {
-    for time in times { holds = holds.clamped(to: time <= now ? time..<UnixTime.max : UnixTime.min..<time) }
+    for time in times { validDuring = validDuring.clamped(to: time <= now ? time..<UnixTime.max : UnixTime.min..<time) }
   }
 }
 
@@ -56,61 +57,61 @@ extension Agent {
   private var revocation: IdentitySettings.Revocation { deployment.settings.revocation }
 
   var presentation: Presentation {
-    Presentation(svid: held.workload?.svid, staple: revocation.method == .stapled ? statement : nil)
+    Presentation(svid: persisted.workload?.svid, staple: revocation.method == .stapled ? statement : nil)
   }
 
-  func judge(_ shown: Presentation, of peer: NodeID, _ verifier: any SVIDVerifier, at now: UnixTime) -> Contact {
-    var contact = Contact(peer: peer, svid: shown.svid)
+  func evaluate(_ presented: Presentation, of peer: NodeID, _ verifier: any SVIDVerifier, at now: UnixTime) -> PeerDecision {
+    var decision = PeerDecision(peer: peer, svid: presented.svid)
     if let end = healing?.quarantined[peer] {
-      contact.mayChange(at: [end], now: now)
-      if now < end { contact.refusal = .quarantined }
+      decision.mayChange(at: [end], now: now)
+      if now < end { decision.rejection = .quarantined }
     }
-    guard contact.refusal == nil, let svid = shown.svid, shown.hasKey else {
-      contact.refusal = contact.refusal ?? (shown.svid == nil ? .noSVID : .noKey)
-      return contact
+    guard decision.rejection == nil, let svid = presented.svid, presented.hasKey else {
+      decision.rejection = decision.rejection ?? (presented.svid == nil ? .noSVID : .noKey)
+      return decision
     }
     let known =
       switch revocation.method {
       case .crl: statement
       case .ocsp: responses[svid.serial]
-      case .stapled: shown.staple
+      case .stapled: presented.staple
       }
-    contact.statement = known
-    let rule = verifier.brokenRule(
-      of: svid, expecting: peer.rawValue, roots: held.roots, known, revocation.mode, at: now)
-    contact.refusal = rule.map { .breaks($0) }
+    decision.statement = known
+    let rule = verifier.violatedRule(
+      of: svid, expecting: peer.rawValue, roots: persisted.roots, known, revocation.mode, at: now)
+    decision.rejection = rule.map { .violates($0) }
     for validity in [svid.validity, svid.root.validity] {
-      contact.mayChange(at: [validity.notBefore, validity.notAfter + 1], now: now)
+      decision.mayChange(at: [validity.notBefore, validity.notAfter + 1], now: now)
     }
     if let known {
-      contact.mayChange(
+      decision.mayChange(
         at: [known.validity.notBefore - Validity.statementTolerance, known.validity.notAfter + 1], now: now)
     }
     if revocation.mode != .off, revocation.method == .ocsp, rule == nil || rule == .revocationUnknown {
       let due = known?.refreshAt ?? now
-      contact.needsStatus = now >= due
-      contact.mayChange(at: [contact.needsStatus ? now + revocation.interval.wholeSeconds : due], now: now)
+      decision.needsStatus = now >= due
+      decision.mayChange(at: [decision.needsStatus ? now + revocation.interval.wholeSeconds : due], now: now)
     }
-    return contact
+    return decision
   }
 
-  mutating func take(_ contact: Contact, _ context: StepContext, _ effects: inout Effects<Spire>) {
-    if contact.needsStatus { fetchStatement(about: contact.svid?.serial, &effects) }
-    guard let refusal = contact.refusal else { return }
-    if context.telemetry { effects.report(.add(SeriesKey(.peersRefused, refusal.label))) }
-    if refusal.isAttack { healing?.suspect(contact, at: context.monotonic) }
+  mutating func take(_ decision: PeerDecision, _ context: StepContext, _ effects: inout Effects<Spire>) {
+    if decision.needsStatus { fetchStatement(about: decision.svid?.serial, &effects) }
+    guard let rejection = decision.rejection else { return }
+    if context.telemetry { effects.report(.add(SeriesKey(.peersRefused, rejection.label))) }
+    if rejection.isAttack { healing?.suspect(decision, at: context.monotonic) }
   }
 
   // MARK: Revocation
 
-  /// Fetches the CRL or the response to staple if that is due.
+  /// Refreshes the CRL or the stapled OCSP response if it is due.
   func refreshStatement(_ context: inout StepContext, _ effects: inout Effects<Spire>) {
     guard revocation.mode != .off, revocation.method != .ocsp else { return }
     effects.append(.setTimer(Self.statementTimer, after: revocation.interval))
     guard context.wall.unixTime >= statement?.refreshAt ?? 0 else { return }
     if revocation.method == .crl {
       fetchStatement(about: nil, &effects)
-    } else if let serial = held.workload?.svid.serial {
+    } else if let serial = persisted.workload?.svid.serial {
       fetchStatement(about: serial, &effects)
     }
   }
@@ -125,11 +126,11 @@ extension Agent {
       responses = responses.filter { now <= $0.value.validity.notAfter || !$0.value.revoked.isEmpty }
       responses[serial] = new
     } else {
-      // A revoked node does not staple the response that says so.
-      let isUseful = new.serial == nil || new.serial == held.workload?.svid.serial && new.revoked.isEmpty
+      // A revoked node does not staple the response that reports its revocation.
+      let isUseful = new.serial == nil || new.serial == persisted.workload?.svid.serial && new.revoked.isEmpty
       guard isUseful, new.replaces(statement) else { return }
       statement = new
     }
-    if revocation.method == .stapled { versions.shown += 1 } else { versions.trusted += 1 }
+    if revocation.method == .stapled { versions.presented += 1 } else { versions.trusted += 1 }
   }
 }

@@ -5,20 +5,20 @@ import FaultlinePrimitives
 import FaultlineRPC
 import FaultlineTelemetry
 
-/// The agent of one host. It attests, keeps its entry and the bundle in sync, and renews its own SVID and that of its workload.
-/// It makes one call at a time.
+/// The simulated SPIRE agent on one host. It attests, syncs its entry and the bundle, and renews its own SVID and
+/// its workload's. At most one call is in flight at a time.
 struct Agent {
   struct Credential: Hashable {
     let svid: SymbolicSVID
     var renewAt: UnixTime
   }
 
-  /// What the agent stores. An SVID stays until a new one replaces it.
-  struct Holdings: Hashable {
+  /// The agent's persistent state. An SVID is kept until a new one replaces it.
+  struct PersistentState: Hashable {
     var roots: [Root]
     var sequence: UInt64
     var own, workload: Credential?
-    /// The lifetime in the workload's entry; nil if there is no entry.
+    /// The SVID lifetime in seconds from the workload's registration entry, or nil if there is no entry.
     var entry: UInt64?
 
     var words: [UInt64] { [sequence] + roots.words + [own?.svid, workload?.svid].words + entry.words }
@@ -29,52 +29,52 @@ struct Agent {
 
   let id: NodeID
   let deployment: Deployment
-  var held: Holdings
-  /// They grow whenever what the host shows to peers, or what it trusts, has changed.
-  var versions: (shown: UInt64, trusted: UInt64) = (0, 0)
-  /// What the agent has got before the run: its own SVID and that of its workload. Empty in a cold start.
-  let firstReplies: [Reply]
+  var persisted: PersistentState
+  /// Counters that increase whenever the host's presented credentials or its trust state change.
+  var versions: (presented: UInt64, trusted: UInt64) = (0, 0)
+  /// The replies that provision the agent's and the workload's SVIDs before the run. Empty for a cold start.
+  let initialReplies: [Reply]
 
-  /// The call that waits for its reply.
+  /// The in-flight call, if any.
   private var call: Call?
   private var calls: UInt64 = 0
-  /// The place of the server that is called next.
+  /// The index of the server to call next.
   private var server = 0
-  /// Failed calls since the last success.
+  /// The number of failed calls since the last success.
   private var failures = 0
-  /// No call begins before this time.
-  var pausedUntil = Instant.zero
+  /// The end of the current backoff. No call starts before this time.
+  var backoffUntil = Instant.zero
   private var syncAt = Instant.zero
-  /// The key with which the agent attests; nil if it does not have to attest.
+  /// The key for the pending attestation, or nil if none is needed.
   var attestationKey: UInt64?
-  /// When the agent found the workload's SVID due; nil if it is not.
+  /// The time the agent noticed that the workload's SVID was due for renewal, or nil if it is not due.
   private(set) var renewingSince: Instant?
   private(set) var isRevoked = false
   private var lastFailure: StaticText?
 
-  /// The CRL, or the response that the workload staples.
+  /// The current CRL, or the OCSP response that the workload staples.
   var statement: RevocationStatement?
-  /// The OCSP responses about peers, by serial number.
+  /// The cached OCSP responses for peers, by serial number.
   var responses: [UInt64: RevocationStatement] = [:]
   var healing: Healing?
 
-  init(_ id: NodeID, _ deployment: Deployment, firstReplies: [Reply]) {
+  init(_ id: NodeID, _ deployment: Deployment, initialReplies: [Reply]) {
     self.id = id
     self.deployment = deployment
-    self.firstReplies = firstReplies
-    held = Holdings(roots: deployment.firstRoots.roots, sequence: deployment.firstRoots.sequence)
+    self.initialReplies = initialReplies
+    persisted = PersistentState(roots: deployment.initialRoots.roots, sequence: deployment.initialRoots.sequence)
     if deployment.settings.hasLoop { healing = Healing(loop: StandardLoop(id: id, settings: deployment.loop)) }
   }
 
   var details: [(name: StaticText, value: Detail)] {
-    let svid = held.workload.map {
+    let svid = persisted.workload.map {
       let since = Deployment.start
       return "\($0.svid.serial) of root \($0.svid.root.number), valid from \($0.svid.validity.notBefore - since) s "
         + "through \($0.svid.validity.notAfter - since) s"
     }
     return [
-      ("svid", .text(svid ?? "none")), ("trusted roots", "\(held.roots.map(\.number))"),
-      ("agent", lastFailure.map { "\(failures) failed calls, the last one: \($0)" } ?? "healthy"),
+      ("svid", .text(svid ?? "none")), ("trusted roots", "\(persisted.roots.map(\.number))"),
+      ("agent", lastFailure.map { "\(failures) failed calls, last error: \($0)" } ?? "healthy"),
     ]
   }
 
@@ -86,10 +86,10 @@ struct Agent {
     case .timerFired(Self.loopTimer): healing?.wake(at: context.monotonic)
     case .message(.reply(let reply), _): take(reply, &context, &effects)
     case .message(.statement(let statement), _): take(statement, at: context.wall.unixTime)
-    case .admin(let contact as Contact): take(contact, context, &effects)
+    case .admin(let decision as PeerDecision): take(decision, context, &effects)
     case .admin(is ForcedRenewal.Command):
-      held.workload?.renewAt = 0
-      pausedUntil = .zero
+      persisted.workload?.renewAt = 0
+      backoffUntil = .zero
     default: break
     }
     heal(&context, &effects)
@@ -99,19 +99,20 @@ struct Agent {
   private mutating func start(
     _ disk: Recovered<SpireRecord>, _ context: inout StepContext, _ effects: inout Effects<Spire>
   ) {
-    (versions, calls) = ((disk.restarts << 20, disk.restarts << 20), disk.restarts << 32)
+    versions = (disk.restarts << 20, disk.restarts << 20)
+    calls = disk.restarts << 32
     if case .agent(let stored)? = disk[Self.file].prefix.first {
-      held = stored
+      persisted = stored
     } else {
-      for (place, reply) in firstReplies.enumerated() {
+      for (index, reply) in initialReplies.enumerated() {
         calls += 1
-        store(reply, isForWorkload: place == 1, &context, &effects)
+        store(reply, isForWorkload: index == 1, &context, &effects)
       }
       syncAt =
         context.monotonic
         + context.choose(.agentPause, slot: 1, from: .uniform(.zero, deployment.settings.syncInterval))
     }
-    if disk.restarts > 0, !deployment.settings.storesSVIDs { held.workload = nil }
+    if disk.restarts > 0, !deployment.settings.storesSVIDs { persisted.workload = nil }
     refreshStatement(&context, &effects)
   }
 
@@ -120,17 +121,17 @@ struct Agent {
   private mutating func callOrWait(_ context: inout StepContext, _ effects: inout Effects<Spire>) {
     let now = context.monotonic
     let wall = context.wall.unixTime
-    if held.own == nil { beginAttestation(&context) }
-    let own = held.own?.renewAt ?? 0
-    let workload = held.entry == nil ? .max : held.workload?.renewAt ?? 0
-    // The workload waits from now on, even if a pause or another call comes first.
+    if persisted.own == nil { beginAttestation(&context) }
+    let own = persisted.own?.renewAt ?? 0
+    let workload = persisted.entry == nil ? .max : persisted.workload?.renewAt ?? 0
+    // Renewal time is measured from now, even if a backoff or another call delays the request.
     if wall >= workload {
       if renewingSince == nil, context.telemetry { effects.report(.start(SpanKey(.renewal))) }
       renewingSince = renewingSince ?? now
     }
-    guard now >= pausedUntil else {
+    guard now >= backoffUntil else {
       return effects.append(
-        .setTimer(Self.callTimer, after: min(pausedUntil - now, deployment.settings.syncInterval)))
+        .setTimer(Self.callTimer, after: min(backoffUntil - now, deployment.settings.syncInterval)))
     }
     if let attestationKey {
       send(Call(kind: .attest, value: attestationKey), &effects)
@@ -154,28 +155,33 @@ struct Agent {
   private mutating func send(_ call: Call, _ effects: inout Effects<Spire>) {
     var call = call
     calls += 1
-    (call.number, call.host, call.credential) = (calls, id.rawValue, held.own?.svid)
+    call.number = calls
+    call.host = id.rawValue
+    call.credential = persisted.own?.svid
     self.call = call
     effects.send(.call(call), to: Endpoint(deployment.servers[server]))
     effects.append(.setTimer(Self.callTimer, after: deployment.settings.callTimeout))
   }
 
-  /// Turns to another server, and pauses after each round of all servers.
+  /// Records a failed call and fails over to the next server. Backs off after each pass through all servers.
   private mutating func fail(
     _ reason: StaticText, next: Int? = nil, _ context: inout StepContext, _ effects: inout Effects<Spire>
   ) {
     let servers = deployment.servers.count
-    (call, lastFailure, failures, server) = (nil, reason, failures + 1, next ?? (server + 1) % servers)
+    call = nil
+    lastFailure = reason
+    failures += 1
+    server = next ?? (server + 1) % servers
     if context.telemetry { effects.report(.add(SeriesKey(.identityCallsFailed, reason))) }
     guard failures.isMultiple(of: servers) else { return }
     let pause = deployment.settings.backoff.pause(after: UInt32(clamping: failures / servers - 1))
-    pausedUntil = context.monotonic + context.choose(.agentPause, slot: 1, from: pause)
+    backoffUntil = context.monotonic + context.choose(.agentPause, slot: 1, from: pause)
   }
 
   private mutating func take(_ reply: Reply, _ context: inout StepContext, _ effects: inout Effects<Spire>) {
     guard let call, call.number == reply.number else { return }
     let attests = call.kind == .attest || call.kind == .prove
-    guard held.roots.contains(reply.signer) || attests && deployment.settings.rebootstraps else {
+    guard persisted.roots.contains(reply.signer) || attests && deployment.settings.rebootstraps else {
       return fail("unknown_server_root", &context, &effects)
     }
     switch reply.outcome {
@@ -185,18 +191,22 @@ struct Agent {
       beginAttestation(&context)
       fail("agent_svid_invalid", next: server, &context, &effects)
     case .denied:
-      // An agent that cannot attest again goes on with the SVID that it has.
+      // An agent that cannot re-attest keeps using its current SVID.
       if attests { attestationKey = nil } else { isRevoked = true }
       fail("denied", next: server, &context, &effects)
     case .ok:
       self.call = nil
       isRevoked = false
-      // A server whose clock is before its root's validity attests an agent and then refuses its SVID, again and again.
-      if !attests { (lastFailure, failures) = (nil, 0) }
+      // Attestation does not reset the backoff: a server whose clock is before its root's validity period
+      // repeatedly attests an agent and then rejects its SVID.
+      if !attests {
+        lastFailure = nil
+        failures = 0
+      }
       syncAt = context.monotonic + deployment.settings.syncInterval
       if attests {
         attestationKey = nil
-        held.workload?.renewAt = 0
+        persisted.workload?.renewAt = 0
       }
       store(reply, isForWorkload: call.kind == .issue, &context, &effects)
       healing?.succeeded(call, at: context.monotonic)
@@ -206,30 +216,33 @@ struct Agent {
   private mutating func store(
     _ reply: Reply, isForWorkload: Bool, _ context: inout StepContext, _ effects: inout Effects<Spire>
   ) {
-    let before = held
+    let before = persisted
     let wall = context.wall.unixTime
-    if reply.sequence > held.sequence { (held.roots, held.sequence) = (reply.roots, reply.sequence) }
-    if reply.entry != held.entry || held.workload.map({ !held.roots.contains($0.svid.root) }) == true {
-      held.workload?.renewAt = 0
+    if reply.sequence > persisted.sequence {
+      persisted.roots = reply.roots
+      persisted.sequence = reply.sequence
     }
-    held.entry = reply.entry
-    if held.entry == nil { held.workload = nil }
+    if reply.entry != persisted.entry || persisted.workload.map({ !persisted.roots.contains($0.svid.root) }) == true {
+      persisted.workload?.renewAt = 0
+    }
+    persisted.entry = reply.entry
+    if persisted.entry == nil { persisted.workload = nil }
     if let svid = reply.svid {
       let window = deployment.settings.renewal.window(for: svid.validity, receivedAt: wall)
       let delay = context.choose(.renewalJitter, slot: 0, below: UInt64(window.count))
       let credential = Credential(svid: svid, renewAt: window.lowerBound + Int64(delay))
-      if isForWorkload { held.workload = credential } else { held.own = credential }
+      if isForWorkload { persisted.workload = credential } else { persisted.own = credential }
     }
     if let statement = reply.statement { take(statement, at: wall) }
-    if isForWorkload || held.entry == nil, let since = renewingSince.take(), context.telemetry {
+    if isForWorkload || persisted.entry == nil, let since = renewingSince.take(), context.telemetry {
       effects.report(
         .observe(SeriesKey(.svidRenewalDuration), context.monotonic - since, exemplar: SpanKey(.renewal)))
-      effects.report(.end(SpanKey(.renewal), held.entry == nil ? .error("no entry") : .ok))
+      effects.report(.end(SpanKey(.renewal), persisted.entry == nil ? .error("no entry") : .ok))
     }
-    guard held != before else { return }
-    if held.workload?.svid != before.workload?.svid { versions.shown += 1 }
-    if held.roots != before.roots { versions.trusted += 1 }
-    effects.append(.replace(Self.file, with: .agent(held)))
+    guard persisted != before else { return }
+    if persisted.workload?.svid != before.workload?.svid { versions.presented += 1 }
+    if persisted.roots != before.roots { versions.trusted += 1 }
+    effects.append(.replace(Self.file, with: .agent(persisted)))
     effects.append(.sync(WriteToken(calls), directory: true))
   }
 }

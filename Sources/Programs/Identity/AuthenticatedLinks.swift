@@ -4,12 +4,14 @@ import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineWorld
 
-/// Lets a message of the scenario's program pass if the receiver accepts the SVID that the sender has when it arrives.
+/// Authenticates the messages of the scenario's program. A message is delivered only if the receiver accepts the
+/// SVID that the sender holds at arrival time.
 struct AuthenticatedLinks: MeasuredCompanion {
-  /// The decision about a link, which is made again only if something has changed that it depends on.
+  /// The cached authentication decision for a link, recomputed only when one of its inputs changes.
   private struct Session {
-    var holds: Range<UnixTime> = 0..<0
-    /// The sum of the versions of both agents, and of the number of changes of faults and by the authority. None of them falls.
+    var validDuring: Range<UnixTime> = 0..<0
+    /// The sum of both agents' versions and the numbers of fault and authority changes. All terms are monotonic, so
+    /// any change alters the sum.
     var version: UInt64 = 0
     var verdict = LinkChecker.Verdict.refused
     /// The index of the fault that impersonates the sender.
@@ -20,15 +22,15 @@ struct AuthenticatedLinks: MeasuredCompanion {
     let occurrence: UInt32
     let fault: Int
     let since: Instant
-    let shown: Presentation
+    let presented: Presentation
   }
 
   var simulation: Simulation<Spire, IssuanceChecker>
   private let verifier: any SVIDVerifier
   private let agents: Int
-  /// By link.
+  /// The sessions, indexed by link.
   private var sessions: ContiguousArray<Session> = []
-  /// By host.
+  /// The active impersonation attacks, keyed by host.
   private var attacks: [Int: Attack] = [:]
   private var attackChanges: UInt64 = 0
   /// The number of messages that attackers sent, by fault.
@@ -36,14 +38,16 @@ struct AuthenticatedLinks: MeasuredCompanion {
   private var checker: LinkChecker
 
   init(_ simulation: Simulation<Spire, IssuanceChecker>, _ deployment: Deployment, _ verifier: any SVIDVerifier) {
-    (self.simulation, self.verifier, agents) = (simulation, verifier, deployment.agents)
+    self.simulation = simulation
+    self.verifier = verifier
+    agents = deployment.agents
     attackMessages = simulation.plan.faults.map { _ in 0 }
     checker = LinkChecker(names: simulation.plan.names, agents: agents)
   }
 
   mutating func run(until time: Instant) {
     let stop = simulation.run(until: time)
-    precondition(stop == .reached, "the simulated SPIRE lets time pass")
+    precondition(stop == .reached, "the SPIRE simulation must reach the requested time")
   }
 
   mutating func admission(from: Int, to: Int, link: Int, wall: Instant, at now: Instant, isChanged: inout Bool)
@@ -54,19 +58,19 @@ struct AuthenticatedLinks: MeasuredCompanion {
     if let sender = simulation.epoch(of: from), let receiver = simulation.epoch(of: to) {
       let version =
         sender >> 32 &+ receiver & 0xFFFF_FFFF &+ attackChanges &+ UInt64(simulation.checker.changes.count)
-      if sessions[link].version != version || !sessions[link].holds.contains(time) {
+      if sessions[link].version != version || !sessions[link].validDuring.contains(time) {
         sessions[link] = decide(from: from, to: to, link: link, time: time, at: now)
         sessions[link].version = version
         isChanged = true
       }
-    } else if !sessions[link].holds.contains(time) {
-      // The message of a host that has crashed meanwhile needs a decision from before.
+    } else if !sessions[link].validDuring.contains(time) {
+      // If a host crashed while the message was in flight, only a still-valid cached decision can admit it.
       sessions[link].verdict = .refused
     }
     if let fault = sessions[link].attack { attackMessages[Int(fault)] += 1 }
     checker.count(sessions[link].verdict, from: from, link: link, at: now)
     return switch sessions[link].verdict {
-    case .accepted: .acceptedUntil(.zero + .seconds(sessions[link].holds.upperBound))
+    case .accepted: .acceptedUntil(.zero + .seconds(sessions[link].validDuring.upperBound))
     case .exposed: .accepted
     case .refused, .lockedOut: .refused
     }
@@ -76,25 +80,25 @@ struct AuthenticatedLinks: MeasuredCompanion {
 
   private mutating func decide(from: Int, to: Int, link: Int, time: UnixTime, at now: Instant) -> Session {
     let attack = attacks[from]
-    let shown = attack?.shown ?? agent(from).presentation
-    let contact = agent(to).judge(shown, of: NodeID(UInt32(from)), verifier, at: time)
-    if contact.refusal != nil || contact.needsStatus { simulation.tell(contact, to: to, at: now) }
-    let verdict = checker.judge(
-      contact, shown, attackedSince: attack?.since, receiver: agent(to), link: link, simulation.checker, at: now)
-    return Session(holds: contact.holds, verdict: verdict, attack: attack.map { Int16($0.fault) })
+    let presented = attack?.presented ?? agent(from).presentation
+    let decision = agent(to).evaluate(presented, of: NodeID(UInt32(from)), verifier, at: time)
+    if decision.rejection != nil || decision.needsStatus { simulation.sendCommand(decision, to: to, at: now) }
+    let verdict = checker.evaluate(
+      decision, presented, attackedSince: attack?.since, receiver: agent(to), link: link, simulation.checker, at: now)
+    return Session(validDuring: decision.validDuring, verdict: verdict, attack: attack.map { Int16($0.fault) })
   }
 
   mutating func faultsChanged(at time: Instant) {
     let before = exchange(&attacks, with: [:])
     for fault in simulation.activeFaults {
-      guard let means = (fault.action.fault as? Impersonation)?.means else { continue }
+      guard let credentials = (fault.action.fault as? Impersonation)?.credentials else { continue }
       for host in fault.hosts.map(\.index) where attacks[host] == nil {
-        var shown = agent(means == .otherKey ? (host + 1) % agents : host).presentation
-        shown.hasKey = means != .certificate
-        shown.svid?.isForged = means == .foreignAuthority
+        var presented = agent(credentials == .otherKey ? (host + 1) % agents : host).presentation
+        presented.hasKey = credentials != .certificate
+        presented.svid?.isForged = credentials == .foreignAuthority
         let isOld = before[host]?.occurrence == fault.number
         attacks[host] =
-          isOld ? before[host] : Attack(occurrence: fault.number, fault: fault.index, since: time, shown: shown)
+          isOld ? before[host] : Attack(occurrence: fault.number, fault: fault.index, since: time, presented: presented)
       }
     }
     if before.mapValues(\.occurrence) != attacks.mapValues(\.occurrence) { attackChanges += 1 }
@@ -111,7 +115,7 @@ struct AuthenticatedLinks: MeasuredCompanion {
     for (fault, count) in attackMessages.enumerated() {
       recording.faults[fault].effects[FaultRecord.Effect.messagesAffected.rawValue] += count
     }
-    for fault in simulation.checker.changes.compactMap(\.order.fault) {
+    for fault in simulation.checker.changes.compactMap(\.command.fault) {
       recording.faults[fault].effects[FaultRecord.Effect.commandsGiven.rawValue] += 1
     }
   }

@@ -1,25 +1,28 @@
 import FaultlineIdentity
 import FaultlinePrimitives
 
-/// The state that the servers replicate.
+/// The replicated state machine of the simulated SPIRE servers.
 struct Authority {
   let deployment: Deployment
   private(set) var registry: IdentityRegistry
   private(set) var schedule: RootSchedule
-  /// The number of commands so far. That of a command is also the serial number of the SVID that it yields.
+  /// The number of applied commands. A command's index is also the serial number of the SVID it issues.
   private var applied: UInt64 = 0
-  /// The open challenges, by host.
+  /// The pending attestation challenges, by host.
   private var attestations: [UInt32: NodeAttestation] = [:]
-  /// The administrators' orders that have been carried out. Each server proposes an order when it leads, so it may come twice.
-  private(set) var orders: Set<UInt64> = []
-  /// The orders and reports that have changed something, with their numbers.
+  /// The IDs of the applied admin commands. Used for deduplication, because successive leaders may propose the same
+  /// command.
+  private(set) var adminCommands: Set<UInt64> = []
+  /// The admin commands and theft reports that changed the state, with their command indexes.
   private(set) var changes: [(index: UInt64, call: Call)] = []
 
   init(_ deployment: Deployment, _ registry: IdentityRegistry) {
-    (self.deployment, self.registry, schedule) = (deployment, registry, deployment.firstRoots)
+    self.deployment = deployment
+    self.registry = registry
+    schedule = deployment.initialRoots
   }
 
-  /// Applies a committed command, and returns the reply to the agent if it came from one.
+  /// Applies a committed command. Returns a reply if the command came from an agent.
   mutating func apply(_ call: Call) -> Reply? {
     applied += 1
     let index = applied
@@ -37,18 +40,18 @@ struct Authority {
     case .report:
       let reply = sync(call)
       let owner = deployment.agentIDs[Int(call.detail ?? 0)]
-      // The host of a stolen key may have lost its other keys too.
+      // Evict the whole host, because its other keys may have been stolen too.
       if reply.outcome == .ok, registry.isGood(serial: call.value, holder: owner) {
-        carryOut(Call(kind: .evict, host: UInt32(call.detail ?? 0), time: call.time), index)
+        execute(Call(kind: .evict, host: UInt32(call.detail ?? 0), time: call.time), index)
       }
       return reply
     case .evict, .ban, .setEntry, .rotateRoot:
-      if orders.insert(call.number).inserted { carryOut(call, index) }
+      if adminCommands.insert(call.number).inserted { execute(call, index) }
       return nil
     }
   }
 
-  /// Attests an agent before the run, and returns the replies with its own SVID and with that of its workload.
+  /// Attests an agent before the run, and returns the replies that carry its SVID and its workload's SVID.
   mutating func provision(_ host: UInt32) -> [Reply] {
     var own = apply(Call(kind: .attest, host: host, time: Deployment.start))
     if let nonce = own?.value { own = apply(Call(kind: .prove, host: host, value: nonce, time: Deployment.start)) }
@@ -56,10 +59,10 @@ struct Authority {
       \.self)
   }
 
-  /// Authenticates an agent, and tells it its entry and the bundle.
+  /// Authenticates an agent and replies with its entry and the bundle.
   func sync(_ call: Call) -> Reply {
     guard let svid = call.credential,
-      SymbolicVerifier().brokenRule(of: svid, expecting: call.host, roots: schedule.roots, nil, .off, at: call.time)
+      SymbolicVerifier().violatedRule(of: svid, expecting: call.host, roots: schedule.roots, nil, .off, at: call.time)
         == nil
     else { return reply(to: call, .unauthenticated) }
     return reply(to: call, registry.isGood(serial: svid.serial, holder: agent(of: call)) ? .ok : .denied)
@@ -68,7 +71,8 @@ struct Authority {
   func reply(to call: Call, _ outcome: Reply.Outcome, value: UInt64? = nil) -> Reply {
     var reply = Reply(number: call.number, outcome: outcome, signer: schedule.active, value: value)
     guard outcome == .ok else { return reply }
-    (reply.roots, reply.sequence) = (schedule.roots, schedule.sequence)
+    reply.roots = schedule.roots
+    reply.sequence = schedule.sequence
     let entries = registry.entries(of: agent(of: call), matching: deployment.selectors, at: call.time)
     reply.entry = entries.first.map { UInt64($0.x509Lifetime) }
     return reply
@@ -89,7 +93,7 @@ struct Authority {
         deployment.settings.attestation, claim: "\(call.host)", key: bytes(call.value), nonce: bytes(index),
         at: call.time)
     } else {
-      attestations[call.host]?.answer(at: call.time) { $0 == bytes(call.value) }
+      attestations[call.host]?.verifyResponse(at: call.time) { $0 == bytes(call.value) }
     }
     if case .challenged? = attestations[call.host]?.state { return reply(to: call, .challenge, value: index) }
     guard let attestation = attestations.removeValue(forKey: call.host),
@@ -99,9 +103,8 @@ struct Authority {
   }
 
   private mutating func issue(_ call: Call, _ serial: UInt64, lasting seconds: Int64) -> Reply {
-    let (validity, revocation) = (
-      schedule.validity(lasting: seconds, at: call.time), deployment.settings.revocation
-    )
+    let validity = schedule.validity(lasting: seconds, at: call.time)
+    let revocation = deployment.settings.revocation
     registry.record(serial: serial, until: validity.notAfter, holder: agent(of: call), at: call.time)
     var reply = reply(to: call, .ok)
     reply.svid = SymbolicSVID(serial: serial, subject: call.host, validity: validity, root: schedule.active)
@@ -112,20 +115,20 @@ struct Authority {
     return reply
   }
 
-  private mutating func carryOut(_ order: Call, _ index: UInt64) {
-    switch order.kind {
+  private mutating func execute(_ command: Call, _ index: UInt64) {
+    switch command.kind {
     case .rotateRoot:
-      let activation = order.time + Int64(order.value)
+      let activation = command.time + Int64(command.value)
       schedule.prepare(
-        at: order.time, activation: activation, retirement: order.detail.map { activation + Int64($0) })
+        at: command.time, activation: activation, retirement: command.detail.map { activation + Int64($0) })
     case .setEntry:
-      let entry = deployment.entry(of: Int(order.host), lifetime: Int64(order.value))
+      let entry = deployment.entry(of: Int(command.host), lifetime: Int64(command.value))
       let former = try? registry.delete(entry.name)
-      if order.value > 0 { try? registry.create(entry) }
+      if command.value > 0 { try? registry.create(entry) }
       guard former?.x509Lifetime ?? 0 != entry.x509Lifetime else { return }
     default:
-      guard (try? registry.evict(agent(of: order), bans: order.kind == .ban, at: order.time)) != nil else { return }
+      guard (try? registry.evict(agent(of: command), bans: command.kind == .ban, at: command.time)) != nil else { return }
     }
-    changes.append((index, order))
+    changes.append((index, command))
   }
 }

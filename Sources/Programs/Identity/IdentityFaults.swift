@@ -3,28 +3,28 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineWorld
 
-/// A fault that acts on the simulated SPIRE alone.
+/// A fault that affects only the simulated SPIRE deployment.
 protocol IdentityFault: Fault {}
 
 extension IdentityFault {
   var scope: FaultScope { .companion }
 
   static func check(_ field: Field, _ context: FaultContext) throws(ScenarioError) {
-    if context.hosts.companions.isEmpty { throw field.keyError("this fault needs `identity`, and there is none") }
+    if context.hosts.companions.isEmpty { throw field.keyError("this fault requires an `identity` section") }
   }
 
-  /// Gives an administrator's order to each server that is up. The fault has an effect once the order is committed.
+  /// Sends an admin command to every running server. The fault counts as effective once the command is committed.
   fileprivate func order<P, J>(_ order: Call, by fault: ActiveFault, in simulation: inout Simulation<P, J>) {
     var order = order
     order.number = UInt64(fault.index + 1) << 48 | UInt64(fault.number) << 16 | UInt64(order.host)
     for server in (simulation.program(0) as? Spire)?.agent?.deployment.servers ?? [] {
-      simulation.give(order, to: server, by: fault, hasEffect: false)
+      simulation.dispatch(order, to: server, by: fault, hasEffect: false)
     }
   }
 }
 
 extension Call {
-  /// The index of the fault that gave this order; nil if it follows from an agent's report.
+  /// The index of the fault that issued this command, or nil if it resulted from an agent's report.
   var fault: Int? { number == 0 ? nil : Int(number >> 48) - 1 }
 }
 
@@ -36,9 +36,9 @@ struct Revoke: IdentityFault, HostFault {
   var instantName: String? { "a command" }
 
   static func keys(_ context: FaultContext) -> [Key<Revoke>] {
-    settings("The SVIDs of some hosts are revoked. The hosts go on using them.") {
-      Key("nodes", \.hosts, .selector(context), "The hosts.").required
-      Key("ban", \.bans, .flag, "Whether their agents are banned. Otherwise they may attest again.")
+    settings("Revokes the SVIDs of the selected hosts, which keep using them.") {
+      Key("nodes", \.hosts, .selector(context), "The hosts whose SVIDs are revoked.").required
+      Key("ban", \.bans, .flag, "Whether to ban the hosts' agents. Otherwise they may attest again.")
     }
   }
 
@@ -58,11 +58,11 @@ struct EntryChange: IdentityFault, HostFault {
   static var showsSettings: Bool { true }
 
   static func keys(_ context: FaultContext) -> [Key<EntryChange>] {
-    settings("The registration entries of some workloads are changed, deleted or created again.") {
+    settings("Updates, deletes or recreates the registration entries of the selected workloads.") {
       Key("nodes", \.hosts, .selector(context), "The hosts of the workloads.").required
       Key(
-        "ttl", \.lifetime, { _ in Format.wholeSeconds(from: 10).orNothing("none") },
-        "The lifetime of their SVIDs, or `none` to delete the entries."
+        "ttl", \.lifetime, { _ in Format.wholeSeconds(from: 10).orNil("none") },
+        "The new SVID lifetime, or `none` to delete the entries."
       ).required
     }
   }
@@ -84,11 +84,11 @@ struct RotateRoot: IdentityFault {
   var instantName: String? { "a command" }
 
   static func keys(_ context: FaultContext) -> [Key<RotateRoot>] {
-    settings("A new root is added to the trust bundle.") {
-      Key("activate_after", \.activation, .wholeSeconds(from: 0), "The time until the new root signs.").required
+    settings("Adds a new root to the trust bundle.") {
+      Key("activate_after", \.activation, .wholeSeconds(from: 0), "The delay until the new root starts signing.").required
       Key(
         "retire_after", \.retirement, .wholeSeconds(from: 0),
-        "The time from then until the old roots leave the bundle."
+        "The delay from activation until the old roots are removed from the bundle."
       )
       .otherwise("when they expire")
     }
@@ -96,7 +96,7 @@ struct RotateRoot: IdentityFault {
 
   func name(_ hosts: Hosts) -> String { "rotate the root" }
   func mapSelectors(_ other: (Selector) -> Selector?) -> RotateRoot? { self }
-  func resolved(by targets: TargetChoice) -> ResolvedFault? { ResolvedFault(FaultAction(self), hosts: []) }
+  func resolved(by targets: TargetResolver) -> ResolvedFault? { ResolvedFault(FaultAction(self), hosts: []) }
 
   func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
     let call = Call(
@@ -117,17 +117,17 @@ struct ForcedRenewal: IdentityFault, HostFault {
   var instantName: String? { "a command" }
 
   static func keys(_ context: FaultContext) -> [Key<ForcedRenewal>] {
-    [Key(key, \.hosts, .selector(context), "The agents renew the SVIDs of their workloads at once.")]
+    [Key(key, \.hosts, .selector(context), "Forces the selected agents to renew their workload SVIDs immediately.")]
   }
 
   func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
-    for host in fault.hosts where simulation.isUp(host.index) { simulation.give(Command(), to: host, by: fault) }
+    for host in fault.hosts where simulation.isUp(host.index) { simulation.dispatch(Command(), to: host, by: fault) }
   }
 }
 
-/// `AuthenticatedLinks` carries it out.
+/// A fault in which an attacker sends messages as another host. Implemented by `AuthenticatedLinks`.
 struct Impersonation: IdentityFault, HostFault {
-  enum Means: String, CaseIterable {
+  enum AttackerCredentials: String, CaseIterable {
     case certificate, key
     case otherKey = "other_key"
     case foreignAuthority = "foreign_authority"
@@ -136,15 +136,15 @@ struct Impersonation: IdentityFault, HostFault {
   static let key = "impersonate"
   static let blank = Impersonation(hosts: .random)
   var hosts: Selector
-  var means = Means.key
+  var credentials = AttackerCredentials.key
   static var showsSettings: Bool { true }
 
   static func keys(_ context: FaultContext) -> [Key<Impersonation>] {
-    settings("The messages of some hosts count as an attacker's, who shows what it had when the fault began.") {
-      Key("nodes", \.hosts, .selector(context), "The hosts in whose place the attacker sends.").required
+    settings("Treats the selected hosts' messages as an attacker's, using credentials captured at fault start.") {
+      Key("nodes", \.hosts, .selector(context), "The hosts that the attacker impersonates.").required
       Key(
-        "with", \.means, .word,
-        "What the attacker has: the host's `certificate` alone, also its `key`, the certificate and key of the next host (`other_key`), or a certificate with the same names from a `foreign_authority`."
+        "with", \.credentials, .word,
+        "The attacker's credentials: only the host's `certificate`, its certificate and `key`, the next host's certificate and key (`other_key`), or a certificate with the same names from a `foreign_authority`."
       ).required
     }
   }

@@ -10,28 +10,28 @@ extension IdentitySettings {
 
 extension Scenario.Measure {
   static let messagesRefused = Self(
-    "messages_refused", .count, "Messages whose sender the receiver did not authenticate.")
+    "messages_refused", .count, "Messages rejected because the sender failed authentication.")
   static let wronglyRefused = Self(
     "wrongly_refused", .count,
-    "Refused messages of hosts that are registered, not revoked and not impersonated."
+    "Rejected messages from hosts that are registered, not revoked and not impersonated."
   )
   static let wronglyAccepted = Self(
     "wrongly_accepted", .count, "Accepted messages with a revoked SVID or a stolen key.")
   static let lockoutTime = Self(
     "lockout_time", .duration,
-    "For each host, the longest time from one wrongly refused message to another with none accepted on that link between them."
+    "For each host, the longest period during which all its messages on one link were wrongly rejected."
   )
   static let exposureTime = Self(
     "exposure_time", .duration,
-    "For each revocation and each successful impersonation, the time until the last such message was accepted.")
-  static let svidRenewals = Self("svid_renewals", .count, "SVIDs that workloads got after their first one.")
+    "For each revocation and each successful impersonation, the time until the last wrongly accepted message.")
+  static let svidRenewals = Self("svid_renewals", .count, "The number of workload SVID renewals.")
   static let renewalTime = Self(
-    "renewal_time", .duration, "The time from when an agent found such a renewal due until it had the SVID.")
-  static let renewalPeak = Self("renewal_peak", .count, "The most renewals within one second.")
+    "renewal_time", .duration, "The time from a workload SVID being due for renewal until the agent has a new one.")
+  static let renewalPeak = Self("renewal_peak", .count, "The maximum number of renewals in one second.")
   static let revocations = Self(
-    "revocations", .count, "How often the SVIDs of a host were revoked, by a fault or a control loop.")
+    "revocations", .count, "The number of times a host's SVIDs were revoked by a fault or a control loop.")
   static let reattestations = Self(
-    "reattestations", .count, "How often a control loop made its agent attest again.")
+    "reattestations", .count, "The number of re-attestations started by control loops.")
   static let peerQuarantines = Self(
-    "peer_quarantines", .count, "How often the control loop of an agent quarantined a peer.")
+    "peer_quarantines", .count, "The number of times an agent's control loop quarantined a peer.")
 }

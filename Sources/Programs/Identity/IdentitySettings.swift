@@ -6,7 +6,7 @@ import FaultlineRPC
 import FaultlineScenarios
 import FaultlineWorld
 
-/// The section `identity` of a scenario.
+/// The `identity` section of a scenario.
 package struct IdentitySettings: CompanionSettings {
   enum Fidelity: String, CaseIterable { case symbolic, x509 }
 
@@ -18,7 +18,7 @@ package struct IdentitySettings: CompanionSettings {
     var validFor = Nanoseconds.seconds(600)
     var responders = 1
 
-    /// The time between two publications, and between two attempts to fetch one.
+    /// The interval at which revocation data is published and fetches are retried.
     var interval: Nanoseconds { validFor / 20 }
   }
 
@@ -46,7 +46,7 @@ package struct IdentitySettings: CompanionSettings {
 
   package var obstacle: String? {
     verifier == nil
-      ? "`fidelity: x509` needs the package trait Certificates; use './faultline-live sim' in place of './faultline'"
+      ? "`fidelity: x509` requires the Certificates trait; use './faultline-live sim' instead of './faultline'"
       : nil
   }
 
@@ -78,53 +78,53 @@ package struct IdentitySettings: CompanionSettings {
   ]
 
   package static let keys = Section(
-    "Authenticates the messages of the program with SVIDs from a simulated SPIRE.", IdentitySettings()
+    "Authenticates the program's messages with SVIDs from a simulated SPIRE.", IdentitySettings()
   ) {
     Key(
       "fidelity", \.fidelity, .word,
-      "`symbolic`, or `x509`, with which real certificates go through the real validator.")
-    Key("servers", \.servers, .integer(1...7), "The number of servers, which are the hosts `spire1`, `spire2`, ….")
+      "The certificate model: `symbolic`, or `x509` to use real certificates and the real validator.")
+    Key("servers", \.servers, .integer(1...7), "The number of SPIRE servers, named `spire1`, `spire2`, ….")
     Key(
       "attestation", \.attestation, .word,
-      "How agents prove what they are: `x509pop`, or with a `join_token`, which can be used only once.")
+      "The node attestation method: `x509pop`, or a single-use `join_token`.")
     Key(
       "cold_start", \.startsCold, .flag,
-      "Whether the agents still have to attest when the run begins. Otherwise all have new SVIDs.")
+      "Whether agents start unattested. Otherwise, all start with fresh SVIDs.")
     Key(
       "svid_ttl", \.svidLifetime, .wholeSeconds(from: 10),
-      "How long the SVIDs of workloads and agents are valid after they are issued.")
+      "The lifetime of workload and agent SVIDs, from the time of issuance.")
     Key(
       "root_ttl", \.rootLifetime, .wholeSeconds(from: 60),
-      "How long a root is valid. The next one is published after half of that, and signs from five sixths on.")
-    Key("backdate", \.backdate, .wholeSeconds(from: 0), "How long a certificate is valid before it is issued.")
+      "The lifetime of a root. The next root is published at 1/2 of the lifetime and activated at 5/6.")
+    Key("backdate", \.backdate, .wholeSeconds(from: 0), "How long before issuance a certificate becomes valid.")
     Key(
       "renew_at", \.renewal.fraction, .percentage,
-      "The share of an SVID's lifetime, which includes `backdate`, after which it is renewed at the latest.")
-    Key("jitter", \.renewal.jitter, .percentage, "The share of the lifetime by which a renewal may be earlier.")
+      "The maximum fraction of an SVID's lifetime, including `backdate`, that elapses before renewal.")
+    Key("jitter", \.renewal.jitter, .percentage, "The fraction of the lifetime by which a renewal may be early.")
     Key(
       "sync_interval", \.syncInterval, .wholeSeconds(from: 1),
       "How often an agent fetches its entry and the bundle.")
     Key(
       "issue_time", \.issueTime, .duration,
-      "The processor time that a server needs for an SVID. The fault `load` prolongs it.")
+      "The CPU time that a server needs to issue an SVID. The `load` fault increases it.")
     Key(
       "call_timeout", \.callTimeout, .wholeSeconds(from: 1),
       "How long an agent waits for a server before it tries the next one.")
     Key(
       "max_backoff", \.backoff.longest, .duration(.seconds(1) ... .seconds(3_600)),
-      "The longest pause of an agent after all servers have failed. The pause doubles from 1 s on.")
+      "The maximum backoff of an agent after all servers failed. The backoff starts at 1 s and doubles.")
     Key(
       "store_svids", \.storesSVIDs, .flag,
-      "Whether the SVID of a workload survives a crash of its host. That of the agent and the bundle always do.")
+      "Whether a workload's SVID survives a host crash. The agent's SVID and the bundle always do.")
     Key(
       "rebootstrap", \.rebootstraps, .flag,
-      "Whether an agent that attests again gets the current bundle, even if it does not know the server's root.")
+      "Whether a re-attesting agent accepts the current bundle even if it does not trust the server's root.")
     Key(
       "loop", \.hasLoop, .flag,
-      "Whether each agent has a control loop, which renews, attests again, revokes and quarantines.")
+      "Whether each agent runs a control loop that can renew, re-attest, revoke and quarantine.")
     Key(
       "quarantine", \.quarantine, .wholeSeconds(from: 1),
-      "How long the control loop has all messages of a peer refused.")
+      "How long the control loop rejects all messages from a quarantined peer.")
     Key("revocation", \.revocation, Revocation.keys.format, Revocation.keys.explanation).listing(Revocation.keys)
       .otherwise("not checked")
   }
@@ -134,25 +134,25 @@ extension IdentitySettings.Revocation {
   fileprivate static let keys = Section("How receivers learn that an SVID is revoked.", Self()) {
     Key(
       "mode", \.mode, .word,
-      "If the status of an SVID is unknown, `soft-fail` accepts it and `hard-fail` refuses it. `off` checks nothing."
+      "If the status of an SVID is unknown, `soft-fail` accepts it and `hard-fail` rejects it. `off` disables checks."
     ).required
     Key(
       "method", \.method, .word,
-      "Receivers fetch a `crl`, or an `ocsp` response for each peer, or senders show a `stapled` response.")
+      "Receivers fetch a `crl`, or an `ocsp` response for each peer, or senders present a `stapled` response.")
     Key(
       "valid_for", \.validFor, .wholeSeconds(from: 20),
-      "How long a CRL or response is valid. It is fetched again after half of that.")
+      "The lifetime of a CRL or OCSP response. It is refreshed halfway through.")
     Key(
       "responders", \.responders, .integer(1...7),
-      "The number of the hosts `responder1`, `responder2`, …, each an OCSP responder and a distribution point.")
+      "The number of hosts that serve OCSP responses and CRLs, named `responder1`, `responder2`, ….")
   }
 }
 
 extension Format<Nanoseconds> {
-  static func wholeSeconds(from least: Int64) -> Format {
+  static func wholeSeconds(from minimum: Int64) -> Format {
     Format.duration.checked { time, field throws(ScenarioError) in
-      guard time.wholeSeconds >= least, time == .seconds(time.wholeSeconds), time.wholeSeconds <= Int32.max else {
-        throw field.mismatch(expected: "whole seconds, at least \(least)s")
+      guard time.wholeSeconds >= minimum, time == .seconds(time.wholeSeconds), time.wholeSeconds <= Int32.max else {
+        throw field.mismatch(expected: "whole seconds, at least \(minimum)s")
       }
     }
   }
@@ -163,6 +163,6 @@ extension Nanoseconds {
 }
 
 extension Instant {
-  /// The reading of a wall clock, as certificates state times.
+  /// This wall-clock time in whole seconds, as used in certificates.
   var unixTime: UnixTime { (self - .zero).wholeSeconds }
 }

@@ -5,7 +5,7 @@ import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineTelemetry
 
-/// The SVIDs that the servers have sent, and the invariants about them.
+/// Records the SVIDs issued by the servers and checks the issuance invariants.
 package struct IssuanceRecord: Sendable {
   private(set) var issued: [UInt64: SymbolicSVID] = [:]
   package private(set) var violations: [Violation] = []
@@ -14,7 +14,7 @@ package struct IssuanceRecord: Sendable {
 
   package mutating func add(_ svid: SymbolicSVID, isBanned: Bool, at now: Instant) {
     func report(_ invariant: StaticText, _ detail: String) {
-      guard violations.count < Violation.most else { return }
+      guard violations.count < Violation.maxRecorded else { return }
       violations.append(Violation(invariant: invariant, at: now, process: Int(svid.subject), detail: detail))
     }
     if issued.updateValue(svid, forKey: svid.serial) ?? svid != svid {
@@ -24,57 +24,58 @@ package struct IssuanceRecord: Sendable {
   }
 }
 
-/// Watches the simulated SPIRE, and knows each SVID that was issued and each that is revoked.
+/// Observes the SPIRE simulation and tracks every issued and revoked SVID.
 struct IssuanceChecker: Checker {
   typealias Watched = Spire
 
-  /// A committed change, and when the first server applied it.
+  /// A committed change and the time it was first applied by any server.
   struct Change {
-    let order: Call
+    let command: Call
     let index: UInt64
     let at: Instant
 
-    var isRevocation: Bool { order.kind == .evict || order.kind == .ban }
+    var isRevocation: Bool { command.kind == .evict || command.kind == .ban }
   }
 
   private(set) var record = IssuanceRecord()
   private(set) var changes: [Change] = []
-  private(set) var withdrawals = Withdrawals()
-  /// The serial number of the last SVID of each workload; nil before its first one.
+  private(set) var withdrawals = TrustWithdrawals()
+  /// The serial number of each workload's latest SVID, or nil if it has none yet.
   private var serials: [UInt64?]
-  /// Since when each agent has waited for its workload's SVID.
+  /// The time each agent started waiting for its workload's SVID renewal.
   private var waiting: [Instant?]
   private var renewals: [(at: Instant, took: Nanoseconds)] = []
   private var remedies = Remedy.allCases.map { _ in 0.0 }
 
   init(_ agents: [Agent]) {
-    (serials, waiting) = (agents.map { _ in nil }, agents.map { _ in nil })
-    for reply in agents.flatMap(\.firstReplies) {
+    serials = agents.map { _ in nil }
+    waiting = agents.map { _ in nil }
+    for reply in agents.flatMap(\.initialReplies) {
       if let svid = reply.svid { record.add(svid, isBanned: false, at: .zero) }
-      withdrawals.note(reply)
+      withdrawals.observe(reply)
     }
   }
 
   var violations: [Violation] { record.violations }
   var isViolated: Bool { !violations.isEmpty }
 
-  /// The change that has revoked an SVID; nil if none has.
+  /// Returns the change that revoked an SVID, or nil if it is not revoked.
   func revocation(of svid: SymbolicSVID) -> Change? {
-    changes.first { $0.isRevocation && $0.order.host == svid.subject && $0.index > svid.serial }
+    changes.first { $0.isRevocation && $0.command.host == svid.subject && $0.index > svid.serial }
   }
 
-  /// Whether the workload of a host had no registration entry when a command was applied.
+  /// Returns true if a host's workload had no registration entry when the command at `index` was applied.
   func lacksEntry(_ host: UInt32, before index: UInt64) -> Bool {
-    changes.last { $0.order.kind == .setEntry && $0.order.host == host && $0.index < index }?.order.value == 0
+    changes.last { $0.command.kind == .setEntry && $0.command.host == host && $0.index < index }?.command.value == 0
   }
 
-  /// Whether an administrator wants a host to have no SVID.
+  /// Returns true if an administrator banned the host or deleted its entry.
   func isExcluded(_ host: UInt32) -> Bool {
     isBanned(host, before: .max) || lacksEntry(host, before: .max)
   }
 
   private func isBanned(_ host: UInt32, before index: UInt64) -> Bool {
-    changes.last { $0.isRevocation && $0.order.host == host && $0.index < index }?.order.kind == .ban
+    changes.last { $0.isRevocation && $0.command.host == host && $0.index < index }?.command.kind == .ban
   }
 
   mutating func observe(
@@ -82,25 +83,25 @@ struct IssuanceChecker: Checker {
     at now: Instant
   ) {
     if process >= serials.count {
-      for (index, order) in program.server?.authority.changes.dropFirst(changes.count) ?? [] {
-        changes.append(Change(order: order, index: index, at: now))
+      for (index, command) in program.server?.authority.changes.dropFirst(changes.count) ?? [] {
+        changes.append(Change(command: command, index: index, at: now))
       }
     } else {
       for remedy in program.agent?.healing?.begun ?? [] { remedies[Int(remedy.rawValue)] += 1 }
-      if let serial = program.agent?.held.workload?.svid.serial, serial > serials[process] ?? 0 {
+      if let serial = program.agent?.persisted.workload?.svid.serial, serial > serials[process] ?? 0 {
         if let since = waiting[process].take() { renewals.append((now, now - since)) }
         serials[process] = serial
       }
       let isDue = serials[process] != nil && program.agent?.renewingSince != nil
       waiting[process] = isDue ? waiting[process] ?? now : nil
     }
-    effects.items.lendEach { effect in
+    effects.items.forEachBorrowed { effect in
       guard case .send(let message, _, _, _) = effect else { return }
       if case .statement(let statement) = message, let authority = program.server?.authority {
-        withdrawals.note(statement, knowing: authority.changes.last?.index ?? 0)
+        withdrawals.observe(statement, appliedIndex: authority.changes.last?.index ?? 0)
       }
       guard case .reply(let reply) = message else { return }
-      withdrawals.note(reply)
+      withdrawals.observe(reply)
       if let svid = reply.svid {
         record.add(svid, isBanned: isBanned(svid.subject, before: svid.serial), at: now)
       }
@@ -110,7 +111,7 @@ struct IssuanceChecker: Checker {
   mutating func observeCrash(process: Int, at now: Instant) {
     if process < waiting.count { waiting[process] = nil }
   }
-  mutating func observeForgetting(process: Int) {}
+  mutating func observeDataLoss(process: Int) {}
 
   func figures(until end: Instant) -> [Figures] {
     let open = waiting.indices.filter { !isExcluded(UInt32($0)) }.compactMap { waiting[$0] }

@@ -5,11 +5,11 @@ import FaultlineRaft
 import FaultlineRaftHosting
 import FaultlineTelemetry
 
-/// A server of the simulated SPIRE. Only the leader serves agents. It takes no snapshots.
+/// A simulated SPIRE server, replicated with Raft without snapshots. Only the leader serves agents.
 struct Server {
   private static let checkTimer = TimerID(3)
   private static let checkInterval = Nanoseconds.seconds(5)
-  /// Slow, because runs about certificates last for hours.
+  /// The Raft settings. Timeouts are long because identity scenarios simulate hours.
   private static let rules = Rules(
     timing: try! Timing(electionTimeout: .seconds(3), .seconds(6), heartbeat: .seconds(1)))
 
@@ -17,18 +17,18 @@ struct Server {
   private var raft: Raft
   private var host = RaftHost(firstTimer: TimerID(0), slot: 0)
   private var applied: LogIndex = 0
-  /// The calls that wait for the processor, which finishes them in order.
+  /// The calls queued for CPU time, which complete in order.
   private var signing = Outbox<Call>()
   private var signed: UInt64 = 0
-  /// The orders of administrators that are not known to be committed.
-  private var orders: [Call] = []
+  /// The admin commands that are not yet known to be committed.
+  private var adminCommands: [Call] = []
 
   init(_ id: NodeID, _ authority: Authority) {
     self.authority = authority
     raft = Raft(id: id, members: authority.deployment.servers, rules: Self.rules)
   }
 
-  /// Whether the server leads, and has applied everything that earlier leaders committed.
+  /// True if this server is the leader and has applied everything that earlier leaders committed.
   private var isServing: Bool { raft.role == .leader && applied > 0 && raft.log.term(at: applied) == raft.term }
 
   var details: [(name: StaticText, value: Detail)] {
@@ -46,8 +46,8 @@ struct Server {
       let found = RecoveredRaft(disk) { if case .raft(let record) = $0 { record } else { nil } }
       raft = raft.restarted(with: found, restarts: disk.restarts)
       raft.start(at: now, &host.actions)
-      // In a cold start, the program's messages are refused until there is a leader, so the
-      // first election does not wait for a timeout.
+      // Start the first election immediately, because in a cold start the program's messages are rejected until
+      // there is a leader.
       if disk.restarts == 0, raft.id == authority.deployment.servers[0] {
         raft.electionTimerFired(at: now, &host.actions)
       }
@@ -62,12 +62,12 @@ struct Server {
     case .message(.fetch, let responder) where isServing:
       effects.send(.statement(authority.revocationList(at: context.wall.unixTime)), to: responder)
     case .workDone: if let call = signing.popFirst() { propose(call, &context) }
-    case .admin(let order as Call):
-      orders.append(order)
-      propose(order, &context)
+    case .admin(let command as Call):
+      adminCommands.append(command)
+      propose(command, &context)
     default: break
     }
-    carryOutActions(&context, &effects)
+    executeActions(&context, &effects)
   }
 
   private mutating func serve(
@@ -87,16 +87,16 @@ struct Server {
     effects.send(.reply(authority.sync(call)), to: agent)
   }
 
-  /// Proposes the orders that are still open, and the next step of the roots' rollover if it is due.
+  /// Proposes pending admin commands, and the next root rotation step if it is due.
   private mutating func check(_ context: inout StepContext) {
-    orders.removeAll { [done = authority.orders] in done.contains($0.number) }
+    adminCommands.removeAll { [done = authority.adminCommands] in done.contains($0.number) }
     guard isServing else { return }
-    for order in orders { propose(order, &context) }
+    for command in adminCommands { propose(command, &context) }
     var schedule = authority.schedule
     if schedule.advance(to: context.wall.unixTime) { propose(Call(kind: .advanceRoots), &context) }
   }
 
-  /// If the proposal fails, the agent's timeout or the next check repeats it.
+  /// Proposes a call to Raft. A failed proposal is retried after the agent's timeout or by the next periodic check.
   private mutating func propose(_ call: Call, _ context: inout StepContext) {
     var call = call
     var writer = WireWriter()
@@ -105,7 +105,7 @@ struct Server {
     _ = raft.propose(writer.bytes, &host.actions)
   }
 
-  private mutating func carryOutActions(_ context: inout StepContext, _ effects: inout Effects<Spire>) {
+  private mutating func executeActions(_ context: inout StepContext, _ effects: inout Effects<Spire>) {
     while let action = host.next(&raft, &context, &effects, record: { .raft($0) }) {
       switch action {
       case .send(let message, let peer, let after):
@@ -120,7 +120,7 @@ struct Server {
   private mutating func applyNext(_ context: StepContext, _ effects: inout Effects<Spire>) {
     applied += 1
     var reader = WireReader(raft.log[applied].command)
-    // The first entry of a term is no call.
+    // The first entry of a term is a no-op, not a call.
     guard let call = try? Call.decode(from: &reader), let reply = authority.apply(call), isServing
     else { return }
     effects.send(.reply(reply), to: Endpoint(NodeID(call.host)))

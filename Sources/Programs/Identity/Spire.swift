@@ -4,21 +4,21 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// What all processes of the simulated SPIRE are configured with. Each host of the scenario's program has an agent, and the
-/// servers and responders follow on hosts of their own.
+/// The configuration shared by all simulated SPIRE processes. Each host of the scenario's program runs an agent;
+/// servers and responders run on additional hosts numbered after them.
 final class Deployment: Sendable {
-  /// The wall clock of a simulation begins with the year 2000.
+  /// The initial wall-clock time of a simulation: the start of the year 2000.
   static let start: UnixTime = 946_684_800
   private static let trustDomain = try! TrustDomain("faultline.test")
 
   let settings: IdentitySettings
   let agents: Int
   let servers, responders: [NodeID]
-  /// By host.
+  /// The agents' SPIFFE IDs, indexed by host.
   let agentIDs: [SPIFFEID]
-  let firstRoots: RootSchedule
+  let initialRoots: RootSchedule
   let loop: Boxed<LoopSettings>
-  /// What workload attestation finds about the scenario's program.
+  /// The selectors that workload attestation reports for the scenario's program.
   let selectors = [WorkloadSelector(type: "unix", value: "uid:1000")]
 
   init(_ settings: IdentitySettings, agents: Int) {
@@ -27,7 +27,7 @@ final class Deployment: Sendable {
     servers = (0..<settings.servers).map { NodeID(UInt32(agents + $0)) }
     responders = (0..<settings.responders).map { NodeID(UInt32(agents + settings.servers + $0)) }
     agentIDs = (0..<agents).map { try! settings.attestation.agentID("\($0)", in: Self.trustDomain) }
-    firstRoots = RootSchedule(
+    initialRoots = RootSchedule(
       lifetime: settings.rootLifetime.wholeSeconds, backdate: settings.backdate.wholeSeconds, at: Self.start)
     var loop = LoopSettings.standard
     loop.remedies = .identity
@@ -37,11 +37,12 @@ final class Deployment: Sendable {
   func entry(of host: Int, lifetime: Int64) -> RegistrationEntry {
     var entry = RegistrationEntry(
       id: try! SPIFFEID(Self.trustDomain, path: "/host/\(host)"), parent: agentIDs[host], selectors: selectors)
-    (entry.name, entry.x509Lifetime) = ("\(host)", Int32(lifetime))
+    entry.name = "\(host)"
+    entry.x509Lifetime = Int32(lifetime)
     return entry
   }
 
-  /// The processes before their first start. An administrator has registered each workload, and created the join tokens.
+  /// The initial state of all processes, with every workload registered and any join tokens created.
   var programs: [Spire] {
     var registry = IdentityRegistry(Self.trustDomain)
     for host in 0..<agents {
@@ -49,14 +50,15 @@ final class Deployment: Sendable {
       if settings.attestation == .joinToken { try! registry.addToken("\(host)", until: .max) }
     }
     var authority = Authority(self, registry)
-    let firstReplies = (0..<UInt32(agents)).map { settings.startsCold ? [] : authority.provision($0) }
-    return firstReplies.enumerated().map { Spire(agent: Agent(NodeID(UInt32($0)), self, firstReplies: $1)) }
+    let initialReplies = (0..<UInt32(agents)).map { settings.startsCold ? [] : authority.provision($0) }
+    return initialReplies.enumerated().map { Spire(agent: Agent(NodeID(UInt32($0)), self, initialReplies: $1)) }
       + servers.map { Spire(server: Server($0, authority)) }
       + responders.map { _ in Spire(responder: Responder(deployment: self)) }
   }
 }
 
-/// A process of the simulated SPIRE. Exactly one of its parts is set; the payload of an enum would be copied in each step.
+/// A simulated SPIRE process: exactly one of an agent, a server or a responder. Not an enum, because the payload
+/// would be copied on every step.
 struct Spire: Program {
   typealias Message = SpireMessage
   typealias Record = SpireRecord
@@ -72,23 +74,23 @@ struct Spire: Program {
     responder?.step(input, &effects)
   }
 
-  /// The epoch changes with everything that decisions about links depend on.
+  /// The process status. Its epoch changes whenever an input to link authentication changes.
   var status: Status {
-    let versions = agent?.versions ?? (shown: 0, trusted: 0)
+    let versions = agent?.versions ?? (presented: 0, trusted: 0)
     return Status(
-      tags: 0, epoch: versions.shown << 32 + versions.trusted + UInt64(server?.authority.changes.count ?? 0))
+      tags: 0, epoch: versions.presented << 32 + versions.trusted + UInt64(server?.authority.changes.count ?? 0))
   }
 
   var details: [(name: StaticText, value: Detail)] { agent?.details ?? server?.details ?? [] }
 
   func measure(_ gauges: inout Gauges, at now: Instant) {
-    guard let held = agent?.held else { return }
-    gauges.set(.svidExpiry, to: Nanoseconds.seconds(held.workload?.svid.validity.notAfter ?? 0).count)
-    gauges.set(.bundleSequence, to: held.sequence)
+    guard let persisted = agent?.persisted else { return }
+    gauges.set(.svidExpiry, to: Nanoseconds.seconds(persisted.workload?.svid.validity.notAfter ?? 0).count)
+    gauges.set(.bundleSequence, to: persisted.sequence)
   }
 }
 
-/// An OCSP responder and a distribution point. It serves what the servers have signed last.
+/// A simulated OCSP responder and CRL distribution point that serves the latest list signed by the servers.
 struct Responder {
   let deployment: Deployment
   var list: RevocationStatement?
@@ -108,16 +110,16 @@ struct Responder {
 }
 
 extension RevocationStatement {
-  /// Whether this statement is newer than another one, or about another SVID.
+  /// Returns true if this statement is newer than `other` or covers a different SVID.
   func replaces(_ other: RevocationStatement?) -> Bool {
     other.map { $0.serial != serial || $0.validity.notBefore < validity.notBefore } ?? true
   }
 
-  /// When it should be fetched again.
+  /// The time at which the statement should be refreshed.
   var refreshAt: UnixTime { validity.notBefore + validity.lifetime / 2 }
 }
 
-/// The simulated SPIRE has no workload of clients.
+/// An empty request source, because the SPIRE simulation has no client workload.
 struct NoRequests: RequestSource {
   typealias Response = Request
 

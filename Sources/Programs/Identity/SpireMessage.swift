@@ -4,25 +4,25 @@ import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineRaftHosting
 
-/// A request to the servers. All kinds but `sync` are also commands in their log.
-struct Call: Coded, AdministratorCommand {
+/// A request to the SPIRE servers. Every kind except `sync` is also a command in the Raft log.
+struct Call: WordCodable, AdministratorCommand {
   enum Kind: UInt8 {
-    // Of agents. `value` is the agent's key for `attest`, the signed nonce for `prove`, and a stolen SVID's serial number for
-    // `report`, whose `detail` is its subject.
+    // Agent calls. `value` is the agent's key for `attest`, the signed nonce for `prove`, and the stolen SVID's
+    // serial number for `report`, where `detail` is the SVID's subject.
     case sync, attest, prove, renewAgent, issue, report
-    // Of administrators. `value` is the lifetime for `setEntry`, or 0 to delete the entry. For `rotateRoot`, `value` and
-    // `detail` are the seconds until the activation and from there to the retirement.
+    // Admin commands. For `setEntry`, `value` is the lifetime, or 0 to delete the entry. For `rotateRoot`, `value`
+    // is the seconds until activation, and `detail` the seconds from activation to retirement.
     case evict, ban, setEntry, rotateRoot
-    // Of the leader.
+    // Proposed by the leader itself.
     case advanceRoots
   }
 
   static var blank: Call { Call(kind: .sync) }
 
   var kind: Kind
-  /// Matches a reply to its call, or identifies an administrator's order.
+  /// The ID that matches a reply to its call, or identifies an admin command.
   var number: UInt64 = 0
-  /// The agent that calls, or that an order is about.
+  /// The calling agent, or the target of an admin command.
   var host: UInt32 = 0
   var credential: SymbolicSVID?
   var value: UInt64 = 0
@@ -30,7 +30,7 @@ struct Call: Coded, AdministratorCommand {
   /// The leader's wall clock when it proposed the command.
   var time: UnixTime = 0
 
-  mutating func code(_ coder: inout Coder) {
+  mutating func code(_ coder: inout WordCoder) {
     coder.code(&kind)
     coder.code(&number)
     coder.code(&host)
@@ -44,16 +44,16 @@ struct Call: Coded, AdministratorCommand {
   func fold(into digest: inout Digest) { for word in words { digest.fold(word) } }
 }
 
-struct Reply: Coded {
+struct Reply: WordCodable {
   enum Outcome: UInt8 {
     case ok
-    /// `value` is the nonce.
+    /// The agent must sign the nonce in `value`.
     case challenge
-    /// `value` is the leader's place among the servers, if it is known.
+    /// The server is not the leader. `value` is the leader's index among the servers, if known.
     case notLeader
-    /// The agent's SVID has expired, or its root has left the bundle.
+    /// The agent's SVID expired, or its root was removed from the bundle.
     case unauthenticated
-    /// The agent is evicted or banned, or its attestation has failed.
+    /// The agent was evicted or banned, or its attestation failed.
     case denied
   }
 
@@ -66,13 +66,13 @@ struct Reply: Coded {
   var value: UInt64?
   var roots: [Root] = []
   var sequence: UInt64 = 0
-  /// The lifetime in the entry of the agent's workload, in seconds; nil if there is no entry.
+  /// The SVID lifetime in seconds from the workload's registration entry, or nil if there is no entry.
   var entry: UInt64?
   var svid: SymbolicSVID?
-  /// The first CRL or stapled response, which comes with an SVID.
+  /// The initial CRL or stapled OCSP response, delivered with an SVID.
   var statement: RevocationStatement?
 
-  mutating func code(_ coder: inout Coder) {
+  mutating func code(_ coder: inout WordCoder) {
     coder.code(&number)
     coder.code(&outcome)
     coder.code(&sequence)
@@ -89,7 +89,7 @@ enum SpireMessage: WireMessage {
   case raft(Message)
   indirect case call(Call)
   indirect case reply(Reply)
-  /// Asks for an OCSP response, or without a serial number for the CRL.
+  /// Requests the OCSP response for `serial`, or the CRL if `serial` is nil.
   case fetch(serial: UInt64?)
   indirect case statement(RevocationStatement)
 
@@ -105,7 +105,7 @@ enum SpireMessage: WireMessage {
     }
   }
 
-  /// The content, except for a message of Raft.
+  /// The encoded payload. Empty for a Raft message.
   private var words: [UInt64] {
     switch self {
     case .raft: []
@@ -133,7 +133,7 @@ enum SpireMessage: WireMessage {
     case 2: try .reply(.decode(from: &reader))
     case 3: try .fetch(serial: UInt64?.decode(from: &reader))
     case 4: try .statement(.decode(from: &reader))
-    default: throw WireError(position: 0, expected: "a kind of message")
+    default: throw WireError(position: 0, expected: "a message kind")
     }
   }
 
@@ -159,19 +159,19 @@ enum SpireMessage: WireMessage {
 
 enum SpireRecord: StoredRecord {
   case raft(RaftRecord)
-  indirect case agent(Agent.Holdings)
+  indirect case agent(Agent.PersistentState)
 
   var storedSize: Int {
     switch self {
     case .raft(let record): record.storedSize
-    case .agent(let held): 8 * held.words.count
+    case .agent(let persisted): 8 * persisted.words.count
     }
   }
 
   func fold(into digest: inout Digest) {
     switch self {
     case .raft(let record): record.fold(into: &digest)
-    case .agent(let held): for word in held.words { digest.fold(word) }
+    case .agent(let persisted): for word in persisted.words { digest.fold(word) }
     }
   }
 }

@@ -4,19 +4,21 @@ import FaultlineScenarios
 import FaultlineTelemetry
 import FaultlineWorld
 
-/// What runs on a host in one incarnation. A role that throws a `ProcessFailure` or `AllowedExit` ends the incarnation.
+/// The main activity of a host during one incarnation, such as a server or a client. Throwing `ProcessFailure` or
+/// `AllowedExit` ends the incarnation.
 protocol HostRole: AnyObject {
   var status: Status { get }
-  /// The settings with which commands run beside it; nil for the default ones.
+  /// The settings for auxiliary commands that run alongside the role, or nil for the defaults.
   var program: ServerSettings.Program? { get }
-  func service(on host: MachineHost) -> Service
+  func service(on host: MachineHost) -> ServerPhase
   func details(on host: MachineHost) -> [(name: StaticText, value: Detail)]
-  /// When `advance` has to be called, on the host's monotonic clock.
+  /// The time at which `advance` must be called next, on the host's monotonic clock.
   var deadline: Instant { get }
-  /// - Parameter probe: nil for an operation of the workload.
+  /// Starts a client operation. `probe` is nil for a regular workload operation.
   func begin(_ operation: Operation, _ request: RequestID, _ probe: Probe?, on host: MachineHost) throws
   func receive(_ line: LineMessage, from sender: Endpoint, on host: MachineHost, _ context: inout StepContext)
-  /// Starts and ends processes, and takes their output. It is called at the deadline, and after each turn of the machine.
+  /// Starts and terminates processes and reads their output. Called at the deadline and each time the machine's
+  /// processes have run.
   func advance(on host: MachineHost) throws
 }
 
@@ -24,7 +26,7 @@ extension HostRole {
   var status: Status { Status(tags: 0, epoch: 0) }
   var deadline: Instant { .never }
   var program: ServerSettings.Program? { nil }
-  func service(on host: MachineHost) -> Service { .ready }
+  func service(on host: MachineHost) -> ServerPhase { .ready }
 
   func details(on host: MachineHost) -> [(name: StaticText, value: Detail)] {
     let peers = host.network.stack.connections.map { "\($0.local.port) ↔ \(host.cluster.name(of: $0.remote))" }
@@ -35,7 +37,7 @@ extension HostRole {
   }
 
   func begin(_ operation: Operation, _ request: RequestID, _ probe: Probe?, on host: MachineHost) {
-    preconditionFailure("only clients are given operations")
+    preconditionFailure("only clients can perform operations")
   }
   func receive(_ line: LineMessage, from sender: Endpoint, on host: MachineHost, _ context: inout StepContext) {}
   func advance(on host: MachineHost) {}
@@ -47,12 +49,12 @@ final class IdleRole: HostRole {
   }
 }
 
-/// Something that runs on a host beside its role, such as the command of an action.
+/// A background task that runs on a host alongside its role, such as an action's command.
 protocol HostTask: AnyObject {
   var deadline: Instant { get }
-  /// It is called as that of a role is. Returns whether the task goes on.
+  /// Advances the task whenever `HostRole.advance` is called. Returns false once the task is finished.
   func advance(on host: MachineHost) throws -> Bool
-  /// The incarnation of the host ends.
+  /// Releases the task's resources when the host's incarnation ends.
   func end(on host: MachineHost)
 }
 
@@ -60,21 +62,21 @@ extension HostTask {
   func end(on host: MachineHost) {}
 }
 
-/// What the programs of a host have said about themselves in a step.
-struct Statements {
+/// The assertions, telemetry and lifecycle events that a host's programs reported during one step.
+struct StepObservations {
   var assertions: [ProgramAssertion] = []
   var scrapes: [Scrape] = []
   var spans: [Value] = []
-  /// For each health check that has ended, why it has failed; nil if it has passed.
+  /// The result of each completed health check: the failure reason, or nil if it passed.
   var health: [String?] = []
-  /// How a server has ended that is going to be restarted.
+  /// The exit of a server that will be restarted.
   var exit: (reason: ProcessExit.Reason, detail: String)?
-  /// How a command has ended that is not restarted.
+  /// A description of the exit of a command that will not be restarted.
   var finish: String?
   var hasStartedServer = false
-  /// Why something could not be understood, in words that follow the name of the host.
-  var complaints: [String] = []
+  /// Errors about output that could not be parsed. Each is phrased to follow the host name.
+  var parseErrors: [String] = []
 }
 
-/// A program has exited, and was allowed to.
+/// Thrown to end an incarnation after a program exit that is not a violation.
 struct AllowedExit: Error {}

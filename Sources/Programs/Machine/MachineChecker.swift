@@ -6,23 +6,23 @@ import FaultlineScenarios
 import FaultlineTelemetry
 import FaultlineWorld
 
-/// Checks that the processes start and keep running. What clients saw is checked by their workload.
+/// Checks that the processes start and keep running. The workload checks the client history separately.
 package struct MachineChecker: ProgramChecker {
   package typealias Watched = MachineProgram
 
   private var report = ProcessReport()
-  /// nil for servers.
+  /// The observer of Maelstrom messages, or nil if the run uses servers.
   private var maelstrom: MaelstromObserver?
-  /// The names of the servers whose setup command is running, by process.
+  /// The names of the servers whose setup command is running, keyed by process index.
   private var settingUp: [Int: String] = [:]
-  private var ledger = StatementLedger()
-  /// The hosts that have data beside their disks.
-  private var spared: [(host: MachineHost, sentence: String)] = []
+  private var ledger = ObservationCollector()
+  /// The hosts that synced data outside their simulated disks, where a power loss cannot affect it.
+  private var hostsWithOffDiskData: [(host: MachineHost, sentence: String)] = []
   private var readyAt: Instant?
-  /// The node with the latest claim to lead, and the claim of each node that has one.
+  /// The node that most recently claimed leadership. `claims` holds the epoch of each node's last claim.
   private var leader: Int?
   private var claims: [Int: UInt64] = [:]
-  /// Any host, for what all of them share.
+  /// An arbitrary host, used to access the state that all hosts share.
   private var host: MachineHost?
   package var processes: ProcessReport? { report }
   package var violations: [Violation] { report.violations }
@@ -36,27 +36,27 @@ package struct MachineChecker: ProgramChecker {
   ) {
     let host = program.host
     self.host = host
-    if readyAt == nil, host.life.isReady { readyAt = now }
+    if readyAt == nil, host.lifecycle.isReady { readyAt = now }
     if process < host.cluster.nodes {
       observeServer(input, on: host, at: now)
     } else {
       observeClient(input, effects, on: host, at: now)
     }
-    ledger.take(exchange(&host.statements, with: Statements()), of: host, at: now, &report)
+    ledger.take(exchange(&host.stepObservations, with: StepObservations()), of: host, at: now, &report)
     if host.capturesPackets { capture(effects, at: now) }
     for var point in exchange(&host.observer.crashPoints, with: []) {
       point.at = .zero + (now - (readyAt ?? now))
       report.crashPoints.append(point)
     }
-    report.sightings += exchange(&host.observer.sightings, with: []).map { Sighting($0, on: process, at: now) }
+    report.observations += exchange(&host.observer.observations, with: []).map { ProcessObservation($0, on: process, at: now) }
     if let probes = host.observer.probes { report.files = probes.files }
     if host.role is ServerNode { settingUp[process] = host.hasEverBeenSetUp ? nil : host.name }
     report.startedFiles.formUnion(host.startedFiles)
     for (process, sentence) in host.approximations {
       report.note(approximation: sentence, by: process, on: host.name)
-      if sentence.hasPrefix(VirtualMachine.syncBesideDisk) { spared.append((host, sentence)) }
+      if sentence.hasPrefix(VirtualMachine.syncOutsideDiskPrefix) { hostsWithOffDiskData.append((host, sentence)) }
     }
-    if report.notRepeatable == nil, let doubt = host.doubt { report.notRepeatable = "\(host.name) \(doubt)" }
+    if report.nondeterminismReason == nil, let nondeterminism = host.nondeterminism { report.nondeterminismReason = "\(host.name) \(nondeterminism)" }
     if report.remark == nil, host.failure == nil, host.recentOutput.hasRejectedCertificate {
       report.remark =
         "\(host.name) wrote that a certificate is not yet valid; `clocks.start` sets the date of a run"
@@ -67,15 +67,15 @@ package struct MachineChecker: ProgramChecker {
       case .program(let invariant):
         report.violate(StaticText(stringLiteral: invariant), on: process, at: now, detail)
       case .client: report.giveUp("the client is broken: \(detail)", as: Finding.client)
-      case .limit(let limit): report.meet(limit: limit, at: now, detail)
+      case .limit(let limit): report.hit(limit: limit, at: now, detail)
       }
     }
-    if let failure = host.life.failure { report.giveUp(failure) }
+    if let failure = host.lifecycle.failure { report.giveUp(failure) }
     maelstrom?.observe(input, effects, host, at: now, &report)
   }
 
   private mutating func observeServer(_ input: Input<Watched>, on host: MachineHost, at now: Instant) {
-    let hasStarted = if case .started = input { true } else { host.statements.hasStartedServer }
+    let hasStarted = if case .started = input { true } else { host.stepObservations.hasStartedServer }
     if hasStarted {
       host.startedAt = now
       host.ledger.witness?.observeServerStart(at: now)
@@ -93,7 +93,7 @@ package struct MachineChecker: ProgramChecker {
     if case .request(let request, let operation) = input {
       host.ledger.begin(operation, request, by: host.index, at: now)
     }
-    effects.items.lendEach { effect in
+    effects.items.forEachBorrowed { effect in
       switch effect {
       case .begin(let request, let operation): host.ledger.begin(operation.value, request, by: host.index, at: now)
       case .reply(let request, let outcome): host.ledger.end(request, with: outcome)
@@ -106,7 +106,7 @@ package struct MachineChecker: ProgramChecker {
 
   private mutating func capture(_ effects: borrowing Effects<Watched>, at now: Instant) {
     if report.capture.isEmpty { report.capture = PacketCapture.header }
-    effects.items.lendEach { effect in
+    effects.items.forEachBorrowed { effect in
       guard case .send(.packet(let message), _, _, _) = effect else { return }
       report.capture += PacketCapture.records(of: message.packet, at: now)
     }
@@ -119,17 +119,17 @@ package struct MachineChecker: ProgramChecker {
     maelstrom?.observeCrash(of: process)
   }
 
-  package mutating func observeForgetting(process: Int) {}
+  package mutating func observeDataLoss(process: Int) {}
 
   package mutating func finish(at end: Instant) {
     if let host, host.ledger.isComplete { report.settling = host.ledger.report }
-    if let host { report.missedPlaces = host.places.doubts { host.cluster.names[$0.index] } }
-    report.doubts += (maelstrom?.doubts(at: end) ?? []) + ledger.doubts + (host?.life.doubts ?? [])
-    report.doubts += host?.life.volumes.doubts ?? []
-    if let (host, sentence) = spared.first(where: \.host.hasLostPower) {
-      report.doubts.append("\(host.name) has data that is not on its disk: a\(sentence.dropFirst().dropLast())")
+    if let host { report.unreachedTriggers = host.places.inconclusiveReasons { host.cluster.names[$0.index] } }
+    report.inconclusiveReasons += (maelstrom?.inconclusiveReasons(at: end) ?? []) + ledger.inconclusiveReasons + (host?.lifecycle.inconclusiveReasons ?? [])
+    report.inconclusiveReasons += host?.lifecycle.volumes.inconclusiveReasons ?? []
+    if let (host, sentence) = hostsWithOffDiskData.first(where: \.host.hasLostPower) {
+      report.inconclusiveReasons.append("\(host.name) has data that is not on its disk: a\(sentence.dropFirst().dropLast())")
     }
-    if let obstacle = host?.life.obstacle { report.giveUp(obstacle) }
+    if let notReadyReason = host?.lifecycle.notReadyReason { report.giveUp(notReadyReason) }
     guard violations.isEmpty, let (_, name) = settingUp.min(by: { $0.key < $1.key }) else { return }
     report.giveUp(
       "\(name) never started its server, because its setup command was still running when the run ended")
@@ -139,12 +139,12 @@ package struct MachineChecker: ProgramChecker {
     -> StopReason
   {
     guard let phases = (simulation.plan.system as? MachineSystem)?.phases else {
-      preconditionFailure("real programs run on machines")
+      preconditionFailure("real programs require a MachineSystem")
     }
     for _ in 0..<budget {
       let stop = simulation.run(until: end, budget: 1)
       let isAtEnd = stop == .reached && simulation.now == simulation.end
-      if isAtEnd || stop == .budget && phases.hasNews { phases.advance(&simulation) }
+      if isAtEnd || stop == .budget && phases.hasNewCompletions { phases.advance(&simulation) }
       guard stop == .budget else { return stop }
     }
     return .budget
@@ -154,13 +154,13 @@ package struct MachineChecker: ProgramChecker {
 
   package var spreads: [Spread] { maelstrom?.replicas.spreads ?? [] }
 
-  /// An element that was acknowledged must reach every node, even if no node returns it.
-  package static func isOwed(_ spread: Spread, to nodes: [Int], core: [Int]?) -> Bool {
+  /// Whether a change must reach every node. An acknowledged change must, even if no node returns it.
+  package static func mustPropagate(_ spread: Spread, to nodes: [Int], core: [Int]?) -> Bool {
     spread.isAcknowledged || nodes.contains { spread.knownAt[$0] != nil }
   }
 
-  package static var spreadWords: SpreadWords {
-    SpreadWords(item: "change", everything: "every change") { spread, _ in
+  package static var spreadTerms: SpreadTerms {
+    SpreadTerms(item: "change", everything: "every change") { spread, _ in
       spread.number == ReplicatedValue.sumNumber ? "the final value" : "\(spread.number)"
     }
   }
@@ -173,7 +173,7 @@ package struct MachineChecker: ProgramChecker {
 
   package func abstraction(_ programs: [Watched], _ conditions: [ProcessState]) -> [UInt64] {
     guard maelstrom == nil else { return Spread.abstraction(spreads, conditions) }
-    // The epoch of a server is a time, which would make every run a new state.
+    // Omit the epoch: for a server it is a timestamp, which would make every state unique.
     return zip(programs, conditions).map { UInt64($0.status.tags) << 1 | ($1 == .up ? 1 : 0) }
   }
 }

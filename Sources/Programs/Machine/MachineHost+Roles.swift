@@ -5,39 +5,40 @@ import FaultlineProcesses
 import FaultlineStorage
 import FaultlineWorld
 
-/// What a host offers to its role and its tasks.
+/// The host API used by roles and tasks.
 extension MachineHost {
-  /// How many lines a process may write in one virtual second.
-  private static let mostLines = 200_000
-  /// How long after an error of its disk a program may exit.
-  private static let timeToExit = Nanoseconds.seconds(10)
+  /// The maximum number of output lines per virtual second.
+  private static let maxLinesPerSecond = 200_000
+  /// The period after a disk error during which a program is allowed to exit.
+  private static let diskErrorGracePeriod = Nanoseconds.seconds(10)
 
-  /// Replaces the placeholders in a text.
-  func expand(_ text: String, _ more: [String: String] = [:]) -> String {
-    expandLists(text).replacingPlaceholders { more[$0] ?? placeholders[$0] }
+  /// Expands the placeholders in a string.
+  func expand(_ text: String, _ extraValues: [String: String] = [:]) -> String {
+    expandLists(text).replacingPlaceholders { extraValues[$0] ?? placeholders[$0] }
   }
 
-  func expandLists(_ text: String) -> String { text.replacingLists { cluster.list($0, for: index, life.absent) } }
+  func expandLists(_ text: String) -> String { text.replacingLists { cluster.list($0, for: index, lifecycle.absent) } }
 
-  /// Replaces the placeholders in a regular expression by patterns for their values.
+  /// Compiles a regular expression, replacing each placeholder with a pattern that matches its value.
   func pattern(_ text: String) -> TextPattern? {
     // The address 10.0.0.1 must not match 10.0.0.10.
     TextPattern(text.replacingPlaceholders { placeholders[$0].map { #"(?<!\d)\Q\#($0)\E(?!\d)"# } })
   }
 
-  /// Lets the processes run in this step.
+  /// Schedules the host's processes to run in the current step.
   func wake() { runAt = clock }
 
   /// Starts a process, which runs in this step.
   ///
-  /// - Parameter number: tells the processes of an incarnation apart, so that each has its own random numbers.
+  /// - Parameter number: identifies the process within the incarnation, so that each process gets its own random
+  ///   seed.
   func launch(_ command: ProcessCommand, number: UInt64, hasInput: Bool, mergesOutput: Bool) throws
     -> any HostedProcess
   {
     guard let machine else { preconditionFailure("a host starts before its processes") }
     var command = command
     let path = command.environment["PATH"] ?? ""
-    command.words[0] = image?.program(command.words[0], searching: path, in: virtual?.root) ?? command.words[0]
+    command.arguments[0] = image?.program(command.arguments[0], searching: path, in: virtual?.root) ?? command.arguments[0]
     if case .shared(let run) = kind { command.environment["TMPDIR"] = run.temporaryDirectory(for: name) }
     if case .realTime(let run, _) = kind { command.environment["TMPDIR"] = run.temporaryDirectory(for: name) }
     var digest = Digest()
@@ -46,7 +47,7 @@ extension MachineHost {
     return try machine.start(command, seed: digest.words.low, hasInput: hasInput, mergesOutput: mergesOutput)
   }
 
-  /// Writes a line to the input of a process, which reads it in this step.
+  /// Writes a line to the standard input of a process and schedules it to run in the current step.
   func write(_ line: [UInt8], to process: any HostedProcess) {
     process.write(line)
     runAt = clock
@@ -54,7 +55,7 @@ extension MachineHost {
 
   func send(_ line: LineMessage, to receiver: Endpoint) { effects.send(.line(line), to: receiver) }
 
-  /// Begins an operation that the client has chosen, and returns its number.
+  /// Records the invocation of an operation chosen by the client, and returns its request ID.
   func begin(_ operation: Operation) -> RequestID {
     let clients = cluster.names.count - cluster.nodes
     let request = RequestID(operations * UInt64(clients) + UInt64(index - cluster.nodes))
@@ -63,7 +64,7 @@ extension MachineHost {
     return request
   }
 
-  /// Passes an operation of the workload to the client.
+  /// Passes a workload operation to the client.
   func send(_ operation: Operation, _ request: RequestID) throws {
     let replacement = ledger.witness?.replacement(for: operation)
     if let replacement { effects.append(.begin(request, Boxed(replacement))) }
@@ -75,39 +76,40 @@ extension MachineHost {
     try role?.begin(probe.operation, probe.request, probe, on: self)
   }
 
-  /// Tells from the sentence of a loss whether a power loss may cause it; nil if it may cause any.
+  /// A predicate that takes the description of a data loss and returns whether a power loss may cause it, or nil if
+  /// all losses are allowed.
   var mayLose: ((String) -> Bool)? {
     allowedLosses.map { [name] allowed in { allowed.contains(CrashState.Loss.subject(of: "\(name): \($0)")) } }
   }
 
-  /// Takes a line from the library or the file for assertions.
+  /// Handles a line written through the assertion library or to the assertion file.
   func take(statement line: String) throws {
     guard !ProgramAssertion.isBookkeeping(line) else { return takeGuidance(in: line) }
     try log(line)
     (role as? ServerNode)?.read(line, on: self)
-    life.template?.take(line, on: self)
+    lifecycle.template?.take(line, on: self)
     guard !takeAssertion(in: line), Value(line: line) == nil else { return }
-    statements.assertions.append(.malformed("wrote '\(line.prefix(200))' as an assertion; expected a JSON object"))
+    stepObservations.assertions.append(.malformed("wrote '\(line.prefix(200))' as an assertion; expected a JSON object"))
   }
 
-  /// Takes the assertion that a line of output states. Returns false if it is about something else.
+  /// Records the assertion in an output line. Returns false if the line contains none.
   @discardableResult
   func takeAssertion(in line: String) -> Bool {
     takeGuidance(in: line)
     guard let assertion = ProgramAssertion(line) else { return false }
-    statements.assertions.append(assertion)
-    if listsSightings, case .awaited(let property, holds: true) = assertion {
-      observer.sightings.append(.progress(secrets.sanitized(property), score: 0))
+    stepObservations.assertions.append(assertion)
+    if recordsObservations, case .awaited(let property, holds: true) = assertion {
+      observer.observations.append(.progress(secrets.sanitized(property), score: 0))
     }
     return true
   }
 
   func takeGuidance(in line: String) {
-    guard listsSightings, let (name, score) = ProgramAssertion.guidance(in: line) else { return }
-    observer.sightings.append(.progress(secrets.sanitized(name), score: score))
+    guard recordsObservations, let (name, score) = ProgramAssertion.guidance(in: line) else { return }
+    observer.observations.append(.progress(secrets.sanitized(name), score: score))
   }
 
-  /// Writes a remark of the host, which no verdict quotes as the output of a program.
+  /// Logs a simulator note, which verdicts never quote as program output.
   func note(_ text: String) { effects.append(.output("(\(secrets.sanitized(text)))", isHighlighted: true)) }
 
   func log(_ line: String, isHighlighted: Bool = false) throws {
@@ -115,22 +117,23 @@ extension MachineHost {
     effects.append(.output(line, isHighlighted: isHighlighted))
     recentOutput.append(line, at: clock)
     let second = clock.nanoseconds / 1_000_000_000
-    if second != flood.second { flood = (second, 0) }
-    flood.lines += 1 + line.utf8.count / 500
-    guard flood.lines > Self.mostLines else { return }
+    if second != outputRate.second { outputRate = (second, 0) }
+    outputRate.lines += 1 + line.utf8.count / 500
+    guard outputRate.lines > Self.maxLinesPerSecond else { return }
     throw ProcessFailure(
-      limit: "the amount of output", "wrote more than \(Self.mostLines) lines, or 100 MB, in one virtual second")
+      limit: "the amount of output", "wrote more than \(Self.maxLinesPerSecond) lines, or 100 MB, in one virtual second")
   }
 
-  // MARK: The end of a process
+  // MARK: Process exit
 
-  /// A program that cannot write, or whose files are damaged, is right to exit or to abort, but not to crash in another way.
-  var hasDiskError: Bool { isDamaged || diskErrorAt.map { clock - $0 <= Self.timeToExit } ?? false }
+  /// Whether a disk operation failed recently or files are damaged. The program may then exit or abort, but must
+  /// not crash in any other way.
+  var hasDiskError: Bool { isDamaged || diskErrorAt.map { clock - $0 <= Self.diskErrorGracePeriod } ?? false }
 
-  /// Throws if a process of the program has crashed, or has reported a defect in these lines, and was not allowed to.
+  /// Throws if one of the program's processes crashed or reported a crash in `lines`, unless the crash is allowed.
   ///
-  /// - Returns: whether an allowed crash has ended the program.
-  func judgeCrashes(of process: any HostedProcess, _ lines: [String], allowed: [TextPattern]) throws -> Bool {
+  /// - Returns: whether an allowed crash terminated the program.
+  func checkCrashes(of process: any HostedProcess, _ lines: [String], allowed: [TextPattern]) throws -> Bool {
     let crashes = lines.compactMap(ProcessCrash.init(reportedIn:)) + process.takeCrashes()
     for crash in crashes {
       let isAllowed = crash.isAllowed(by: allowed) || crash.isAbort && hasDiskError
@@ -142,9 +145,9 @@ extension MachineHost {
     return crashes.contains(where: \.endsProgram)
   }
 
-  /// Ends the incarnation after the end of its program.
+  /// Ends the incarnation after its program exits, by throwing `AllowedExit` or a `ProcessFailure`.
   ///
-  /// - Parameter subject: words before the description of the end.
+  /// - Parameter subject: a prefix for the description of the exit.
   func exit(
     after end: ProcessEnd, of process: any HostedProcess, isAllowed: Bool, isWorkDone: Bool = false,
     subject: String = ""
@@ -153,15 +156,15 @@ extension MachineHost {
       throw failure(after: end, of: process, subject: subject)
     }
     let detail = isWorkDone ? "\(end)" : failure(after: end, of: process, subject: subject).detail
-    statements.exit = (isWorkDone ? .workDone : hasDiskError ? .diskError : .failure, detail)
+    stepObservations.exit = (isWorkDone ? .workDone : hasDiskError ? .diskError : .failure, detail)
     try log("(the process \(end))", isHighlighted: true)
     throw AllowedExit()
   }
 
-  /// Describes the end of a process that should not have ended, with what may have caused it.
+  /// Creates the failure for an unexpected process exit, including possible causes.
   func failure(after end: ProcessEnd, of process: any HostedProcess, subject: String = "") -> ProcessFailure {
-    var remarks = end == .exited(0) ? ["A server has to stay in the foreground"] : []
-    if let refusal = network.refusal { remarks.append("It had tried to \(refusal)") }
+    var remarks = end == .exited(0) ? ["A server must stay in the foreground"] : []
+    if let refusal = network.failedAttempt { remarks.append("It had tried to \(refusal)") }
     return recentOutput.failure(
       after: end, and: dispensableCalls.suspect(in: process), subject: subject, remarks: remarks,
       isIsolated: image != nil && image?.container == nil, at: clock)

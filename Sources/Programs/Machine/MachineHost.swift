@@ -8,17 +8,18 @@ import FaultlineSystem
 import FaultlineTelemetry
 import FaultlineWorld
 
-/// A host in all of its incarnations: the machine with its disk and its sockets. The simulation uses it from one thread.
+/// A simulated host with its disk and sockets, which persists across incarnations. Only the simulation thread
+/// accesses it.
 ///
-/// A crash ends the processes, and keeps what they have written. Only a loss of power can undo what they have not synced.
+/// A crash terminates the processes but preserves their writes. Only a power loss can discard unsynced data.
 final class MachineHost: @unchecked Sendable {
   enum Kind {
     /// A machine with its own files, user and network. The files depend on the program.
     case isolated((ServerSettings.Program) throws -> MachineImage)
-    /// Processes that share the files and the network of the real machine.
-    case shared(RunDirectory)
-    case realTime(RunDirectory, RealTimeMachine.Start)
-    /// The role is simulated, and starts no process.
+    /// Processes that share the file system and network of the physical host.
+    case shared(ScratchDirectory)
+    case realTime(ScratchDirectory, RealTimeMachine.Start)
+    /// A host whose role is fully simulated and starts no process.
     case simulated
   }
 
@@ -30,90 +31,93 @@ final class MachineHost: @unchecked Sendable {
   let kind: Kind
   private(set) var image: MachineImage?
   let limits: MachineLimits
-  // These have to be set before the first start.
+  // The following properties must be set before the first start.
   var secrets = Secrets()
   var logsCalls = false
   var capturesPackets = false
-  var listsSightings = false
+  var recordsObservations = false
   var observer = MachineObserver()
-  var places = WatchedPlaces()
-  var life = ClusterLife()
+  var places = WatchedTriggers()
+  var lifecycle = ClusterLifecycle()
   var ledger = ServiceLedger()
-  /// As in `Scenario`.
+  /// The data losses that a power loss may cause. See `Scenario.allowedLosses`.
   var allowedLosses: Set<String>?
-  /// Where the disk is copied at each crash; nil if it is not.
+  /// The directory that receives a copy of the disk at each crash, or nil to make no copies.
   var crashDirectory: String?
-  /// The stacks of the processes that have crashed since then.
+  /// The stack traces of the processes that crashed since `crashDirectory` was set.
   var crashStacks = ""
-  /// An empty model of the disk; nil if no fault needs one.
+  /// An empty file system model for the disk, or nil if no fault needs one.
   var fileSystem: FileSystem?
 
   let placeholders: [String: String]
-  /// They are nil until the first start, so that the thread which runs the simulation creates them.
+  /// The machine that runs the processes. It is nil until the first start, so that the simulation thread creates
+  /// it.
   private(set) var machine: (any HostedMachine)?
   private(set) var virtual: VirtualMachine?
   var disk: HostedDisk? { observer.disk }
-  /// nil while the host's process is down.
+  /// The role of the current incarnation, or nil while the host is down.
   private(set) var role: (any HostRole)?
-  /// What runs beside the role in this incarnation.
+  /// The background tasks of the current incarnation.
   var tasks: [any HostTask] = []
-  /// The settings of the last role, with which tasks run their commands.
+  /// The settings of the most recent role, which tasks use to run their commands.
   private(set) var program = ServerSettings.Program()
-  /// Whether it starts only for a command of the user, and without its role.
-  var isVisited = false
-  /// When it first started, on its own clock.
+  /// Whether the host starts without its role, only to run a command attached by the user.
+  var isInspectionOnly = false
+  /// The time of the host's first start, on its own clock.
   private(set) var firstStart: Instant?
   private(set) var hasPower = true
   private(set) var faults = HostState()
-  /// What has last gone wrong with a command of a task.
+  /// The most recent error from a task's command.
   var lastError: String?
   /// The number of commands that tasks have started.
   var jobs: UInt64 = 0
-  /// What is done to the files at the next start.
+  /// The damage to apply to the files at the next start.
   var damages: [(damage: Damage, seed: UInt64, fault: Int)] = []
   private(set) var isDamaged = false
-  /// Whether the disk has the files and the result of the setup command.
+  /// Whether the disk contains the scenario's files and the result of the setup command.
   var isSetUp = false { didSet { if isSetUp { hasEverBeenSetUp = true } } }
   private(set) var hasEverBeenSetUp = false
-  /// Whether its command has ever listened or been healthy, whether it has done its work, and whether it has said that a test template
-  /// can begin.
+  /// Whether the host's command has ever listened on a port or passed a health check.
   var hasServed = false
+  /// Whether the host's command completed its work.
   var hasFinished = false
+  /// Whether the host's command reported that a test template can start.
   var hasAnnouncedSetup = false
   private(set) var hasLostPower = false
   /// The `files` of the scenario as they were last written to the disk.
   var writtenFiles: [String: String] = [:]
-  /// When a write or a sync has last failed in this incarnation.
+  /// The time of the last failed write or sync in this incarnation.
   private(set) var diskErrorAt: Instant?
   /// The seed of this incarnation.
   private(set) var seed: UInt64 = 0
-  /// When the machine has to run next.
+  /// The time at which the machine must run next.
   var runAt = Instant.never
   private var timerAt = Instant.never
-  /// What a client sends in its next step, and how long its processes wait before their next turn.
+  /// The probe that a client sends in its next step.
   var probe: Probe?
+  /// The delay before a client's processes are scheduled again.
   var pause: Nanoseconds?
   private var pausedUntil = Instant.zero
-  /// When its server last started, on the simulation's clock.
+  /// The time of the server's last start, on the simulation clock.
   var startedAt = Instant.zero
-  /// Whether it accepted connections when an incarnation ended.
+  /// Whether the host was accepting connections at the end of any earlier incarnation.
   private(set) var hasListened = false
   var recentOutput = RecentOutput()
   var dispensableCalls = DispensableCalls()
-  var flood = (second: Int64(0), lines: 0)
+  var outputRate = (second: Int64(0), lines: 0)
   var operations: UInt64 = 0
-  /// Those of the current step.
+  /// The effects produced in the current step.
   var effects = Effects<MachineProgram>()
 
-  // What the checker reads after each step.
+  // The checker reads the following properties after each step.
   private(set) var failure: ProcessFailure?
-  var statements = Statements()
+  var stepObservations = StepObservations()
   private(set) var startedFiles: [String] = []
   private(set) var approximations: [(process: String, sentence: String)] = []
-  /// Why a repetition of the run may differ; nil if it cannot.
-  private(set) var doubt: String?
+  /// The reason why the run may not be reproducible, or nil if it is deterministic.
+  private(set) var nondeterminism: String?
 
-  /// - Parameter reachesOthers: whether its sockets can reach the other hosts.
+  /// Creates a host. Its sockets can reach the other hosts only if `reachesOthers` is true.
   init(_ index: Int, of cluster: MachineCluster, _ kind: Kind, limits: MachineLimits, reachesOthers: Bool) {
     self.limits = limits
     self.index = index
@@ -126,9 +130,9 @@ final class MachineHost: @unchecked Sendable {
 
   var name: String { cluster.names[index] }
   var clock: Instant { network.stack.clock }
-  /// The reading of its wall clock in this step.
+  /// The host's wall clock time in the current step.
   private(set) var wall = Instant.zero
-  var service: Service { role?.service(on: self) ?? .stopped }
+  var service: ServerPhase { role?.service(on: self) ?? .stopped }
   private var deadline: Instant { tasks.reduce(role?.deadline ?? .never) { min($0, $1.deadline) } }
 
   // MARK: Incarnations
@@ -138,16 +142,16 @@ final class MachineHost: @unchecked Sendable {
     case .isolated(let makeImage):
       let old = (image: self.image, disk: disk, machine: machine)
       var image = try makeImage(program)
-      let volumes = try life.volumes.attach(to: &image, model: fileSystem)
+      let volumes = try lifecycle.volumes.attach(to: &image, model: fileSystem)
       let isolated = try VirtualMachine(
-        image, network, limits: limits, observer, logsCalls: logsCalls, volumeStore: life.volumes.store)
+        image, network, limits: limits, observer, logsCalls: logsCalls, volumeStore: lifecycle.volumes.store)
       machine = isolated
       observer.disk = HostedDisk(image.disk(in: isolated.root), model: fileSystem)
       disk?.shared = volumes
       self.image = image
       if let image = old.image, let files = old.disk {
         withExtendedLifetime(old.machine) { disk?.adopt(files, of: image) }
-      } else if image.container != nil, index >= cluster.nodes || isVisited {
+      } else if image.container != nil, index >= cluster.nodes || isInspectionOnly {
         disk?.wipe()
       }
       if let digest = image.container?.image?.digest { try log("(the image is sha256:\(digest))") }
@@ -163,23 +167,26 @@ final class MachineHost: @unchecked Sendable {
   }
 
   private func start(_ recovered: Recovered<DirectoryRecord>) throws {
-    precondition(role == nil, "an incarnation ends before the next one starts")
+    precondition(role == nil, "an incarnation must end before the next one starts")
     update(to: faults)
     if recovered.isNewDisk { disk?.wipe() }
     if !hasPower || recovered.isNewDisk, let image, let root = virtual?.root {
       image.emptyTemporaryDirectories(in: root)
     }
-    if recovered.isNewDisk { (isSetUp, isDamaged) = (false, false) }
+    if recovered.isNewDisk {
+      isSetUp = false
+      isDamaged = false
+    }
     hasPower = true
     diskErrorAt = nil
     lastError = nil
     jobs = 0
     recentOutput = RecentOutput()
-    network.refusal = nil
+    network.failedAttempt = nil
     for (damage, seed, fault) in exchange(&damages, with: []) {
       for number in 0..<UInt64(damage.records) {
         var sentence = disk?.damage(damage, seed: seed &+ number)
-        for volume in disk?.shared ?? [] where sentence == nil && !life.isInUse(volume) {
+        for volume in disk?.shared ?? [] where sentence == nil && !lifecycle.isInUse(volume) {
           sentence = volume.disk.damage(damage, seed: seed &+ number)
         }
         guard let sentence else { break }
@@ -190,13 +197,13 @@ final class MachineHost: @unchecked Sendable {
     }
   }
 
-  /// Returns whether the processes have to run because of the change.
+  /// Applies a new fault state. Returns whether the change requires the processes to run.
   @discardableResult
   func update(to state: HostState) -> Bool {
     let releases = faults.holdsThreads && !state.holdsThreads
     let stopsOrStarts = faults.stop != state.stop
     faults = state
-    life.setAbsence(of: index, to: state.isAbsent)
+    lifecycle.setAbsence(of: index, to: state.isAbsent)
     if state.isAbsent { hasPower = false }
     virtual?.setDisk(isFull: state.disk.isFull)
     disk?.isFull = state.disk.isFull
@@ -207,14 +214,14 @@ final class MachineHost: @unchecked Sendable {
 
   func holdThread() -> Bool { role != nil && virtual?.holdThread() == true }
 
-  /// The processes have ended before. Returns a sentence for each loss.
+  /// Applies a power loss to the disk after the processes have terminated. Returns a description of each data loss.
   func losePower(keeping survival: Survival, at time: Instant) -> [String] {
     _ = end(losesPower: true)
     hasLostPower = true
     disk?.clock = time
     defer { copyDisk(as: "disk-after-crash") }
     guard let disk else { return [] }
-    return disk.shared.flatMap { $0.losePower(keeping: survival, isInUse: life.isInUse($0), mayLose: mayLose) }
+    return disk.shared.flatMap { $0.losePower(keeping: survival, isInUse: lifecycle.isInUse($0), mayLose: mayLose) }
       + disk.losePower(keeping: survival, mayLose: mayLose)
   }
 
@@ -238,7 +245,7 @@ final class MachineHost: @unchecked Sendable {
   }
 
   private func copyDisk(as name: String) {
-    // The dump at the end writes to the same directory, and reports the error.
+    // Ignore errors: the final dump writes to the same directory and reports them.
     if let crashDirectory { try? disk?.directory.copy(to: "\(crashDirectory)/\(name)") }
   }
 
@@ -268,22 +275,22 @@ final class MachineHost: @unchecked Sendable {
     defer { swap(&effects, &buffer) }
     failure = nil
     network.stack.clock = context.monotonic
-    wall = context.shownWall
+    wall = context.wallReading
     disk?.clock = clock
     do {
       try take(input, makeRole, &context)
-      // Packets that arrive at the same moment share one turn of the processes, as they would share an interrupt.
+      // Packets that arrive at the same instant wake the processes only once, as with interrupt coalescing.
       if case .message(.packet, _) = input, virtual?.wakeSockets() == true || runAt <= clock {
         runAt = clock
       } else {
         try run(&context)
       }
-      // An action has stopped the server, and now lets it start, perhaps as another variant.
+      // An action stopped the server and now allows it to restart, possibly as another variant.
       if service == .stopped, faults.stop == nil {
         role = try prepare(makeRole())
         try run(&context)
       }
-      life.follow(self)
+      lifecycle.advanceStartup(self)
       setTimer()
     } catch {
       if !(error is AllowedExit) {
@@ -308,8 +315,8 @@ final class MachineHost: @unchecked Sendable {
       role = new
       if image != nil { tasks.append(NameServer()) }
       tasks +=
-        isVisited
-        ? [] : program.listeners(isClient: index >= cluster.nodes) + (life.template?.tasks(on: self) ?? [])
+        isInspectionOnly
+        ? [] : program.listeners(isClient: index >= cluster.nodes) + (lifecycle.template?.tasks(on: self) ?? [])
     case .message(.packet(let message), _): network.stack.receive(message.packet)
     case .message(.line(let line), let sender): role?.receive(line, from: sender, on: self, &context)
     case .undelivered(.packet(let message), _): network.stack.reset(connectionOf: message.packet)
@@ -317,22 +324,22 @@ final class MachineHost: @unchecked Sendable {
     case .timerFired: runAt = clock
     case .writeCompleted(let token), .writeFailed(let token): finish(token)
     case .request(let request, let operation): try send(operation, request)
-    case .admin(let command): (command as? Order).map(carryOut)
+    case .admin(let command): (command as? ActionCommand).map(perform)
     case .undelivered(.line, _), .connectionClosed, .workDone, .resources: break
     }
   }
 
-  /// Makes the machine for a role, unless the host has one with the same image. Returns the role that runs.
+  /// Creates the machine for a role, unless the host already has one with the same image. Returns the role to run.
   private func prepare(_ new: any HostRole) throws -> any HostRole {
     let old = program.container
     program = new.program ?? program
     if machine == nil || program.container != old {
-      // The commands of a task run on the old machine.
+      // End the tasks, because their commands run on the old machine.
       for task in tasks where machine != nil { task.end(on: self) }
-      do { try makeMachine() } catch { throw ProcessFailure(limit: "the real machine", "cannot start: \(error)") }
+      do { try makeMachine() } catch { throw ProcessFailure(limit: "the host", "cannot start: \(error)") }
       update(to: faults)
     }
-    return isVisited ? IdleRole() : new
+    return isInspectionOnly ? IdleRole() : new
   }
 
   private func finish(_ token: WriteToken) {
@@ -352,15 +359,15 @@ final class MachineHost: @unchecked Sendable {
     if deadline <= clock { try advance() }
     guard let machine else { return runAt = .never }
     if virtual?.wakeSockets() == true { runAt = clock }
-    // The processes run before packets are sent, so that their answers carry the acknowledgments.
+    // Run the processes before sending packets, so that acknowledgments are piggybacked on responses.
     var isHalted = false
     repeat {
       runAt = max(runAt, pausedUntil)
       if runAt <= clock {
-        let turn = machine.run(monotonic: clock.nanoseconds, wall: context.shownWall.nanoseconds)
+        let turn = machine.run(monotonic: clock.nanoseconds, wall: context.wallReading.nanoseconds)
         runAt = turn.next.map(Instant.init(nanoseconds:)) ?? .never
-        doubt = turn.doubt
-        // The simulation notes that the clock was read.
+        nondeterminism = turn.nondeterminism
+        // Accessing `wall` makes the simulation record the clock read.
         if turn.readsWall { _ = context.wall }
         if exchange(&observer.hasFailedCall, with: false) || turn.lacksSpace { diskErrorAt = clock }
         isHalted = turn.isHalted

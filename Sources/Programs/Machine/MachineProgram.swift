@@ -9,8 +9,8 @@ import FaultlineTelemetry
 import FaultlineWorkloads
 import FaultlineWorld
 
-/// Unmodified programs on hosts of their own. Each host has a role: a server or one of its clients, which talk over TCP and
-/// UDP, or a node, a client or a service of Maelstrom's protocol.
+/// Runs unmodified programs, each on its own simulated host. A host's role is either a server or client that uses
+/// TCP and UDP, or a Maelstrom node, client or service.
 package struct MachineProgram: Program {
   package typealias Message = MachineMessage
   package typealias Record = DirectoryRecord
@@ -18,9 +18,9 @@ package struct MachineProgram: Program {
 
   package static let tags = [Tag("leader", bit: 0), Tag("follower", bit: 1)]
 
-  /// Has all state, because real processes cannot be copied.
+  /// The host, which holds all state by reference because real processes cannot be copied.
   let host: MachineHost
-  /// Makes what runs on the host in each incarnation.
+  /// Creates the host's role for each incarnation.
   let role: @Sendable () -> any HostRole
 
   package mutating func step(_ input: Input<Self>, context: inout StepContext, effects: inout Effects<Self>) {
@@ -32,9 +32,11 @@ package struct MachineProgram: Program {
 }
 
 extension Scenario {
+  /// Builds the simulation plan for running real programs on `hosts`.
+  ///
   /// - Parameters:
-  ///   - routes: the ways in which clients reach the servers, all of which are verified at the end.
-  ///   - role: makes what runs on the host with this index in one incarnation, with a variant or without.
+  ///   - routes: the client-server pairs to verify at the end of the run.
+  ///   - role: creates the role for one incarnation from a host index and an optional variant.
   func plan<Variant: Sendable>(
     seed: UInt64, hosts: [MachineHost], variants: [Variant], _ requests: Arrivals<Generator>?,
     routes: [Route], _ telemetry: TelemetryPlan,
@@ -43,10 +45,10 @@ extension Scenario {
     func programs(_ variant: Variant?) -> [MachineProgram] {
       hosts.map { host in MachineProgram(host: host) { role(host.index, variant) } }
     }
-    let places = WatchedPlaces(planned: faults.compactMap(\.place))
+    let places = WatchedTriggers(planned: faults.compactMap(\.trigger))
     let listsPoints = telemetry.crashStates != nil
     let changesFiles = faults.flatMap(\.actions).contains { $0.fault is PowerLoss || $0.fault is Damage }
-    let needsModel = listsPoints || changesFiles || faults.contains { $0.place?.needsUnsynced == true }
+    let needsModel = listsPoints || changesFiles || faults.contains { $0.trigger?.needsUnsynced == true }
     let probes = telemetry.knownBehaviors.map(FunctionProbes.init)
     let ledger = ServiceLedger(workload?.operations.base)
     if searchBudget != nil, requests?.source.workload.functions.contains(.get) == true {
@@ -58,9 +60,9 @@ extension Scenario {
       host.logsCalls = telemetry.logsCalls
       host.places = places
       host.observer = MachineObserver(of: NodeID(UInt32(host.index)), places)
-      host.observer.awaitsCluster = !host.life.isReady
+      host.observer.awaitsCluster = !host.lifecycle.isReady
       host.capturesPackets = telemetry.capturesPackets
-      host.listsSightings = probes != nil
+      host.recordsObservations = probes != nil
       if host.index < cluster.nodes.count {
         host.observer.crashStates = telemetry.crashStates
         host.observer.probes = probes
@@ -75,8 +77,8 @@ extension Scenario {
     }
     plan.system = MachineSystem(hosts, RunPhases(self, hosts: hosts, verifier: verifier))
     if plan.clockStart == .zero {
-      // Programs seed their random numbers with the time. All clocks move together, so that there is no skew, and only by minutes,
-      // so that nothing from a reused setup has expired.
+      // Vary the start time, because programs seed their random generators from it. All clocks shift together to
+      // avoid skew, and only by minutes, so that nothing in a cached setup expires.
       let startSeconds: UInt64 = 300
       plan.clockStart = .seconds(Int64((seed &- 1) % startSeconds))
     }
@@ -84,18 +86,19 @@ extension Scenario {
   }
 }
 
-/// Stands for what a real process syncs on the simulated disk, which decides how long that takes and whether it fails.
+/// A placeholder record for the data that a real process syncs. The simulated disk determines the sync's latency
+/// and whether it fails.
 package struct DirectoryRecord: StoredRecord {
   package var storedSize: Int { 16 }
   package func fold(into digest: inout Digest) {}
 }
 
-/// What one host sends to another.
+/// A message between hosts: a network packet or a Maelstrom JSON line.
 package enum MachineMessage: WireMessage {
   case packet(PacketMessage)
   case line(LineMessage)
 
-  /// A run has only one of the two, and names the kinds of lines itself.
+  /// The packet kind names. A run uses either packets or lines, and a Maelstrom run supplies its own names.
   package static let kinds = PacketMessage.kinds
 
   package var kind: UInt8 { content.kind }
@@ -118,7 +121,8 @@ package enum MachineMessage: WireMessage {
   }
 }
 
-/// The hosts of a run, as the simulation sees them while their processes are down. It uses them from one thread.
+/// The simulation's interface to the hosts of a run, available even while their processes are down. Only the
+/// simulation thread accesses it.
 final class MachineSystem: OperatingSystem, @unchecked Sendable {
   let hosts: [MachineHost]
   let phases: RunPhases
@@ -137,8 +141,8 @@ final class MachineSystem: OperatingSystem, @unchecked Sendable {
     return message.packet.refusal.map { .packet(PacketMessage(packet: $0)) }
   }
 
-  func service(of process: Int) -> Service { hosts[process].service }
-  func lastError(of process: Int) -> String? { hosts[process].obstacle }
+  func service(of process: Int) -> ServerPhase { hosts[process].service }
+  func lastError(of process: Int) -> String? { hosts[process].notReadyReason }
 
   func reseed(_ seed: UInt64) {
     for host in hosts { host.virtual?.reseed(avalanche(avalanche(seed) &+ UInt64(host.index) &+ 1)) }
@@ -146,7 +150,7 @@ final class MachineSystem: OperatingSystem, @unchecked Sendable {
 
   func takeCalls(of process: Int) -> [String] { hosts[process].takeCalls() }
   func update(_ process: Int, to state: HostState) -> Bool { hosts[process].update(to: state) }
-  func takeNews(of process: Int) -> [SystemNews] { exchange(&hosts[process].observer.news, with: []) }
+  func takeNotifications(of process: Int) -> [SystemNotification] { exchange(&hosts[process].observer.news, with: []) }
 
   func endSync(_ token: WriteToken, of process: Int, _ outcome: SyncOutcome) {
     hosts[process].disk?.end(token, outcome)
@@ -160,60 +164,60 @@ final class MachineSystem: OperatingSystem, @unchecked Sendable {
     hosts[process].damages.append((damage, seed, fault))
   }
 
-  func watch(_ place: FaultPlace, for occurrence: UInt32) { hosts[0].places.watch(place, for: occurrence) }
+  func watch(_ trigger: FaultTrigger, for occurrence: UInt32) { hosts[0].places.watch(trigger, for: occurrence) }
   func unwatch(_ occurrence: UInt32) { hosts[0].places.unwatch(occurrence) }
   func holdThread(of process: Int) -> Bool { hosts[process].holdThread() }
 }
 
-extension FaultPlace {
-  /// Rejects a place that the programs with these commands cannot have.
+extension FaultTrigger {
+  /// Rejects a trigger that can never fire in the programs that `commands` start.
   func check(_ field: Field, commands: [[String]]) throws(ScenarioError) {
     if let line = field.inner("line") { _ = try Format<TextPattern>.pattern.read(line) }
-    // The machine code of such a program has functions too, but none with a dot in its name.
+    // A language runtime has native functions too, but their names contain no dots.
     guard case .function(let name) = event, name.contains(".") else { return }
     let words = commands.joined().flatMap { $0.split { $0.isWhitespace || $0 == "/" } }
     let runtimes: [Substring] = ["java", "python", "python3", "node", "ruby", "perl", "erl", "dotnet"]
     guard let runtime = words.first(where: runtimes.contains) else { return }
     throw (field.inner("function") ?? field).error(
-      "the functions of a program that \(runtime) runs are no machine code, and cannot be places; "
-        + "expected a system call or a line of its output")
+      "functions run by \(runtime) are not native code and cannot be triggers; "
+        + "expected a system call or an output line")
   }
 }
 
-/// The names and addresses of the hosts of a run. Nodes have the addresses from 10.0.0.1 on, and clients from 10.1.0.1 on.
+/// The names and addresses of a run's hosts. Node addresses start at 10.0.0.1, and client addresses at 10.1.0.1.
 struct MachineCluster: Sendable {
   private static let firstNode = 0x0A00_0001
   private static let firstClient = 0x0A01_0001
 
-  /// The nodes, and then the clients.
+  /// The node names, followed by the client names.
   let names: [String]
   let nodes: Int
   private var addresses: [UInt32] = []
 
-  /// - Parameter fixed: the addresses that the scenario has chosen, by host.
+  /// Assigns an address to each host. `fixed` holds the addresses set by the scenario, keyed by host index.
   init(names: [String], nodes: Int, fixed: [Int: UInt32] = [:]) {
     self.names = names
     self.nodes = nodes
     for host in names.indices {
-      var usual = UInt32(host < nodes ? Self.firstNode + host : Self.firstClient + host - nodes)
-      while fixed.values.contains(usual) { usual += 256 }
-      addresses.append(fixed[host] ?? usual)
+      var defaultAddress = UInt32(host < nodes ? Self.firstNode + host : Self.firstClient + host - nodes)
+      while fixed.values.contains(defaultAddress) { defaultAddress += 256 }
+      addresses.append(fixed[host] ?? defaultAddress)
     }
   }
 
   func ip(of host: Int) -> UInt32 { addresses[host] }
   func host(at ip: UInt32) -> Int? { addresses.firstIndex(of: ip) }
 
-  /// `n2:6379`
+  /// Formats an address as host name and port, such as `n2:6379`.
   func name(of address: SocketAddress) -> String {
     "\(host(at: address.ip).map { names[$0] } ?? "localhost"):\(address.port)"
   }
 
-  /// The text of a list in the commands of a host. It has the nodes that are there.
+  /// Expands a node list placeholder in a host's commands, omitting absent nodes.
   func list(_ list: NodeList, for host: Int, _ absent: Set<Int>) -> String {
     // A client has no role, and all nodes are its peers.
-    let isAll = list.group == "nodes" || host >= nodes && NodeList.words.contains(list.group)
-    let role = NodeList.words.contains(list.group) ? Hosts.role(of: names[host]) : list.group
+    let isAll = list.group == "nodes" || host >= nodes && NodeList.builtInGroups.contains(list.group)
+    let role = NodeList.builtInGroups.contains(list.group) ? Hosts.role(of: names[host]) : list.group
     let members = (0..<nodes).filter {
       !absent.contains($0) && (isAll || Hosts.role(of: names[$0]) == role) && (list.group != "others" || $0 != host)
     }
@@ -223,7 +227,7 @@ struct MachineCluster: Sendable {
     }.joined(separator: list.separator)
   }
 
-  /// The values of the placeholders in the commands of a host.
+  /// Returns the placeholder values for a host's commands.
   func placeholders(of host: Int) -> [String: String] {
     var values = [
       "name": names[host], "ip": SocketAddress.text(ip(of: host)),

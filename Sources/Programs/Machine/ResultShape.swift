@@ -2,7 +2,8 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineWorkloads
 
-/// The JSON type of an operation's result. Checkers read another type as an empty result, so clients reject it first.
+/// The expected JSON type of an operation's result. Clients reject other types, which checkers would treat as an
+/// empty result.
 enum ResultShape: String {
   case any = "any value"
   case number = "a number"

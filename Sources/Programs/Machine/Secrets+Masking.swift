@@ -2,10 +2,10 @@ import FaultlineNode
 import FaultlineSystem
 
 extension Secrets {
-  /// For text of a program that becomes part of a verdict.
+  /// Masks secrets in program output and reduces it to one line for use in a verdict.
   func sanitized(_ text: String) -> String { masked(text).singleLine }
 
-  /// The value stays as it is, because checkers compare it.
+  /// Masks secrets in an outcome's error message. The value is left unchanged, because checkers compare it.
   func masked(_ outcome: Outcome) -> Outcome {
     guard let error = outcome.error, !outcome.isMismatch, sanitized(error) != error else { return outcome }
     var result = Outcome(outcome.kind, value: outcome.value, error: sanitized(error))
@@ -14,7 +14,8 @@ extension Secrets {
     return result
   }
 
-  /// Masks the free text in OTLP spans. Identifiers and timestamps are strings too, and stay as they are.
+  /// Masks secrets in the free text of OTLP spans. Identifiers and timestamps are left unchanged, although they are
+  /// also strings.
   func masked(spans: Value, key: String = "") -> Value {
     guard sources != Sources() else { return spans }
     switch spans {

@@ -2,30 +2,31 @@ import FaultlineControlLoop
 import FaultlineNode
 import FaultlinePrimitives
 
-/// What the owner of a key needs to serve a request, besides its processor.
+/// Settings for the services that a key's owner depends on to serve a request: upstream nodes, a name service and
+/// the disk.
 public struct DependencySettings: Hashable, Sendable {
-  /// The nodes of which one is asked for the data of a key; empty if no data is needed.
+  /// The upstream nodes from which a key's data can be fetched; empty if requests need no data.
   package var upstream: [NodeID] = []
-  /// The node at which the addresses of the upstream nodes are looked up, and how long they are then valid.
+  /// The node that resolves the addresses of upstream nodes, and the TTL of a lookup result.
   package var nameService: NodeID?
   package var timeToLive = Nanoseconds.seconds(10)
-  /// The most bytes of fetched data that a node keeps, and the size of one key's data.
+  /// The capacity of a node's cache of fetched data, and the size of one entry, in bytes.
   package var cache: UInt64 = 0
   package var entry: UInt64 = 1 << 16
-  /// Whether a request is answered only once a record of it is durable.
+  /// Whether a request must be durably logged before the response is sent.
   package var logs = false
-  /// How long a node waits for any of these.
+  /// The timeout for each call to a dependency.
   package var timeout = Nanoseconds.milliseconds(250)
 
   package init() {}
 }
 
-/// A message between the owner of a key and a node that it depends on, or about a request that has lacked one.
+/// A call from a key's owner to a dependency, its result, or the response to a request whose dependency failed.
 public enum DependencyMessage: Hashable, Sendable {
   case call(UInt64), result(UInt64)
   case failed(RequestID), degraded(RequestID)
 
-  var words: (kind: UInt8, number: UInt64) {
+  var wireFields: (kind: UInt8, number: UInt64) {
     switch self {
     case .call(let number): (0, number)
     case .result(let number): (1, number)
@@ -35,12 +36,13 @@ public enum DependencyMessage: Hashable, Sendable {
   }
 }
 
-/// One node's calls to its dependencies, and the remedies that it has applied to them.
+/// One node's calls to its dependencies, and the remediations that it has applied to them.
 package struct Dependencies: Sendable {
-  /// An upstream node, the name service or the node's own disk, as the series in which its failures are counted.
+  /// A dependency (an upstream node, the name service or the local disk), identified by the series that tracks its
+  /// failure rate.
   typealias Target = Series
 
-  /// A request on its way through the owner.
+  /// A request that the key's owner is processing.
   struct Job: Hashable, Sendable {
     let request: RequestID
     var operation = MeshOperation(key: 0)
@@ -51,27 +53,28 @@ package struct Dependencies: Sendable {
     let number: UInt64
     let target: Target
     let due: Instant
-    /// nil if the call only measures the target.
+    /// The request that waits for the call; nil if the call is only a health check.
     let job: Job?
   }
 
   struct Health: Sendable {
     let target: Target
-    /// Of the calls that have ended since the last cycle.
+    /// The number of finished calls and of failed calls since the last cycle.
     var ended: Int64 = 0, failed: Int64 = 0
-    /// The weight of an upstream node is 1, or 0 while it is avoided.
+    /// Whether `reweight` has set this upstream node's load-balancing weight to 0.
     var isAvoided = false
-    /// Whether requests go on without it if it fails.
+    /// Whether requests continue in degraded mode if this dependency fails.
     var isSkipped = false
-    var failuresInRow = 0
+    var consecutiveFailures = 0
 
-    /// Whether requests do not even wait for it, as with an open circuit breaker. One call that succeeds ends this.
-    var isGivenUp: Bool { isSkipped && failuresInRow >= 3 }
+    /// Whether the circuit breaker is open, so that requests do not wait for this dependency at all. One successful
+    /// call closes it.
+    var isCircuitOpen: Bool { isSkipped && consecutiveFailures >= 3 }
   }
 
   let settings: DependencySettings
   var health: ContiguousArray<Health>
-  /// In the order in which they began and will time out.
+  /// The calls in flight, ordered by start time and therefore by deadline.
   var calls: ContiguousArray<Call> = []
   var nextCall: UInt64 = 0
   var addressesExpire = Instant(nanoseconds: .min)
@@ -80,7 +83,7 @@ package struct Dependencies: Sendable {
   /// The sync in flight, and the number of the first call that it does not cover.
   var sync: (token: WriteToken, before: UInt64)?
   var fetches = 0
-  /// The requests in progress that go on without their data or their record.
+  /// The in-progress requests that skipped their data fetch or log write and will get a degraded response.
   var degrading: Set<RequestID> = []
 
   init(id: NodeID, settings: DependencySettings) {
@@ -94,7 +97,8 @@ package struct Dependencies: Sendable {
 
   var cacheBytes: UInt64 { UInt64(cached.count) * settings.entry }
 
-  /// The upstream node for the next call, in turn among the best ones; nil if there are no upstream nodes.
+  /// The upstream node for the next call, chosen round-robin among the healthiest; nil if there are no upstream
+  /// nodes.
   var nextUpstream: Health? {
     func rank(_ health: Health) -> Int { (health.isSkipped ? 1 : 0) + (health.isAvoided ? 2 : 0) }
     let all = health.filter { $0.target.metric == .upstream }
@@ -105,6 +109,6 @@ package struct Dependencies: Sendable {
   func health(of metric: Metric) -> Health? { health.first { $0.target.metric == metric } }
 
   mutating func change(_ target: Target, _ change: (inout Health) -> Void) {
-    if let place = health.firstIndex(where: { $0.target == target }) { change(&health[place]) }
+    if let index = health.firstIndex(where: { $0.target == target }) { change(&health[index]) }
   }
 }

@@ -3,68 +3,71 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// The state that a node needs to repair its own faults and those of others: its control loop, its part in the council,
-/// its lessons, and the actions in progress.
+/// A node's self-healing state: its control loop, its coordinator group replica, the shared experience, and the
+/// actions in progress.
 package struct Healing: Sendable {
   let settings: HealingSettings
-  /// Unused if the node has an agent.
+  /// The node's own control loop. Unused if `agent` is set.
   package internal(set) var loop: StandardLoop
-  /// Both are nil unless the arrangement has supervisors. Each node has a supervisor then, which is idle until it is sent a status.
+  /// The node's agent and supervisor, both nil unless the arrangement uses supervisors. In that case every node has
+  /// a supervisor, which is idle until it receives a status.
   var agent: Boxed<LoopAgent>?
   var supervisor: Boxed<Supervisor>?
   /// When the supervisor's timer fires; nil if it is not set.
   var supervisorDue: Instant?
-  /// nil if this node is no member of the council. Out of line, because it is large and few nodes are.
-  package internal(set) var council: Boxed<Council>?
-  package internal(set) var learning: Learning
-  /// What was reported in the current step, and of which node's loop; for observers.
+  /// This node's coordinator group replica; nil if the node is not a member. Boxed because it is large and few
+  /// nodes need it.
+  package internal(set) var coordinators: Boxed<CoordinatorGroup>?
+  package internal(set) var experienceReplica: ExperienceReplica
+  /// The control loop reports of the current step, each with the node that it concerns. Read by the checker and by
+  /// tracing.
   package private(set) var reports: [(report: Report, node: NodeID)] = []
-  /// Decisions of the council that actions wait for.
-  var wanted: ContiguousArray<Wanted> = []
-  /// How often this node has asked for a decision.
-  var asked: UInt64 = 0
+  /// The coordinator group decisions that running actions are waiting for.
+  var pendingDecisions: ContiguousArray<PendingDecision> = []
+  /// The number of proposals that this node has made, including retries.
+  var proposalCount: UInt64 = 0
   /// This node's own restart, while it is being prepared.
   var restart: Restart?
-  /// The last restart that this node chose itself, in an earlier incarnation.
+  /// The last self-initiated restart, recorded by an earlier incarnation of this node.
   var lastRestart: MeshRecord.Restart?
-  /// A restarted node is throttled until this time, because the load that ended its previous incarnation may do so
-  /// again.
-  var easesInUntil: Instant?
+  /// The end of the slow-start period. A restarted node is throttled until then, because the load that killed its
+  /// previous incarnation may still be present.
+  var slowStartUntil: Instant?
   /// Neighbors that routes should avoid.
   var avoided: ContiguousArray<NodeID> = []
-  /// Members that this node considers dead, ascending.
+  /// The members that this node considers dead, sorted by ID.
   var dead: ContiguousArray<Death> = []
   var membersHaveChanged = false
   var registryHasChanged = false
-  var orders = Outbox<Order>()
-  /// Answers questions of this node's loop, or of others.
+  var loopEffects = Outbox<LoopEffect>()
+  /// Runs the policy for this node's loop and for other nodes that request advice.
   var advisor = Advisor()
-  /// What a forecast starts from, and when it was measured.
+  /// The latest measurements for the policy, and the time at which they were taken.
   var situation = Situation()
   var measuredAt = Instant.zero
-  /// When something else last filled the processor of this node while it served.
+  /// The last time another process saturated this node's CPU while the node was in service.
   var stalledAt: Instant?
   /// When this node, if it is a spare, was last busy or out of service.
   var neededAt = Instant.zero
-  /// Whether the node was told that it will be stopped.
+  /// Whether the node received a graceful shutdown notice.
   var isLeaving = false
-  /// The processor time that taking over keys still costs. The next request waits for it.
+  /// The outstanding CPU time for taking over keys, which is added to the next request's work.
   var handoverWork = Nanoseconds.zero
 
   struct Death: Hashable, Sendable {
     let node: NodeID
-    /// When this node declared the member dead, or last received an answer from it after that.
+    /// When this node declared the member dead, or last received a response from it after that.
     var since: Instant
     var isReported = false
   }
 
-  struct Wanted: Hashable, Sendable {
+  struct PendingDecision: Hashable, Sendable {
     let ticket: Ticket
     let attempt: Int
     let decision: Registry.Decision
     /// When the decision is first proposed.
     let from: Instant
-    /// When the action gives up waiting for the decision. The loop may try again then.
+    /// The deadline for the decision. The attempt then fails, and the loop may retry.
     let due: Instant
   }
 
@@ -72,10 +75,10 @@ package struct Healing: Sendable {
     let ticket: Ticket
     let attempt: Int
     let cause: Cause
-    /// When the node restarts even if others still send requests.
+    /// The deadline at which the node restarts even if it is not drained.
     let due: Instant
-    /// Since when the node has been quarantined, so that others own its keys and route around it.
-    var isLeftSince: Instant?
+    /// The time at which the node was quarantined, after which other nodes own its keys and route around it.
+    var quarantinedAt: Instant?
     /// The write that records the restart for the next incarnation.
     var write: WriteToken?
   }
@@ -83,37 +86,37 @@ package struct Healing: Sendable {
   init(id: NodeID, settings: HealingSettings, nodes: Int) {
     self.settings = settings
     loop = StandardLoop(id: id, settings: settings.sharedLoop)
-    council =
-      settings.council.contains(id)
+    coordinators =
+      settings.coordinators.contains(id)
       ? Boxed(
-        Council(id: id, members: settings.council, rules: settings.rules, nodes: nodes, spares: settings.spares))
+        CoordinatorGroup(id: id, members: settings.coordinators, rules: settings.rules, nodes: nodes, spares: settings.spares))
       : nil
-    learning = Learning(id: id, incarnation: 0)
+    experienceReplica = ExperienceReplica(id: id, incarnation: 0)
   }
 
-  /// Since when this node has led the council without interruption; nil if it does not lead.
+  /// The time at which this node became leader of the coordinator group; nil if it is not the leader.
   var leadsSince: Instant?
 
-  /// Whether this node is responsible for dead members. A new leader may have been partitioned from the others, and so
-  /// consider live members dead. It waits until they could have refuted this.
+  /// Whether this node is responsible for handling dead members. A new leader may have been partitioned and may
+  /// consider live members dead, so it first gives them time to refute that.
   ///
-  /// - Parameter respite: how long it waits.
-  func decides(at now: Instant, respite: Nanoseconds) -> Bool { leadsSince.map { now - $0 >= respite } ?? false }
+  /// - Parameter gracePeriod: how long a new leader waits.
+  func decides(at now: Instant, gracePeriod: Nanoseconds) -> Bool { leadsSince.map { now - $0 >= gracePeriod } ?? false }
 
   // Outside of this type, an optional chain through `council` copies the whole value.
-  var isInCouncil: Bool { council != nil }
-  var councilOwesActions: Bool { council?.value.owesActions ?? false }
+  var isCoordinator: Bool { coordinators != nil }
+  var hasPendingCoordinatorActions: Bool { coordinators?.value.hasPendingActions ?? false }
 
   mutating func noteLeadership(at now: Instant) {
-    let leads = council?.value.decides ?? false
+    let leads = coordinators?.value.decides ?? false
     if leads != (leadsSince != nil) { leadsSince = leads ? now : nil }
   }
 
-  // MARK: The loop and its orders
+  // MARK: The control loop
 
   mutating func start(incarnation: UInt32, at now: Instant) {
-    learning = Learning(id: loop.id, incarnation: incarnation)
-    guard settings.loop.arrangement.hasSupervisors else { return loop.start(at: now, &orders) }
+    experienceReplica = ExperienceReplica(id: loop.id, incarnation: incarnation)
+    guard settings.loop.arrangement.hasSupervisors else { return loop.start(at: now, &loopEffects) }
     agent = Boxed(LoopAgent(incarnation: incarnation, settings.loop))
     supervisor = Boxed(Supervisor(incarnation: incarnation, settings: settings.sharedLoop))
   }
@@ -127,7 +130,7 @@ package struct Healing: Sendable {
   /// The open incidents that this node handles.
   var incidents: [Incident] { supervisor?.value.incidents ?? loop.incidents }
 
-  /// The loop for a node that is named in `reports`.
+  /// Returns the control loop of a node listed in `reports`.
   func loop(of node: NodeID) -> StandardLoop { supervisor?.value.loop(of: node) ?? loop }
 
   func isInForce(_ remedy: Remedy) -> Bool {
@@ -151,57 +154,57 @@ package struct Healing: Sendable {
   }
 
   mutating func turn(at now: Instant, _ context: LoopContext) {
-    if agent == nil { loop.cycle(at: now, context, &orders) } else { agent!.value.update(context) }
+    if agent == nil { loop.cycle(at: now, context, &loopEffects) } else { agent!.value.update(context) }
   }
 
   mutating func receive(_ directive: Directive, from source: NodeID) {
-    agent?.value.receive(directive, from: source, &orders)
+    agent?.value.receive(directive, from: source, &loopEffects)
   }
 
   mutating func note(_ report: Report, of node: NodeID, at wall: Instant) {
     reports.append((report, node))
-    learning.learn(report, at: wall)
+    experienceReplica.learn(report, at: wall)
   }
 
-  mutating func wake(at now: Instant, _ context: LoopContext) { loop.wake(at: now, context, &orders) }
+  mutating func wake(at now: Instant, _ context: LoopContext) { loop.wake(at: now, context, &loopEffects) }
 
   mutating func complete(_ ticket: Ticket, _ attempt: Int, _ outcome: ActionOutcome, at now: Instant) {
     guard agent == nil else { return agent!.value.completed(ticket, attempt: attempt, outcome) }
-    loop.completed(ticket, attempt: attempt, outcome, at: now, &orders)
+    loop.completed(ticket, attempt: attempt, outcome, at: now, &loopEffects)
   }
 
   mutating func advised(
     _ advice: Advice, on incident: Incident.ID, question: UInt8, at now: Instant, _ context: LoopContext
   ) {
-    loop.advised(advice, on: incident, question: question, at: now, context, &orders)
+    loop.advised(advice, on: incident, question: question, at: now, context, &loopEffects)
   }
 
   mutating func take(_ question: Question, at now: Instant) { advisor.take(question, settings.loop, at: now) }
 
   mutating func answer(at now: Instant, draw: (UInt64) -> UInt64) -> [(question: Question, advice: Advice)] {
-    advisor.answer(at: now, learning.experience, settings.loop, draw: draw)
+    advisor.answer(at: now, experienceReplica.experience, settings.loop, draw: draw)
   }
 
   mutating func take(_ observation: NodeObservation, at now: Instant) {
     advisor.take(observation, settings.loop, at: now)
   }
 
-  /// Gives this node's loop the policy's answers to its observations.
+  /// Passes the policy's due decisions to this node's loop.
   mutating func decide(at now: Instant, _ context: LoopContext, draw: (UInt64) -> UInt64) {
     for answer in advisor.decide(at: now, context.experience, settings.loop, draw: draw) {
-      loop.decided(answer.decision, at: now, context, &orders)
+      loop.decided(answer.decision, at: now, context, &loopEffects)
     }
   }
 
-  /// The first error of the policy on this node.
+  /// The first error that the policy threw on this node.
   var policyFailure: String? { advisor.failure ?? supervisor?.value.policyFailure }
 
-  /// Whether there are members that this node calls to find out whether they are really dead.
-  var calls: Bool { dead.contains { !$0.isReported } }
+  /// Whether this node is sending liveness checks to confirm that some members are really dead.
+  var isConfirmingDeaths: Bool { dead.contains { !$0.isReported } }
 
-  /// A member that was considered dead has answered.
+  /// Records a response from a member that is considered dead, which restarts its confirmation timeout.
   mutating func hear(from node: NodeID, at now: Instant) {
-    if let place = dead.firstIndex(where: { $0.node == node && !$0.isReported }) { dead[place].since = now }
+    if let index = dead.firstIndex(where: { $0.node == node && !$0.isReported }) { dead[index].since = now }
   }
 
   mutating func beginStep() {
@@ -217,9 +220,9 @@ package struct Healing: Sendable {
       ),
       (
         "council",
-        council.map { $0.value.decides ? .word("decides") : .text("\($0.value.raft.role)") } ?? .word("no member")
+        coordinators.map { $0.value.decides ? .word("decides") : .text("\($0.value.raft.role)") } ?? .word("no member")
       ),
-      ("lessons", .number(UInt64(learning.lessons.known.entries.reduce(0) { $0 + $1.count }))),
+      ("lessons", .number(UInt64(experienceReplica.sharedExperience.known.entries.reduce(0) { $0 + $1.count }))),
     ]
   }
 }

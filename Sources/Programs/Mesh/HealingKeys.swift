@@ -6,7 +6,7 @@ import FaultlineRaft
 import FaultlineWorld
 
 extension MeshSettings {
-  /// `off`, `on`, or a map of settings.
+  /// Returns the format of the `healing` key: `off`, `on`, or a map of settings.
   static func healing(_ nodes: [String]) -> Format<HealingSettings?> {
     let section = HealingSettings.keys(nodes)
     return Format(
@@ -14,7 +14,7 @@ extension MeshSettings {
         if case .map = field.value.content { return try section.read(field) }
         return try field.word(of: ["off", "on"]) == "on" ? section.standard : nil
       },
-      write: { $0.map { Spelling.map(section.write($0)) } ?? "off" },
+      write: { $0.map { CanonicalYAML.map(section.write($0)) } ?? "off" },
       schema: ["anyOf": [["enum": ["off", "on"]], section.schema]])
   }
 }
@@ -23,51 +23,51 @@ extension HealingSettings {
   static func keys(_ nodes: [String]) -> Section<HealingSettings> {
     let time = Format<Nanoseconds>.duration(.milliseconds(1) ... .seconds(86_400))
     let limit = Section("A limit on the restarts, failovers and quarantines of one node.", RemedyLimit()) {
-      Key("remedies", \.remedies, .integer(1...1_000), "The most such remedies within `per`.")
-      Key("per", \.window, time, "The time for which a remedy counts.")
+      Key("remedies", \.remedies, .integer(1...1_000), "The maximum number of disruptive remediations within `per`.")
+      Key("per", \.window, time, "The sliding window for the limit.")
     }
-    let storm = Section("A pause of these remedies if many nodes need them at once.", StormRule()) {
-      Key("nodes", \.nodes, .integer(2...10_000), "The number of nodes that makes a storm.")
-      Key("within", \.window, time, "The time in which they are counted. Each such remedy is delayed by it.")
-      Key("pause", \.pause, time, "How long an operator has before the remedies go ahead.")
+    let storm = Section("Pauses disruptive remediations if many nodes need them at once.", StormRule()) {
+      Key("nodes", \.nodes, .integer(2...10_000), "The number of affected nodes that counts as a storm.")
+      Key("within", \.window, time, "The detection window. Every disruptive remediation is delayed by this time.")
+      Key("pause", \.pause, time, "How long remediation is paused so that an operator can intervene.")
     }
     var loop = LoopSettings.standard
     loop.policy = .guarded
     return Section(
-      "How nodes find and repair faults.",
+      "How nodes detect and repair faults.",
       HealingSettings(
-        council: spread(min(5, nodes.count), over: nodes.count), rules: Rules(timing: councilTiming),
+        coordinators: spread(min(5, nodes.count), over: nodes.count), rules: Rules(timing: coordinatorTiming),
         loop: loop)
     ) {
       Key(
-        "council", \.council, .council(nodes),
-        "The nodes that decide together which nodes are out of service: their number, or a list of names."
+        "council", \.coordinators, .coordinators(nodes),
+        "The coordinator group, which decides which nodes are out of service: a node count or a list of names."
       ).otherwise("5")
       Key(
         "spares", \.spares, .nodes(nodes),
-        "Nodes that own no keys until a loop scales up. They are fewer than half of all."
+        "Nodes that own no keys until a loop scales up. Must be fewer than half of all nodes."
       )
       .written { !$0.spares.isEmpty }.otherwise("none")
       Key(
         "spare_start", \.spareStart, .duration(upTo: .seconds(20)), "How long a spare takes to start, up to 20 s.")
       Key(
         "handover", \.handover, .duration(upTo: .seconds(3_600)),
-        "The processor time that it costs to take over as many keys as one node owns.")
-      Key("election_timeout", \.rules.timing.election, .range, "The range of the council's election timeout.")
+        "The CPU time needed to take over all keys of one node.")
+      Key("election_timeout", \.rules.timing.election, .range, "The coordinator group's election timeout range.")
       Key(
-        "heartbeat", \.rules.timing.heartbeat, .positiveDuration, "The heartbeat interval of the council's leader.")
+        "heartbeat", \.rules.timing.heartbeat, .positiveDuration, "The coordinator group's heartbeat interval.")
       Key(
         "interval", \.loop.intervals, .intervals(time),
-        "The time between two cycles of a node's control loop, by mode. A single duration applies to healthy nodes, and limits the other modes."
+        "The control loop interval, by mode. A single duration applies to healthy nodes and caps the other modes."
       )
       Key(
         "thresholds",
-        within: Section("The limits of measured values. A higher value is a symptom of a fault.", Self.standard) {
-          Key("cpu", \.loop.limits.cpu, .threshold, "The limit for processor utilization, from 1% to 99%.")
+        within: Section("Metric thresholds. A value above its threshold is a symptom of a fault.", Self.standard) {
+          Key("cpu", \.loop.limits.cpu, .threshold, "The limit for CPU utilization, from 1% to 99%.")
           Key("memory", \.loop.limits.memory, .threshold, "The limit for memory utilization, from 1% to 99%.")
           Key(
             "queue", \.loop.limits.queue, .threshold,
-            "The limit for requests in progress, as a share of `mesh.queue`, from 1% to 99%.")
+            "The limit for requests in progress, as a percentage of `mesh.queue`, from 1% to 99%.")
           Key("loss", \.loop.limits.loss, .threshold, "The limit for message loss on a link, from 1% to 99%.")
           Key(
             "dependency", \.loop.limits.dependency, .threshold,
@@ -77,11 +77,11 @@ extension HealingSettings {
             "The limit for the latency of requests, and for the round-trip time of links."
           ).otherwise("based on earlier latencies")
         })
-      Key("detector", \.loop.detector, .word, "`threshold`, or in addition a control chart: `ewma` or `cusum`.")
+      Key("detector", \.loop.detector, .word, "The anomaly detector: `threshold`, or the `ewma` or `cusum` control chart.")
         .page("reference/healing.md#detectors")
       Key(
         "policy", .policy,
-        "How remedies are chosen: `none`, `rules`, `guarded`, `experience`, `what_if`, `oracle`, or by a program of your own.",
+        "The remediation policy: `none`, `rules`, `guarded`, `experience`, `what_if`, `oracle`, or an external program.",
         get: { ($0.loop.policy, $0.command) },
         set: { healing, value in
           healing.loop.policy = value.policy
@@ -90,27 +90,27 @@ extension HealingSettings {
       ).page("how-to/policies.md").otherwise("`guarded`").listing(PolicyCommand.keys)
       Key(
         "thinking_time", \.loop.thinkingTime, .duration(upTo: .seconds(86_400)),
-        "The virtual time that each answer of a policy takes. `none` and `rules` take none.")
+        "The virtual time that each policy decision takes. Does not apply to `none` and `rules`.")
       Key(
         "exploration", \.loop.exploration, .parts(decimals: 4, 0...1_000_000, "a percentage from 0% to 100%"),
-        "The share of its decisions that `experience` makes at random.")
-      Key("simulation_time", \.loop.simulationTime, time, "How long `what_if` takes to simulate one remedy.")
+        "The percentage of decisions that the `experience` policy makes at random.")
+      Key("simulation_time", \.loop.simulationTime, time, "How long `what_if` takes to simulate one remediation.")
       Key(
         "arrangement", \.loop.arrangement, .word,
         "Where the control loops run: `node`, `region`, `hierarchy` or `central`."
       )
       .page("reference/healing.md#arrangements")
       Key(
-        "region_size", \.regionSize, .integer(1...10_000), "A region is this many nodes with consecutive numbers.")
-      Key("limit", \.loop.limit, limit.format.orNothing("none"), limit.explanation).page("reference/healing.md#restraint")
+        "region_size", \.regionSize, .integer(1...10_000), "The number of consecutively numbered nodes in each region.")
+      Key("limit", \.loop.limit, limit.format.orNil("none"), limit.explanation).page("reference/healing.md#restraint")
         .otherwise("`none`").listing(limit)
-      Key("storm", \.loop.storm, storm.format.orNothing("none"), storm.explanation).page("reference/healing.md#restraint")
+      Key("storm", \.loop.storm, storm.format.orNil("none"), storm.explanation).page("reference/healing.md#restraint")
         .otherwise("`none`").listing(storm)
-      Key("remedies", \.loop.remedies, .remedies, "The remedies that nodes may use.").otherwise("all")
-      Key("cooldown", \.loop.cooldown, time, "The minimum time before a remedy is repeated on the same node.")
+      Key("remedies", \.loop.remedies, .remedies, "The remediation actions that nodes may use.").otherwise("all")
+      Key("cooldown", \.loop.cooldown, time, "The minimum time before a remediation is repeated on the same node.")
       Key(
-        "remedy_timeout", \.loop.remedyTimeout, time, "How long a remedy has to help before the next one is tried.")
-      Key("well_for", \.loop.wellFor, time, "How long a node must be healthy before it returns to service.")
+        "remedy_timeout", \.loop.remedyTimeout, time, "How long to wait for a remediation to take effect before trying the next.")
+      Key("well_for", \.loop.healthyPeriod, time, "How long a node must be healthy before it returns to service.")
     } check: { healing, fields throws(ScenarioError) in
       try healing.rules.timing.check(fields)
       if healing.spares.count * 2 >= nodes.count, let field = fields.optional("spares") {
@@ -120,10 +120,10 @@ extension HealingSettings {
   }
 
   fileprivate static let standard = HealingSettings(
-    council: [], rules: Rules(timing: councilTiming), loop: .standard)
+    coordinators: [], rules: Rules(timing: coordinatorTiming), loop: .standard)
 
-  /// The default timing of the council. It is slow because messages between its members may cross several links.
-  private static let councilTiming: Timing = {
+  /// The default timing of the coordinator group. It is slow because messages between its members may cross several links.
+  private static let coordinatorTiming: Timing = {
     do {
       return try Timing(electionTimeout: .seconds(1), .seconds(2), heartbeat: .milliseconds(250))
     } catch { preconditionFailure("\(error)") }
@@ -135,18 +135,18 @@ extension HealingSettings {
 }
 
 extension Format<[NodeID]> {
-  /// The members of the council: a list of names, or their number. A number selects nodes that are evenly spaced in the
-  /// list of all nodes.
-  fileprivate static func council(_ nodes: [String]) -> Format {
+  /// Returns the format for the coordinator group members: a list of names, or a count. A count selects evenly
+  /// spaced nodes.
+  fileprivate static func coordinators(_ nodes: [String]) -> Format {
     let named = Format.nodes(nodes)
     return Format(
       read: { field throws(ScenarioError) in
         guard case .text(let text, plain: true) = field.value.content, let count = UInt64(text) else {
           return try named.read(field)
         }
-        let most = min(25, nodes.count)
-        guard (1...UInt64(most)).contains(count) else {
-          throw field.mismatch(expected: "a council of 1 to \(most) nodes")
+        let maxCount = min(25, nodes.count)
+        guard (1...UInt64(maxCount)).contains(count) else {
+          throw field.mismatch(expected: "a coordinator group of 1 to \(maxCount) nodes")
         }
         return HealingSettings.spread(Int(count), over: nodes.count)
       },
@@ -155,7 +155,7 @@ extension Format<[NodeID]> {
 }
 
 extension Format<(policy: Policy, command: PolicyCommand?)> {
-  /// The name of a policy, or a map that describes a program.
+  /// The format of a policy: its name, or a map that describes an external program.
   fileprivate static var policy: Format {
     let policies = PolicyCatalog.all + [.oracle]
     return Format(
@@ -164,7 +164,7 @@ extension Format<(policy: Policy, command: PolicyCommand?)> {
         let name = try field.word(of: policies.map(\.name))
         return (policies.first { $0.name == name } ?? .guarded, nil)
       },
-      write: { $0.command.map(PolicyCommand.keys.format.write) ?? Spelling.word($0.policy.name) },
+      write: { $0.command.map(PolicyCommand.keys.format.write) ?? CanonicalYAML.word($0.policy.name) },
       schema: ["anyOf": [["enum": .words(policies.map(\.name))], PolicyCommand.keys.schema]])
   }
 }
@@ -176,21 +176,21 @@ extension Format<RemedySet> {
     return Format(
       read: { field throws(ScenarioError) in
         var remedies: RemedySet = []
-        for element in try field.list("a list of remedies, such as [restart, failover]") {
+        for element in try field.list("a list of remediation actions, such as [restart, failover]") {
           let word = try element.word(of: names)
           for remedy in all where remedy.word == word { remedies.insert(RemedySet(remedy)) }
         }
         return remedies
       },
-      write: { Spelling.list(all.filter($0.contains).map(\.word)) },
+      write: { CanonicalYAML.list(all.filter($0.contains).map(\.word)) },
       schema: ["type": "array", "items": ["enum": .words(names)]])
   }
 }
 
 extension Format<Nanoseconds> {
-  fileprivate static func duration(upTo longest: Nanoseconds) -> Format {
+  fileprivate static func duration(upTo maxDuration: Nanoseconds) -> Format {
     duration.checked { time, field throws(ScenarioError) in
-      if time > longest { throw field.mismatch(expected: "a time of at most \(Units.text(longest))") }
+      if time > maxDuration { throw field.mismatch(expected: "a time of at most \(Units.text(maxDuration))") }
     }
   }
 
@@ -211,7 +211,7 @@ extension LoopLimits {
 
 // MARK: Intervals
 
-/// The time between two turns of a node's loop in each mode, in the order of `modes`.
+/// The control loop interval for each mode, in the order of `modes`.
 private struct Intervals: Hashable, Sendable {
   static let modes = ["healthy", "degraded", "critical", "recovering"]
   var times: [Nanoseconds]
@@ -221,8 +221,10 @@ extension LoopSettings {
   fileprivate var intervals: Intervals {
     get { Intervals(times: [healthyInterval, degradedInterval, criticalInterval, recoveringInterval]) }
     set {
-      (healthyInterval, degradedInterval) = (newValue.times[0], newValue.times[1])
-      (criticalInterval, recoveringInterval) = (newValue.times[2], newValue.times[3])
+      healthyInterval = newValue.times[0]
+      degradedInterval = newValue.times[1]
+      criticalInterval = newValue.times[2]
+      recoveringInterval = newValue.times[3]
     }
   }
 }
@@ -233,19 +235,19 @@ extension Format<Intervals> {
   fileprivate static func intervals(_ time: Format<Nanoseconds>) -> Format {
     Format(
       read: { field throws(ScenarioError) in
-        let usual = LoopSettings.standard.intervals.times
+        let defaults = LoopSettings.standard.intervals.times
         guard case .map = field.value.content else {
-          let longest = try time.read(field)
-          return Intervals(times: usual.enumerated().map { $0.offset == 0 ? longest : min(longest, $0.element) })
+          let maxDuration = try time.read(field)
+          return Intervals(times: defaults.enumerated().map { $0.offset == 0 ? maxDuration : min(maxDuration, $0.element) })
         }
         let fields = try FieldReader(field.value, name: field.name, keys: Intervals.modes)
-        var times = usual
-        for (place, mode) in Intervals.modes.enumerated() {
-          if let field = fields.optional(mode) { times[place] = try time.read(field) }
+        var times = defaults
+        for (index, mode) in Intervals.modes.enumerated() {
+          if let field = fields.optional(mode) { times[index] = try time.read(field) }
         }
         return Intervals(times: times)
       },
-      write: { Spelling.map(Array(zip(Intervals.modes, $0.times.map(Units.text)))) },
+      write: { CanonicalYAML.map(Array(zip(Intervals.modes, $0.times.map(Units.text)))) },
       schema: [
         "anyOf": [
           time.schema, ScenarioSchema.map("The interval in each mode.", Intervals.modes.map { ($0, time.schema) }),

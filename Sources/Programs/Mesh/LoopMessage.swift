@@ -3,10 +3,10 @@ import FaultlinePrimitives
 
 /// A message between the parts of an `Arrangement` that run on different nodes.
 public enum LoopMessage: Hashable, Sendable {
-  /// A loop's question to the node that chooses its remedies, and the answer.
+  /// A loop's request to its advisor, and the advisor's response.
   case question(Question)
   case answer(Advice, incident: Incident.ID, question: UInt8)
-  /// An agent's message to its supervisor, and the supervisor's to the agent.
+  /// An agent's status report to its supervisor, and the supervisor's directive to the agent.
   case status(NodeStatus)
   case directive(Directive)
 }
@@ -65,14 +65,15 @@ extension LoopMessage {
         case 4: .escalate
         default: nil
         }
-      guard let advice else { throw WireError(position: position, expected: "a question or an advice") }
+      guard let advice else { throw WireError(position: position, expected: "an advisor request or response") }
       return .answer(advice, incident: incident, question: number)
     }
-    let (cause, subject): (Cause, NodeID) = (try reader.value(expected: "a cause"), NodeID(try reader.word32()))
+    let cause: Cause = try reader.value(expected: "a cause")
+    let subject = NodeID(try reader.word32())
     let numbers = try reader.string()
     let remedies = numbers.compactMap(Remedy.init)
     guard !remedies.isEmpty, remedies.count == numbers.count else {
-      throw WireError(position: position, expected: "a question with remedies")
+      throw WireError(position: position, expected: "an advisor request with valid remediations")
     }
     var question = Question(
       asker: source, incident: incident, number: number, cause: cause, subject: subject, remedies: remedies)
@@ -159,7 +160,7 @@ extension WireWriter {
 }
 
 extension NodeStatus {
-  /// The remedies of `LoopContext.possible`.
+  /// The remediations that `LoopContext.possible` can contain, in wire order.
   fileprivate static let possible: [Remedy] = [.scaleUp, .clearCache]
 }
 
@@ -172,7 +173,7 @@ extension WireReader {
     return list
   }
 
-  /// At most 2⁶⁰ ns, so that sums of times do not overflow.
+  /// Reads a duration, capped at 2⁶⁰ ns so that sums do not overflow.
   fileprivate mutating func time() throws(WireError) -> Nanoseconds {
     Nanoseconds(Int64(min(try word64(), 1 << 60)))
   }
@@ -194,9 +195,9 @@ extension WireReader {
   private mutating func action() throws(WireError) -> Directive.Action {
     let ticket = Ticket(try word32())
     let attempt = try byte()
-    let remedy: Remedy = try value(expected: "a remedy of a mesh")
+    let remedy: Remedy = try value(expected: "a mesh remediation")
     guard RemedySet.all.contains(remedy) else {
-      throw WireError(position: position - 1, expected: "a remedy of a mesh")
+      throw WireError(position: position - 1, expected: "a mesh remediation")
     }
     var action = Directive.Action(
       ticket, attempt: attempt, remedy, NodeID(try word32()), against: try value(expected: "a cause"))
@@ -206,13 +207,16 @@ extension WireReader {
 
   fileprivate mutating func status() throws(WireError) -> NodeStatus {
     var status = NodeStatus()
-    (status.stamp, status.session, status.version) = (try stamp(), try stamp(), try word64())
+    status.stamp = try stamp()
+    status.session = try stamp()
+    status.version = try word64()
     status.samples = try list { reader throws(WireError) in
       NodeStatus.Value(try reader.series(), Int64(clamping: try reader.word64()))
     }
     status.forgotten = try list { reader throws(WireError) in try reader.series() }
     status.failing = try list { reader throws(WireError) in try reader.series() }
-    (status.context.isDecider, status.context.isOutOfService) = (try flag(), try flag())
+    status.context.isDecider = try flag()
+    status.context.isOutOfService = try flag()
     status.context.outOfService = try list { reader throws(WireError) in NodeID(try reader.word32()) }
     for remedy in NodeStatus.possible where try flag() { status.context.possible.insert(RemedySet(remedy)) }
     if try flag() { status.situation = try situation() }
@@ -223,10 +227,13 @@ extension WireReader {
   }
 
   fileprivate mutating func directive() throws(WireError) -> Directive {
-    let (stamp, session, interval) = (try stamp(), try stamp(), try time())
+    let stamp = try self.stamp()
+    let session = try self.stamp()
+    let interval = try time()
     guard interval > .zero else { throw WireError(position: position - 8, expected: "a positive interval") }
     var directive = Directive(interval: interval)
-    (directive.stamp, directive.session) = (stamp, session)
+    directive.stamp = stamp
+    directive.session = session
     directive.actions = try list { reader throws(WireError) in try reader.action() }
     return directive
   }

@@ -2,9 +2,10 @@ import FaultlineControlLoop
 import FaultlineNode
 import FaultlinePrimitives
 
-/// The node's part in an `Arrangement`: its messages to its advisor or supervisor, and its work as one of these for other nodes.
+/// Implements the node's roles in an `Arrangement`: as a client of an advisor or supervisor, and as the advisor or
+/// supervisor for other nodes.
 extension Mesh {
-  // MARK: The responsible node
+  // MARK: Advisor selection
 
   private var region: [NodeID] {
     let size = healing.settings.regionSize
@@ -12,13 +13,14 @@ extension Mesh {
     return (start..<min(start + size, settings.value.topology.nodes)).map { NodeID(UInt32($0)) }
   }
 
-  /// The first node of the region or of the council that is not considered dead. If it stays silent, the next one is asked.
+  /// Returns the node to ask for advice. For disruptive remediations in a hierarchy, this is the region's first
+  /// live node, then each live coordinator in turn if requests go unanswered. Otherwise it is this node.
   private func advisor(for question: Question) -> NodeID {
     guard healing.settings.loop.arrangement == .hierarchy, question.remedies.contains(where: \.isDisruptive) else {
       return id
     }
     let turn = Int(question.number / Question.attempts)
-    let (candidates, rank) = turn == 0 ? (region, 0) : (healing.settings.council, turn - 1)
+    let (candidates, rank) = turn == 0 ? (region, 0) : (healing.settings.coordinators, turn - 1)
     let live = candidates.filter { members.status(of: $0) != .dead }
     return live.isEmpty ? candidates[0] : live[rank % live.count]
   }
@@ -57,10 +59,10 @@ extension Mesh {
 
   // MARK: Supervision
 
-  /// Sends the agent's status if it has something new. Returns whether it did.
+  /// Sends the agent's status if it changed. Returns whether a status was sent.
   mutating func sendStatus(_ context: inout StepContext, _ effects: inout Effects<Mesh>) -> Bool {
     guard healing.agent != nil else { return false }
-    let candidates = healing.settings.loop.arrangement == .region ? region : healing.settings.council
+    let candidates = healing.settings.loop.arrangement == .region ? region : healing.settings.coordinators
     // Routes show a failure much sooner than probes. This matters most after a restart, when the node considers all others alive.
     let supervisor =
       candidates.first { $0 == id || members.status(of: $0) != .dead && routes.nextHop(to: $0) != nil }
@@ -86,7 +88,7 @@ extension Mesh {
   ) {
     guard healing.supervisor != nil else { return }
     var outputs = Outbox<Supervisor.Output>()
-    let experience = healing.learning.experience
+    let experience = healing.experienceReplica.experience
     body(&healing.supervisor!.value, experience, &context, &outputs)
     while let output = outputs.popFirst() {
       switch output {

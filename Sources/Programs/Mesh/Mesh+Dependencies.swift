@@ -2,7 +2,8 @@ import FaultlineControlLoop
 import FaultlineNode
 import FaultlinePrimitives
 
-/// The owner of a key looks up the upstream nodes, fetches the key's data from one, does the work, and writes a record.
+/// Request processing with dependencies: the key's owner resolves the upstream nodes, fetches the data from one,
+/// does the work, and writes a log record.
 extension Mesh {
   mutating func fetch(for job: Dependencies.Job, at now: Instant, _ effects: inout Effects<Mesh>) {
     guard let upstream = dependencies!.value.nextUpstream, !dependencies!.value.cached.contains(job.operation.key)
@@ -16,27 +17,31 @@ extension Mesh {
       return call(names.target, for: job, at: now, &effects)
     }
     dependencies!.value.fetches += 1
-    call(upstream.target, for: upstream.isGivenUp ? nil : job, at: now, &effects)
-    guard upstream.isGivenUp else { return }
+    call(upstream.target, for: upstream.isCircuitOpen ? nil : job, at: now, &effects)
+    guard upstream.isCircuitOpen else { return }
     dependencies!.value.degrading.insert(job.request)
     admit(job, at: now, &effects)
   }
 
-  /// - Returns: whether the answer waits for the disk.
+  /// Logs a request to disk if logging is enabled. Returns whether the response must wait for the write.
   mutating func log(_ job: Dependencies.Job, at now: Instant, _ effects: inout Effects<Mesh>) -> Bool {
     guard let disk = dependencies?.value.health(of: .disk) else { return false }
-    if disk.isGivenUp { dependencies!.value.degrading.insert(job.request) }
-    call(disk.target, for: disk.isGivenUp ? nil : job, at: now, &effects)
-    return !disk.isGivenUp
+    if disk.isCircuitOpen { dependencies!.value.degrading.insert(job.request) }
+    call(disk.target, for: disk.isCircuitOpen ? nil : job, at: now, &effects)
+    return !disk.isCircuitOpen
   }
 
-  /// Gives the loop the share of failed calls, and calls each dependency once, so that one without requests is measured too.
+  /// Reports each dependency's failure rate to the loop, and sends it a health check so that idle dependencies are
+  /// measured too.
   mutating func observeDependencies(at now: Instant, _ effects: inout Effects<Mesh>) {
     for health in dependencies?.value.health ?? [] {
       if health.ended > 0 {
         healing.observe(Sample(health.target, health.failed * 1_000_000 / health.ended, at: now))
       }
-      dependencies!.value.change(health.target) { ($0.ended, $0.failed) = (0, 0) }
+      dependencies!.value.change(health.target) {
+        $0.ended = 0
+        $0.failed = 0
+      }
       call(health.target, for: nil, at: now, &effects)
     }
   }
@@ -70,8 +75,8 @@ extension Mesh {
       endCalls(succeeded: true, at: now, &effects) {
         $0.number == number && $0.target.subject == source && $0.target.metric != .disk
       }
-    case .failed(let request): settle(request, .dependencyFailed, &effects)
-    case .degraded(let request): settle(request, .degraded(by: source), &effects)
+    case .failed(let request): completeRequest(request, .dependencyFailed, &effects)
+    case .degraded(let request): completeRequest(request, .degraded(by: source), &effects)
     }
   }
 
@@ -90,7 +95,7 @@ extension Mesh {
       dependencies!.value.change(call.target) {
         $0.ended += 1
         $0.failed += succeeded ? 0 : 1
-        $0.failuresInRow = succeeded ? 0 : $0.failuresInRow + 1
+        $0.consecutiveFailures = succeeded ? 0 : $0.consecutiveFailures + 1
       }
       if succeeded, call.target.metric == .nameService {
         dependencies!.value.addressesExpire = now + dependencies!.value.settings.timeToLive
@@ -99,7 +104,7 @@ extension Mesh {
       guard succeeded || dependencies!.value.health.contains(where: { $0.target == call.target && $0.isSkipped })
       else {
         serving.noteFailure(wasServed: call.target.metric == .disk)
-        tell(job.source, of: job.request, .dependencyFailed, &effects)
+        respond(job.source, of: job.request, .dependencyFailed, &effects)
         continue
       }
       if !succeeded, call.target.metric != .nameService { dependencies!.value.degrading.insert(job.request) }
@@ -108,7 +113,7 @@ extension Mesh {
       case .upstream:
         if succeeded { cache(job.operation.key, &effects) }
         admit(job, at: now, &effects)
-      default: tell(job.source, of: job.request, .served(by: id), &effects)
+      default: respond(job.source, of: job.request, .served(by: id), &effects)
       }
     }
   }
@@ -127,7 +132,8 @@ extension Mesh {
     effects.append(.retain(bytes: 0))
   }
 
-  /// One sync is in flight at a time, and covers all requests so far. Nothing reads the records, so only the last one is kept.
+  /// Starts a group commit for all requests logged so far, unless a sync is already in flight. The records are
+  /// never read, so only the last one is kept.
   private mutating func syncLog(_ effects: inout Effects<Mesh>) {
     guard dependencies!.value.sync == nil, !heals || healing.restart?.write == nil else { return }
     writes += 1

@@ -4,16 +4,17 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRouting
 
-/// The node as the host of its control loop: what the loop observes, and when it runs.
+/// Drives the node's control loop: collects its samples and schedules its cycles.
 extension Mesh {
-  /// The time between two proposals of the same decision.
+  /// The retry interval for proposals to the coordinator group.
   private static let proposalInterval = Nanoseconds.seconds(1)
-  /// How long an action waits for a decision of the council. Three such attempts and the pauses between them fit into
-  /// the default time limit of an action in the control loop.
-  private static let decisionLimit = Nanoseconds.seconds(8)
-  /// How long a forecast takes a restart to be.
-  private static let usualRestart = Nanoseconds.seconds(5)
-  /// A spare that has used less than this share of its processor, in ppm, for three times `wellFor` is not needed.
+  /// The timeout for a coordinator group decision. Three attempts and their retry delays fit within the control
+  /// loop's default action timeout.
+  private static let decisionTimeout = Nanoseconds.seconds(8)
+  /// The restart duration that forecasts assume.
+  private static let assumedRestartTime = Nanoseconds.seconds(5)
+  /// The CPU utilization, in ppm, below which a spare is idle. A spare that stays idle for three times `healthyPeriod` is
+  /// no longer needed.
   private static let idleLoad: UInt64 = 500_000
 
   // MARK: Start and timers
@@ -24,13 +25,14 @@ extension Mesh {
     let now = context.monotonic
     healing.start(incarnation: UInt32(truncatingIfNeeded: recovered.restarts), at: now)
     let file = recovered[MeshRecord.restartFile]
-    (healing.measuredAt, healing.neededAt) = (now, now)
-    healing.situation[.restartTime] = Self.usualRestart.count / 1_000
+    healing.measuredAt = now
+    healing.neededAt = now
+    healing.situation[.restartTime] = Self.assumedRestartTime.count / 1_000
     if file.count > 0, case .intact(.restart(let restart)) = file[0] { recall(restart, &context) }
-    healing.council?.value.start(recovered, at: now)
+    healing.coordinators?.value.start(recovered, at: now)
     if recovered.restarts > 0 {
       serving.throttle()
-      healing.easesInUntil = now + healing.settings.loop.remedyTimeout
+      healing.slowStartUntil = now + healing.settings.loop.remedyTimeout
     }
     // The first cycle starts at a random time, so that the loops of different nodes do not run at the same time.
     let phase = context.choose(
@@ -46,10 +48,11 @@ extension Mesh {
     }
   }
 
-  /// Has the council take this node out of service, so that it has neither keys nor routes when it is stopped.
+  /// Starts a graceful shutdown: asks the coordinator group to quarantine this node, so that it owns no keys and
+  /// carries no routes when it stops.
   mutating func leave(at now: Instant, _ effects: inout Effects<Mesh>) {
     healing.isLeaving = true
-    want(Registry.Decision(id, .quarantined), nil, 0, now, &effects)
+    requestDecision(Registry.Decision(id, .quarantined), nil, 0, now, &effects)
   }
 
   mutating func healingTimerFired(
@@ -64,8 +67,8 @@ extension Mesh {
     case Self.loopTimer: healing.wake(at: now, loopContext(at: now))
     case Self.advisorTimer: answerQuestions(&context, &effects)
     case Self.supervisorTimer: wakeSupervisor(&context, &effects)
-    case Self.proposalTimer: pursue(at: now, &effects)
-    default: healing.council?.value.timerFired(timer, at: now, &effects)
+    case Self.proposalTimer: submitProposal(at: now, &effects)
+    default: healing.coordinators?.value.timerFired(timer, at: now, &effects)
     }
   }
 
@@ -73,43 +76,43 @@ extension Mesh {
     _ token: WriteToken, _ context: inout StepContext, _ effects: inout Effects<Mesh>
   ) {
     guard heals else { return }
-    healing.council?.value.writeCompleted(token, at: context.monotonic)
+    healing.coordinators?.value.writeCompleted(token, at: context.monotonic)
     if healing.restart?.write == token { effects.append(.exit("restarts to heal")) }
   }
 
-  /// Carries out what the other parts of the step have requested.
+  /// Processes the coordinator group actions and control loop effects queued during this step.
   mutating func endStep(_ context: inout StepContext, _ effects: inout Effects<Mesh>) {
     let now = context.monotonic
-    carryOutCouncil(&context, &effects)
+    executeCoordinatorActions(&context, &effects)
     healing.noteLeadership(at: now)
     if exchange(&healing.membersHaveChanged, with: false) {
       if decides(at: now) {
-        let wasCalling = healing.calls
+        let wasConfirming = healing.isConfirmingDeaths
         turn(at: now)
-        // Brings the next cycle forward, so that a member that has just died is called soon. If others are being called
-        // already, the next cycle is soon enough.
-        if healing.calls, !wasCalling { scheduleCycle(after: cycleInterval, from: now, &effects) }
+        // Moves the next cycle earlier, so that a newly dead member gets a liveness check soon. If checks are
+        // already running, the next cycle is soon enough.
+        if healing.isConfirmingDeaths, !wasConfirming { scheduleCycle(after: cycleInterval, from: now, &effects) }
       }
     }
     if exchange(&healing.registryHasChanged, with: false) {
-      settleWanted(at: now)
+      completeAppliedDecisions(at: now)
       turn(at: now)
     }
-    // A node that is its own supervisor gets new orders in answer to its status.
+    // A node that is its own supervisor gets new effects immediately in response to its status.
     repeat {
-      while let order = healing.orders.popFirst() { carryOut(order, &context, &effects) }
+      while let effect = healing.loopEffects.popFirst() { execute(effect, &context, &effects) }
     } while sendStatus(&context, &effects)
-    if healing.councilOwesActions { carryOutCouncil(&context, &effects) }
+    if healing.hasPendingCoordinatorActions { executeCoordinatorActions(&context, &effects) }
     prepareRestart(&context, &effects)
   }
 
-  private mutating func carryOutCouncil(_ context: inout StepContext, _ effects: inout Effects<Mesh>) {
-    guard healing.isInCouncil else { return }
+  private mutating func executeCoordinatorActions(_ context: inout StepContext, _ effects: inout Effects<Mesh>) {
+    guard healing.isCoordinator else { return }
     var count = writes
-    guard let letters = healing.council?.value.carryOut(writes: &count, &context, &effects) else { return }
+    guard let outgoing = healing.coordinators?.value.execute(writes: &count, &context, &effects) else { return }
     writes = count
-    for letter in letters { send(.council(letter.message), to: letter.to, &effects) }
-    if let decided = healing.council?.value.registry, decided.version > registry.version {
+    for queued in outgoing { send(.coordinators(queued.message), to: queued.to, &effects) }
+    if let decided = healing.coordinators?.value.registry, decided.version > registry.version {
       adopt(decided, from: nil, &effects)
     }
   }
@@ -133,18 +136,18 @@ extension Mesh {
     observeDependencies(at: now, &effects)
     turn(at: now)
     scheduleCycle(after: cycleInterval, from: now, &effects)
-    for death in healing.dead where !death.isReported { send(.call(isAnswer: false), to: death.node, &effects) }
+    for death in healing.dead where !death.isReported { send(.call(isResponse: false), to: death.node, &effects) }
     guard settings.value.hello != nil else { return }
-    for (link, neighbour) in neighbours.enumerated() where watch.isUp(link) {
-      if let parcel = healing.learning.parcel(for: neighbour) {
-        effects.send(.lessons(parcel), to: Endpoint(neighbour))
+    for (link, neighbor) in neighbors.enumerated() where linkMonitor.isUp(link) {
+      if let parcel = healing.experienceReplica.parcel(for: neighbor) {
+        effects.send(.sharedExperience(parcel), to: Endpoint(neighbor))
       }
     }
   }
 
   private mutating func turn(at now: Instant) {
-    if let end = healing.easesInUntil, now >= end, !healing.isInForce(.throttle) {
-      healing.easesInUntil = nil
+    if let end = healing.slowStartUntil, now >= end, !healing.isInForce(.throttle) {
+      healing.slowStartUntil = nil
       serving.release()
     }
     if decides(at: now) { observeMembers(at: now) } else { forgetMembers(at: now) }
@@ -153,16 +156,16 @@ extension Mesh {
 
   private func decides(at now: Instant) -> Bool {
     let membership = settings.value.membership
-    // The respite is zero if dead members are never contacted again, and at most one day.
-    let (respite, isLong) = membership.period.count.multipliedReportingOverflow(
+    // The grace period is capped at one day, and is zero if dead members are never contacted again.
+    let (gracePeriod, isLong) = membership.period.count.multipliedReportingOverflow(
       by: Int64(membership.deadContactInterval) * 2)
     return healing.decides(
-      at: now, respite: isLong ? .seconds(86_400) : min(Nanoseconds(respite), .seconds(86_400)))
+      at: now, gracePeriod: isLong ? .seconds(86_400) : min(Nanoseconds(gracePeriod), .seconds(86_400)))
   }
 
   func loopContext(at now: Instant) -> LoopContext {
     var context = LoopContext(
-      experience: healing.learning.experience, isDecider: decides(at: now),
+      experience: healing.experienceReplica.experience, isDecider: decides(at: now),
       isOutOfService: registry[id] != .serving && registry[id] != .spare && !healing.isLeaving,
       outOfService: registry.deviations.isEmpty ? [] : registry.deviations.map(\.node))
     if !freeSpares.isEmpty { context.possible.insert(RemedySet(.scaleUp)) }
@@ -172,7 +175,7 @@ extension Mesh {
   }
 
   var freeSpares: [NodeID] {
-    registry.deviations.filter { $0.standing == .spare && members.status(of: $0.node) == .alive }.map(\.node)
+    registry.deviations.filter { $0.serviceState == .spare && members.status(of: $0.node) == .alive }.map(\.node)
   }
 
   private mutating func observe(_ reading: ResourceReading, at now: Instant) {
@@ -188,9 +191,9 @@ extension Mesh {
     observe(.queue, UInt64(serving.jobs.count) * 1_000_000 / UInt64(settings.value.queue))
     if healing.settings.spares.contains(id) {
       if registry[id] != .serving || reading.busy >= Self.idleLoad { healing.neededAt = now }
-      observe(.demand, now - healing.neededAt < healing.settings.loop.wellFor * 3 ? 1 : 0)
+      observe(.demand, now - healing.neededAt < healing.settings.loop.healthyPeriod * 3 ? 1 : 0)
     }
-    let figures = serving.takeFigures()
+    let figures = serving.takeStatistics()
     if let latency = figures.latency { observe(.latency, UInt64(clamping: latency.count)) }
     if let service = figures.service { observe(.service, service) }
     if figures.service == nil, serving.jobs.isEmpty, registry[id] != .serving {
@@ -202,19 +205,18 @@ extension Mesh {
 
   private mutating func observeLinks(at now: Instant) {
     guard settings.value.hello != nil else { return }
-    for (link, neighbour) in neighbours.enumerated() {
-      let latency = watch.takeLatency(over: link)
+    for (link, neighbor) in neighbors.enumerated() {
+      let latency = linkMonitor.takeLatency(over: link)
       // Links that are down are handled by routing.
-      guard watch.isUp(link) else { continue }
-      healing.observe(Sample(Series(.loss, neighbour), Int64(watch.loss(over: link)), at: now))
+      guard linkMonitor.isUp(link) else { continue }
+      healing.observe(Sample(Series(.loss, neighbor), Int64(linkMonitor.loss(over: link)), at: now))
       guard let latency else { continue }
-      healing.observe(Sample(Series(.latency, neighbour), latency.count, at: now))
+      healing.observe(Sample(Series(.latency, neighbor), latency.count, at: now))
     }
   }
 
-  /// Reports to the loop which members have died, and which are alive again. A partitioned node considers all others
-  /// dead, and spreads this when it is connected again. Therefore a death is reported only after calls to the member
-  /// have been unanswered for a while (`refutation`).
+  /// Reports dead and recovered members to the loop. A partitioned node considers all others dead and gossips that
+  /// when it reconnects, so a death is reported only after liveness checks go unanswered for `refutation`.
   private mutating func observeMembers(at now: Instant) {
     let before = healing.dead
     let nodes = members.deviations.lazy.filter { $0.status == .dead }.map(\.node)
@@ -222,7 +224,7 @@ extension Mesh {
     var dead: ContiguousArray<Healing.Death> = []
     for node in nodes {
       var death = before.first { $0.node == node } ?? Healing.Death(node: node, since: now)
-      if !death.isReported, now - death.since >= refutation {
+      if !death.isReported, now - death.since >= refutationTimeout {
         death.isReported = true
         healing.observe(Sample(Series(.liveness, node), 0, at: now))
       }
@@ -234,7 +236,7 @@ extension Mesh {
     healing.dead = dead
   }
 
-  /// Another node is responsible for dead members now.
+  /// Clears the tracked deaths, because this node is no longer responsible for dead members.
   private mutating func forgetMembers(at now: Instant) {
     guard !healing.dead.isEmpty else { return }
     for death in healing.dead where death.isReported {
@@ -243,19 +245,19 @@ extension Mesh {
     healing.dead.removeAll()
   }
 
-  private var refutation: Nanoseconds { settings.value.membership.period * 4 }
+  private var refutationTimeout: Nanoseconds { settings.value.membership.period * 4 }
 
-  /// The time until the next cycle. While this node calls members that are considered dead, it is at most one protocol
-  /// period.
+  /// The time until the next cycle. At most one protocol period while this node sends liveness checks to members
+  /// considered dead.
   var cycleInterval: Nanoseconds {
     let interval = healing.interval
-    return healing.calls ? min(interval, settings.value.membership.period) : interval
+    return healing.isConfirmingDeaths ? min(interval, settings.value.membership.period) : interval
   }
 
-  // MARK: Lessons
+  // MARK: Shared experience
 
-  mutating func learn(_ parcel: LessonsParcel, from sender: NodeID, _ effects: inout Effects<Mesh>) {
-    guard heals, let (number, incarnation) = healing.learning.take(parcel.content, from: sender) else {
+  mutating func learn(_ parcel: ExperienceParcel, from sender: NodeID, _ effects: inout Effects<Mesh>) {
+    guard heals, let (number, incarnation) = healing.experienceReplica.take(parcel.content, from: sender) else {
       return
     }
     effects.send(.learned(number: number, of: parcel.content.incarnation, in: incarnation), to: Endpoint(sender))
@@ -264,20 +266,20 @@ extension Mesh {
   // MARK: The registry
 
   /// Adopts a registry with a higher version, and sends it to all neighbors except the one that it came from.
-  mutating func adopt(_ other: Registry, from teller: NodeID?, _ effects: inout Effects<Mesh>) {
+  mutating func adopt(_ other: Registry, from origin: NodeID?, _ effects: inout Effects<Mesh>) {
     guard other.version > registry.version else { return }
     let before = exchange(&registry, with: other)
     if heals {
       healing.registryHasChanged = true
       takeOverKeys(after: before)
     }
-    for neighbour in neighbours where neighbour != teller {
-      effects.send(.registry(registry), to: Endpoint(neighbour))
+    for neighbor in neighbors where neighbor != origin {
+      effects.send(.registry(registry), to: Endpoint(neighbor))
     }
-    if heals { weighLinks(&effects) }
+    if heals { updateLinkCosts(&effects) }
   }
 
-  /// Accounts for the keys that the new registry has given to this node.
+  /// Adds the CPU cost of taking over the keys that the new registry assigns to this node.
   private mutating func takeOverKeys(after before: Registry) {
     guard healing.settings.handover > .zero, registry[id] == .serving else { return }
     let left = registry.deviations.count { before[$0.node] == .serving }
@@ -288,80 +290,80 @@ extension Mesh {
 
   /// Raises the cost of links to neighbors that are avoided or quarantined, so that routes use them only if there is no
   /// better alternative.
-  mutating func weighLinks(_ effects: inout Effects<Mesh>) {
+  mutating func updateLinkCosts(_ effects: inout Effects<Mesh>) {
     let topology = settings.value.topology
     let isQuarantined = registry[id] == .quarantined
     var changes: [LinkChange] = []
-    for neighbour in topology.neighbours(of: id) {
-      guard let planned = topology.cost(of: id, neighbour) else { continue }
+    for neighbor in topology.neighbors(of: id) {
+      guard let planned = topology.cost(of: id, neighbor) else { continue }
       let isAvoided =
-        isQuarantined || registry[neighbour] == .quarantined || healing.avoided.contains(neighbour)
-      changes.append(.cost(neighbour, isAvoided ? min(Topology.highestCost, planned * 32) : planned))
+        isQuarantined || registry[neighbor] == .quarantined || healing.avoided.contains(neighbor)
+      changes.append(.cost(neighbor, isAvoided ? min(Topology.maxCost, planned * 32) : planned))
     }
-    steer(&effects) { $0.linksChanged(changes, &$1) }
+    withRouting(&effects) { $0.linksChanged(changes, &$1) }
   }
 
   // MARK: Decisions
 
-  /// Proposes the decision to the council, and repeats this as long as an action waits for it.
-  mutating func want(
+  /// Proposes a decision to the coordinator group, and retries as long as an action waits for it.
+  mutating func requestDecision(
     _ decision: Registry.Decision, _ ticket: Ticket?, _ attempt: Int, _ now: Instant, _ effects: inout Effects<Mesh>
   ) {
-    let startsSpare = decision.standing == .serving && registry[decision.node] == .spare
+    let startsSpare = decision.serviceState == .serving && registry[decision.node] == .spare
     let from = startsSpare ? now + healing.settings.spareStart : now
     if let ticket {
-      healing.wanted.append(
-        Healing.Wanted(
-          ticket: ticket, attempt: attempt, decision: decision, from: from, due: from + Self.decisionLimit))
+      healing.pendingDecisions.append(
+        Healing.PendingDecision(
+          ticket: ticket, attempt: attempt, decision: decision, from: from, due: from + Self.decisionTimeout))
     }
-    if from == now { pursue(decision, &effects) }
+    if from == now { submitProposal(decision, &effects) }
     effects.append(.setTimer(Self.proposalTimer, after: Self.proposalInterval))
   }
 
-  private mutating func pursue(at now: Instant, _ effects: inout Effects<Mesh>) {
-    for each in healing.wanted where each.due <= now {
+  private mutating func submitProposal(at now: Instant, _ effects: inout Effects<Mesh>) {
+    for each in healing.pendingDecisions where each.due <= now {
       healing.complete(each.ticket, each.attempt, .failed, at: now)
     }
-    healing.wanted.removeAll { $0.due <= now }
-    for each in healing.wanted where each.from <= now { pursue(each.decision, &effects) }
+    healing.pendingDecisions.removeAll { $0.due <= now }
+    for each in healing.pendingDecisions where each.from <= now { submitProposal(each.decision, &effects) }
     let departs = healing.restart != nil || healing.isLeaving
-    if departs { pursue(Registry.Decision(id, .quarantined), &effects) }
-    guard !healing.wanted.isEmpty || departs else { return }
+    if departs { submitProposal(Registry.Decision(id, .quarantined), &effects) }
+    guard !healing.pendingDecisions.isEmpty || departs else { return }
     effects.append(.setTimer(Self.proposalTimer, after: Self.proposalInterval))
   }
 
-  private mutating func pursue(_ decision: Registry.Decision, _ effects: inout Effects<Mesh>) {
-    guard !isSo(decision) else { return }
-    healing.asked += 1
-    if healing.council != nil {
-      if let leader = healing.council!.value.propose(decision) { send(.proposal(decision), to: leader, &effects) }
+  private mutating func submitProposal(_ decision: Registry.Decision, _ effects: inout Effects<Mesh>) {
+    guard !isApplied(decision) else { return }
+    healing.proposalCount += 1
+    if healing.coordinators != nil {
+      if let leader = healing.coordinators!.value.propose(decision) { send(.proposal(decision), to: leader, &effects) }
       return
     }
-    // Asks the members of the council in turn, except those that are dead.
-    let members = settings.value.healing!.council.filter { self.members.status(of: $0) != .dead }
+    // Tries the live coordinators in round-robin order.
+    let members = settings.value.healing!.coordinators.filter { self.members.status(of: $0) != .dead }
     guard !members.isEmpty else { return }
-    send(.proposal(decision), to: members[Int(healing.asked % UInt64(members.count))], &effects)
+    send(.proposal(decision), to: members[Int(healing.proposalCount % UInt64(members.count))], &effects)
   }
 
-  /// Another node asks for a decision of the council.
+  /// Handles another node's proposal, forwarding it to the coordinator group's leader if necessary.
   mutating func propose(_ decision: Registry.Decision, from source: NodeID, _ effects: inout Effects<Mesh>) {
-    guard heals, let leader = healing.council?.value.propose(decision), leader != id else { return }
-    // A proposal that another member of the council has forwarded is not forwarded again. Otherwise two members that
+    guard heals, let leader = healing.coordinators?.value.propose(decision), leader != id else { return }
+    // A proposal that another member of the coordinator group has forwarded is not forwarded again. Otherwise two members that
     // consider each other the leader would send it back and forth.
-    if !settings.value.healing!.council.contains(source) { send(.proposal(decision), to: leader, &effects) }
+    if !settings.value.healing!.coordinators.contains(source) { send(.proposal(decision), to: leader, &effects) }
   }
 
-  func isSo(_ decision: Registry.Decision) -> Bool {
-    switch decision.standing {
-    case .serving, .quarantined, .spare: registry[decision.node] == decision.standing
+  func isApplied(_ decision: Registry.Decision) -> Bool {
+    switch decision.serviceState {
+    case .serving, .quarantined, .spare: registry[decision.node] == decision.serviceState
     case .drained: registry[decision.node] != .serving
     }
   }
 
-  private mutating func settleWanted(at now: Instant) {
-    for each in healing.wanted where isSo(each.decision) {
+  private mutating func completeAppliedDecisions(at now: Instant) {
+    for each in healing.pendingDecisions where isApplied(each.decision) {
       healing.complete(each.ticket, each.attempt, .done, at: now)
     }
-    healing.wanted = healing.wanted.filter { !isSo($0.decision) }
+    healing.pendingDecisions = healing.pendingDecisions.filter { !isApplied($0.decision) }
   }
 }

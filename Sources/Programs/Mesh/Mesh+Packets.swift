@@ -7,7 +7,7 @@ import FaultlineTelemetry
 extension Mesh {
   // MARK: Packets
 
-  /// - Returns: whether there was a route.
+  /// Sends a packet to the next hop toward `destination`. Returns false if there is no route.
   @discardableResult
   mutating func send(
     _ content: MeshPacket.Content, to destination: NodeID, under span: SpanKey? = nil,
@@ -18,11 +18,11 @@ extension Mesh {
     return true
   }
 
-  mutating func handOn(_ packet: MeshPacket, _ effects: inout Effects<Mesh>) {
+  mutating func forwardPacket(_ packet: MeshPacket, _ effects: inout Effects<Mesh>) {
     var span: SpanKey?
     if trace.isOn, case .ask = packet.content { span = SpanKey(.forward) }
     if let span { effects.report(.start(span, parent: .incoming)) }
-    // No route has as many links as there are nodes. A packet that was forwarded this often is in a routing loop.
+    // Every route has fewer hops than there are nodes, so a packet with this many hops is in a routing loop.
     guard Int(packet.hops) < settings.value.topology.nodes, let hop = routes.nextHop(to: packet.destination) else {
       if let span { effects.report(.end(span, .error("no route"))) }
       return
@@ -37,16 +37,16 @@ extension Mesh {
     if let span { effects.report(.end(span, .ok)) }
   }
 
-  // MARK: Actions of the node's parts
+  // MARK: Routing and membership actions
 
-  mutating func steer(
+  mutating func withRouting(
     _ effects: inout Effects<Mesh>, _ body: (inout LinkState, inout Outbox<FaultlineRouting.Action>) -> Void
   ) {
     var actions = Outbox<FaultlineRouting.Action>()
     body(&routes, &actions)
     while let action = actions.popFirst() {
       switch action {
-      case .send(let message, let neighbour): effects.send(.routing(message), to: Endpoint(neighbour))
+      case .send(let message, let neighbor): effects.send(.routing(message), to: Endpoint(neighbor))
       case .setTimer(let length): effects.append(.setTimer(Self.routingTimer, after: length))
       case .routesChanged: break
       }
@@ -74,7 +74,7 @@ extension Mesh {
 
   private static func timer(_ timer: Membership.Timer) -> TimerID { TimerID(membershipTimers + timer.rawValue) }
 
-  /// The host's random choices, in the form that the failure detector expects.
+  /// Adapts the step context's random choices to the failure detector's interface.
   struct ContextDraws: DrawSource {
     var context: StepContext
 

@@ -2,29 +2,29 @@ import FaultlineControlLoop
 import FaultlineNode
 import FaultlinePrimitives
 
-/// Carries out the orders of the control loop.
+/// Executes the effects of the control loop.
 extension Mesh {
-  /// How long a node waits between its quarantine and its restart, so that the others learn of the quarantine.
-  private static let farewell = Nanoseconds.seconds(1)
-  /// A node restarts after this time even if it was not quarantined, or still has requests.
-  private static let farewellLimit = Nanoseconds.seconds(6)
-  /// If the same cause returns within this time after a restart that the node chose itself, the node refuses to restart
-  /// again, and the loop tries another remedy.
-  private static let restartIsTried = Nanoseconds.seconds(300)
+  /// The delay between a node's quarantine and its restart, which lets the quarantine propagate.
+  private static let quarantineDelay = Nanoseconds.seconds(1)
+  /// The timeout after which a node restarts even if it is not quarantined or still has requests in progress.
+  private static let drainTimeout = Nanoseconds.seconds(6)
+  /// The window after a self-initiated restart in which the node rejects another restart for the same cause, so
+  /// that the loop tries a different remediation.
+  private static let restartSuppressionWindow = Nanoseconds.seconds(300)
 
-  mutating func carryOut(_ order: Order, _ context: inout StepContext, _ effects: inout Effects<Mesh>) {
-    switch order {
+  mutating func execute(_ effect: LoopEffect, _ context: inout StepContext, _ effects: inout Effects<Mesh>) {
+    switch effect {
     case .perform(let ticket, let remedy, let subject, let attempt):
       perform(remedy, on: subject, ticket, attempt, &context, &effects)
     case .revoke(.throttle, _): serving.release()
-    case .revoke(.reroute, let neighbour):
-      healing.avoided.removeAll { $0 == neighbour }
-      weighLinks(&effects)
+    case .revoke(.reroute, let neighbor):
+      healing.avoided.removeAll { $0 == neighbor }
+      updateLinkCosts(&effects)
     case .revoke(let remedy, let subject): set(remedy, on: subject, to: false)
     case .ask(let question): ask(question, &context, &effects)
     case .consult(let observation): consult(observation, at: context.monotonic, &effects)
     case .abandon(let ticket):
-      healing.wanted.removeAll { $0.ticket == ticket }
+      healing.pendingDecisions.removeAll { $0.ticket == ticket }
       // The restart can no longer be canceled once its record is being written.
       if let restart = healing.restart, restart.ticket == ticket, restart.write == nil { healing.restart = nil }
     case .setTimer(let length): effects.append(.setTimer(Self.loopTimer, after: length))
@@ -44,11 +44,11 @@ extension Mesh {
       isDone(&self)
     case .reroute:
       if !healing.avoided.contains(subject) { healing.avoided.append(subject) }
-      weighLinks(&effects)
+      updateLinkCosts(&effects)
       isDone(&self)
     case .failover where subject != id:
-      // The node is restarted first, as a fence: if it only hangs, it might otherwise continue to serve requests. It
-      // also recovers sooner this way.
+      // Fences the node by restarting it first: a node that only hangs might otherwise keep serving requests. The
+      // restart also speeds up its recovery.
       effects.append(.restart(Endpoint(subject)))
       decide(Registry.Decision(subject, .drained), ticket, attempt, now, &effects)
     case .failover: decide(Registry.Decision(subject, .drained), ticket, attempt, now, &effects)
@@ -74,7 +74,7 @@ extension Mesh {
       }
       set(remedy, on: subject, to: true)
       isDone(&self)
-    case .renew, .reattest, .revoke: preconditionFailure("a mesh has no such remedy")
+    case .renew, .reattest, .revoke: preconditionFailure("a mesh does not support identity remediations")
     case .restart where subject != id:
       effects.append(.restart(Endpoint(subject)))
       isDone(&self)
@@ -83,7 +83,7 @@ extension Mesh {
         return healing.complete(ticket, attempt, .refused, at: now)
       }
       healing.restart = Healing.Restart(
-        ticket: ticket, attempt: attempt, cause: cause, due: now + Self.farewellLimit)
+        ticket: ticket, attempt: attempt, cause: cause, due: now + Self.drainTimeout)
       decide(Registry.Decision(id, .quarantined), nil, attempt, now, &effects)
     }
   }
@@ -97,36 +97,38 @@ extension Mesh {
     }
   }
 
-  /// - Parameter ticket: nil if only the node's restart waits for the decision.
+  /// Proposes a decision, or completes the action immediately if the registry already reflects the decision.
+  ///
+  /// - Parameter ticket: the action that waits for the decision; nil if only the node's own restart does.
   private mutating func decide(
     _ decision: Registry.Decision, _ ticket: Ticket?, _ attempt: Int, _ now: Instant, _ effects: inout Effects<Mesh>
   ) {
-    guard isSo(decision) else { return want(decision, ticket, attempt, now, &effects) }
+    guard isApplied(decision) else { return requestDecision(decision, ticket, attempt, now, &effects) }
     if let ticket { healing.complete(ticket, attempt, .done, at: now) }
   }
 
-  /// Whether the node has just restarted because of the same cause. Memory pressure is exempt, because memory fills up
-  /// again and a restart helps each time. Any other cause should be gone after a restart. A policy that replaces the
-  /// whole loop names no cause, and is obeyed.
+  /// Whether the node recently restarted for the same cause, which means that restarting did not help. Memory
+  /// pressure is exempt, because a restart frees memory every time. Restarts requested by a `LoopController` have
+  /// no cause and are also exempt.
   private func hasJustRestarted(for cause: Cause, _ wall: Instant) -> Bool {
     guard let last = healing.lastRestart, cause != .memoryPressure, cause != .policyDecision,
       last.cause == cause.rawValue
     else {
       return false
     }
-    return wall - last.at < Self.restartIsTried && wall >= last.at
+    return wall - last.at < Self.restartSuppressionWindow && wall >= last.at
   }
 
   // MARK: The node's own restart
 
-  /// Records the reason for the restart on disk, after which the node exits. This waits until the node is quarantined,
-  /// so that others own its keys and route around it, and until all its requests have ended, but not longer than `due`.
+  /// Persists the reason for a pending restart, after which the node exits. First waits until the node is
+  /// quarantined and its requests are drained, or until the restart deadline passes.
   mutating func prepareRestart(_ context: inout StepContext, _ effects: inout Effects<Mesh>) {
     guard let restart = healing.restart, restart.write == nil else { return }
     let now = context.monotonic
-    if registry[id] == .quarantined, restart.isLeftSince == nil { healing.restart?.isLeftSince = now }
-    let isLeft = restart.isLeftSince.map { now - $0 >= Self.farewell } ?? false
-    guard isLeft && serving.jobs.isEmpty && open.isEmpty || now >= restart.due else { return }
+    if registry[id] == .quarantined, restart.quarantinedAt == nil { healing.restart?.quarantinedAt = now }
+    let hasLeftService = restart.quarantinedAt.map { now - $0 >= Self.quarantineDelay } ?? false
+    guard hasLeftService && serving.jobs.isEmpty && pendingRequests.isEmpty || now >= restart.due else { return }
     writes += 1
     let token = WriteToken(writes)
     healing.restart?.write = token

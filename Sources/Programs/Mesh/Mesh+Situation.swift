@@ -3,36 +3,37 @@ import FaultlineMembership
 import FaultlineNode
 import FaultlinePrimitives
 
-/// What a node measures for its policy.
+/// Collects the measurements that a node passes to its policy.
 extension Mesh {
   var situation: Situation {
     var situation = healing.situation
     situation[.peerLoad] = Self.whole(peerLoad * 1e6)
     situation[.servingNodes] = Int64(servingNodes)
     situation[.keyShare] = registry[id] == .serving ? 1_000_000 / Int64(servingNodes) : 0
-    let absent = registry.deviations.count { $0.standing != .spare }
+    let absent = registry.deviations.count { $0.serviceState != .spare }
     situation[.absentShare] = Int64(absent * 1_000_000 / (absent + servingNodes))
     situation[.linkExcess] = Int64(linkExcess) * 10_000
     situation[.cutVertex] = isCutVertex ? 1_000_000 : 0
     return situation
   }
 
-  /// Whether the neighbors would lose each other without this node. Quarantined nodes count as down, since they may be restarting.
+  /// Whether removing this node would disconnect its neighbors from each other. Quarantined nodes count as down,
+  /// because they may be restarting.
   private var isCutVertex: Bool {
     func isPresent(_ node: NodeID) -> Bool {
       node != id && registry[node] != .quarantined && members.status(of: node) != .dead
     }
-    var queue = Array(neighbours.filter(isPresent).prefix(1))
-    var unreached = Set(neighbours.filter(isPresent).dropFirst())
+    var queue = Array(neighbors.filter(isPresent).prefix(1))
+    var unreached = Set(neighbors.filter(isPresent).dropFirst())
     var seen = Set(queue)
-    var place = 0
-    while place < queue.count, !unreached.isEmpty {
-      for next in settings.value.topology.neighbours(of: queue[place])
+    var index = 0
+    while index < queue.count, !unreached.isEmpty {
+      for next in settings.value.topology.neighbors(of: queue[index])
       where isPresent(next) && seen.insert(next).inserted {
         unreached.remove(next)
         queue.append(next)
       }
-      place += 1
+      index += 1
     }
     return !unreached.isEmpty
   }
@@ -54,8 +55,8 @@ extension Mesh {
       healing.stalledAt = now
     }
     if registry[id] != .serving { healing.stalledAt = nil }
-    load = NodeLoad(reading, isTroubled: isTroubled(next, at: now))
-    let damage = watch.damage(timeout: settings.value.timeout)
+    load = NodeLoad(reading, isUnhealthy: isUnhealthy(next, at: now))
+    let damage = linkMonitor.damage(timeout: settings.value.timeout)
     if !damage.isEmpty { load.linkDamage = UInt8(clamping: damage[(damage.count - 1) / 2]) }
     next[.servingNodes] = Int64(servingNodes)
     healing.situation = next
@@ -65,14 +66,14 @@ extension Mesh {
   private static func whole(_ value: Double) -> Int64 { Int64(min(value, 1e15)) }
 
   private func measureRequests(_ situation: inout Situation, _ reading: ResourceReading, over elapsed: Double) {
-    let ended = Int64(serving.served + serving.refused)
+    let ended = Int64(serving.served + serving.rejected)
     situation[.arrivals] = Self.whole(
       Double(ended + Int64(serving.jobs.count) - situation[.backlog]) * 1e3 / elapsed)
     if serving.served > 0 { situation[.work] = Self.whole(Double(reading.own) * elapsed / Double(serving.served)) }
-    // If no request has ended although some were waiting, they have waited for the whole cycle.
+    // If requests were queued but none completed, they waited for the whole cycle.
     let waited = situation[.backlog] > 0 ? Self.whole(elapsed * 1e6) : 0
     situation[.latency] = serving.served > 0 ? serving.time.count / Int64(serving.served) / 1_000 : waited
-    situation[.unserved] = min(Int64(serving.late + serving.refused), ended) * 1_000_000 / max(ended, 1)
+    situation[.unserved] = min(Int64(serving.late + serving.rejected), ended) * 1_000_000 / max(ended, 1)
     situation[.backlog] = Int64(serving.jobs.count)
     situation[.admitted] = Int64(serving.limit)
     situation[.timeout] = max(settings.value.timeout.count / 1_000, 1)
@@ -95,45 +96,45 @@ extension Mesh {
       return
     }
     let growth = unexplained(situation) - unexplained(before)
-    // A reading that has not changed at all shows no leak, whatever the requests have done.
+    // Unchanged total memory indicates no leak, even if the backlog changed.
     situation[.memoryGrowth] = situation[.memory] == before[.memory] ? 0 : Self.whole(Double(growth) / elapsed)
   }
 
-  /// Whether this node may soon want to give up its keys.
-  private func isTroubled(_ situation: Situation, at now: Instant) -> Bool {
-    // A host that has stalled is likely to stall again, as a route that has flapped is (RFC 2439).
+  /// Whether this node is overloaded or recently stalled, and so may soon hand over its keys.
+  private func isUnhealthy(_ situation: Situation, at now: Instant) -> Bool {
+    // A node that stalled is likely to stall again. Compare route flap damping (RFC 2439).
     if let stall = healing.stalledAt, now - stall < .seconds(30) { return true }
     return situation[.cpu] > healing.settings.loop.limits.cpu ?? .max
   }
 
-  /// See `Situation.Quantity.linkExcess`; in percent.
+  /// The value of `Situation.Quantity.linkExcess`, in percent.
   private var linkExcess: Int {
-    let own = watch.damage(timeout: settings.value.timeout)
-    let others = neighbours.indices.filter(watch.isUp).map { Int(watch.load(over: $0).linkDamage) }.sorted()
+    let own = linkMonitor.damage(timeout: settings.value.timeout)
+    let others = neighbors.indices.filter(linkMonitor.isUp).map { Int(linkMonitor.load(over: $0).linkDamage) }.sorted()
     return own.isEmpty ? 0 : own[own.count / 2] - 2 * others[(others.count - 1) / 2]
   }
 
   /// The loads that the neighbors in service have reported.
   private var reports: [NodeLoad] {
-    neighbours.indices.filter { watch.isUp($0) && registry[neighbours[$0]] == .serving }.map(watch.load)
+    neighbors.indices.filter { linkMonitor.isUp($0) && registry[neighbors[$0]] == .serving }.map(linkMonitor.load)
   }
 
-  /// Whether they use more than three quarters of their processors on average.
+  /// Whether the mean CPU utilization of the in-service neighbors exceeds 75 %.
   var areNeighborsOverloaded: Bool {
     let reports = reports
     return reports.reduce(0) { $0 + Int($1.busy) } > 75 * reports.count
   }
 
-  /// See `Situation.Quantity.peerLoad`.
+  /// The value of `Situation.Quantity.peerLoad`, from 0 to 1.
   private var peerLoad: Double {
     let reports = reports
-    let troubled = reports.count(where: \.isTroubled)
-    let healthy = (reports + (registry[id] == .serving ? [load] : [])).filter { !$0.isTroubled }
-    // One neighbor in trouble says nothing about the nodes further away.
-    let others = troubled > 1 ? troubled * (servingNodes - 1) / reports.count : troubled
+    let unhealthy = reports.count(where: \.isUnhealthy)
+    let healthy = (reports + (registry[id] == .serving ? [load] : [])).filter { !$0.isUnhealthy }
+    // A single unhealthy neighbor is not extrapolated to the rest of the mesh.
+    let others = unhealthy > 1 ? unhealthy * (servingNodes - 1) / reports.count : unhealthy
     let dead = members.deviations.count { $0.status == .dead && registry[$0.node] == .serving }
-    // A healthy node that knows dead ones asks about their keys, and not about its own.
-    let staying = servingNodes - others - dead - (dead > 0 && !load.isTroubled ? 0 : 1)
+    // A healthy node that knows of dead members estimates the cost of moving their keys, not its own.
+    let staying = servingNodes - others - dead - (dead > 0 && !load.isUnhealthy ? 0 : 1)
     guard staying > 0, !healthy.isEmpty else { return 1 }
     // The reports do not yet show the keys of nodes that have left since the last cycle.
     let growth = Double(max(Int64(servingNodes), healing.situation[.servingNodes])) / Double(staying) - 1

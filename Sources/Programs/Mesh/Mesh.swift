@@ -4,14 +4,14 @@ import FaultlinePrimitives
 import FaultlineRouting
 import FaultlineTelemetry
 
-/// The program `mesh`: nodes that have links to some of the others. They find routes to all nodes over these links,
-/// detect which nodes have failed, and forward requests to the owners of their keys. If healing is configured, they
-/// also repair the faults that they find.
+/// The `mesh` program: a partially connected network whose nodes compute routes, detect failed nodes, and forward
+/// requests to the owners of their keys. If healing is configured, the nodes also repair the faults that they
+/// detect.
 ///
 /// Hellos between neighbors show which links work, and a link-state protocol distributes this to all nodes (`Routing`).
 /// Probes over the resulting routes detect failed nodes (`Membership`). A control loop in each node (`ControlLoop`)
-/// supervises the node and its links. Decisions that concern all nodes are made by the members of a council, which
-/// agree by Raft (`Council`).
+/// supervises the node and its links. Decisions that concern all nodes are made by the members of a coordinator group, which
+/// agree by Raft (`CoordinatorGroup`).
 public struct Mesh: Program {
   public typealias Message = MeshMessage
   public typealias Record = MeshRecord
@@ -26,47 +26,47 @@ public struct Mesh: Program {
   package static let periodTimer = TimerID(membershipTimers + Membership.Timer.period.rawValue)
   static let cycleTimer = TimerID(6)
   static let loopTimer = TimerID(7)
-  // Timers 8 to 10 belong to the council.
+  // Timers 8 to 10 belong to the coordinator group.
   static let proposalTimer = TimerID(11)
   static let advisorTimer = TimerID(12)
   static let dependencyTimer = TimerID(13)
   static let supervisorTimer = TimerID(14)
   static let retryTimer = TimerID(15)
-  /// The φ accrual detector is asked this often in each round of hellos.
-  private static let looksPerRound: UInt8 = 4
+  /// The number of times per hello round that the φ accrual detector is polled.
+  private static let phiPollsPerRound: UInt8 = 4
 
   public let id: NodeID
   package let settings: Boxed<MeshSettings>
   package internal(set) var members: Membership
   package internal(set) var routes: LinkState
-  let neighbours: Neighbours
-  var watch: LinkWatch
-  /// For each link, the arrivals of hellos, and whether their absence has raised a suspicion; empty unless `phi` is set.
+  let neighbors: Neighbors
+  var linkMonitor: LinkMonitor
+  /// The φ accrual detector of each link, and whether it raised a suspicion; empty unless `phi` is set.
   private var arrivals: ContiguousArray<(detector: PhiAccrual, isSilent: Bool)> = []
-  private var looks: UInt8 = 0
-  /// What this node's hellos report; zero without healing.
+  private var phiPolls: UInt8 = 0
+  /// The load that this node reports in its hellos; zero if healing is disabled.
   var load = NodeLoad()
-  /// nil if failed requests are not tried again.
+  /// The retry state; nil if retries are disabled.
   package internal(set) var retries: Boxed<Retries>?
-  /// Requests that wait for an answer, in the order in which they arrived and will time out.
-  var open: [Open] = []
-  var serving: Serving
+  /// The requests that await a response, ordered by arrival time and therefore by deadline.
+  var pendingRequests: [OpenRequest] = []
+  var serving: RequestQueue
   /// The owners of keys, in the latest version that this node has received.
   package internal(set) var registry: Registry
-  /// nil if requests need nothing but the processor.
+  /// The state of the node's dependencies; nil if none are configured.
   package internal(set) var dependencies: Boxed<Dependencies>?
-  /// The requests and answers of other nodes that were forwarded since the situation was last measured.
+  /// The requests and responses of other nodes that were forwarded since the situation was last measured.
   var forwarded: UInt64 = 0
   /// The number of syncs that this incarnation has begun.
   var writes: UInt64 = 0
-  /// Out of line, because it is large and most steps do not need it.
+  /// The self-healing state. Boxed because it is large and most steps do not need it.
   private var boxedHealing: Boxed<Healing>?
-  /// Whether the last step has involved healing, and whether the next one must, whatever its input is.
-  package private(set) var hasHealed = false
-  private var mustHeal = false
+  /// Whether the last step ran the healing logic, and whether the next step must run it regardless of its input.
+  package private(set) var ranHealing = false
+  private var mustRunHealing = false
   var trace = MeshTrace()
 
-  struct Open: Hashable, Sendable {
+  struct OpenRequest: Hashable, Sendable {
     let request: RequestID
     let due: Instant
   }
@@ -77,10 +77,10 @@ public struct Mesh: Program {
     let topology = settings.value.topology
     members = Membership(id: id, members: topology.nodes, settings: settings.value.membership)
     routes = LinkState(id: id, topology: topology, settings: settings.value.routing)
-    neighbours = topology.neighbours(of: id)
-    let links = settings.value.hello == nil ? 0 : neighbours.count
-    watch = LinkWatch(links: links, missedHellos: settings.value.missedHellos)
-    serving = Serving(capacity: settings.value.queue)
+    neighbors = topology.neighbors(of: id)
+    let links = settings.value.hello == nil ? 0 : neighbors.count
+    linkMonitor = LinkMonitor(links: links, missedHellos: settings.value.missedHellos)
+    serving = RequestQueue(capacity: settings.value.queue)
     registry = Registry(spares: settings.value.healing?.spares ?? [])
     dependencies = settings.value.dependencies.map { Boxed(Dependencies(id: id, settings: $0)) }
     retries = settings.value.retry.map { Boxed(Retries($0)) }
@@ -97,7 +97,7 @@ public struct Mesh: Program {
     _modify { yield &boxedHealing!.value }
   }
   #else
-  /// Not optional, because reading a part of an optional value copies all of it.
+  /// The self-healing state. Not an optional, because reading a member of an optional copies the whole value.
   ///
   /// - Precondition: `heals`.
   package internal(set) var healing: Healing {
@@ -109,13 +109,13 @@ public struct Mesh: Program {
   /// The owner of a key, according to this node's registry.
   package func owner(of key: UInt64) -> NodeID { registry.owner(of: key, nodes: settings.value.topology.nodes) }
 
-  /// Links that are down or lose messages, such as `n4 down, 5 of 64 lost`.
-  private var linkWords: String {
+  /// A description of the links that are down or lossy, such as `n4 down, 5 of 64 lost`.
+  private var linkDescription: String {
     guard settings.value.hello != nil else { return "" }
-    return neighbours.enumerated().compactMap { link, neighbour in
-      let lost = watch.loss(over: link) * 64 / 1_000_000
-      guard lost > 0 || !watch.isUp(link) else { return nil }
-      return "\(neighbour.name) \(watch.isUp(link) ? "up" : "down"), \(lost) of 64 lost"
+    return neighbors.enumerated().compactMap { link, neighbor in
+      let lost = linkMonitor.loss(over: link) * 64 / 1_000_000
+      guard lost > 0 || !linkMonitor.isUp(link) else { return nil }
+      return "\(neighbor.name) \(linkMonitor.isUp(link) ? "up" : "down"), \(lost) of 64 lost"
     }.joined(separator: "; ")
   }
 
@@ -126,22 +126,22 @@ public struct Mesh: Program {
     return [
       ("incarnation", .number(UInt64(members.incarnation))), ("suspects", .text(names(.suspect))),
       ("dead", .text(names(.dead))), ("adverts", .number(UInt64(routes.adverts.count))),
-      ("requests", .number(UInt64(open.count))), ("work", .number(UInt64(serving.jobs.count))),
-      ("registry", .text(registry.summary)), ("links", .text(linkWords)),
-    ] + (heals ? healing.details + [("service", .text(registry[id].words))] : [])
+      ("requests", .number(UInt64(pendingRequests.count))), ("work", .number(UInt64(serving.jobs.count))),
+      ("registry", .text(registry.summary)), ("links", .text(linkDescription)),
+    ] + (heals ? healing.details + [("service", .text(registry[id].label))] : [])
   }
 
   public mutating func step(_ input: Input<Mesh>, context: inout StepContext, effects: inout Effects<Mesh>) {
-    hasHealed = heals && (mustHeal || !isRoutine(input))
-    if hasHealed { healing.beginStep() }
+    ranHealing = heals && (mustRunHealing || !isRoutine(input))
+    if ranHealing { healing.beginStep() }
     trace.isOn = context.telemetry
     switch input {
     case .started(let recovered): begin(recovered, &context, &effects)
     case .message(let message, let sender): receive(message, from: sender.host, &context, &effects)
     case .timerFired(Self.helloTimer): helloTimerFired(&context, &effects)
     case .timerFired(Self.retryTimer): retry(at: context.monotonic, &effects)
-    case .timerFired(Self.routingTimer): steer(&effects) { $0.timerFired(&$1) }
-    case .timerFired(Self.requestTimer): giveUp(at: context.monotonic, &effects)
+    case .timerFired(Self.routingTimer): withRouting(&effects) { $0.timerFired(&$1) }
+    case .timerFired(Self.requestTimer): expireRequests(at: context.monotonic, &effects)
     case .timerFired(Self.dependencyTimer): callsTimedOut(at: context.monotonic, &effects)
     case .timerFired(let timer):
       if timer.rawValue >= Self.cycleTimer.rawValue {
@@ -163,24 +163,25 @@ public struct Mesh: Program {
     case .connectionClosed, .undelivered: break
     }
     if retries != nil { planRetries(&context, &effects) }
-    guard hasHealed else { return }
+    guard ranHealing else { return }
     endStep(&context, &effects)
-    mustHeal = healing.restart != nil || !healing.reports.isEmpty
+    mustRunHealing = healing.restart != nil || !healing.reports.isEmpty
     if trace.isOn { traceLoop(after: input, at: context.monotonic, &effects) }
   }
 
   public mutating func prefetch(for message: borrowing MeshMessage) {
-    neighbours.prefetch()
+    neighbors.prefetch()
     if let node = nextDestination(after: message) { routes.prefetchHop(to: node) }
   }
 
   public mutating func prefetchAgain(for message: borrowing MeshMessage, from sender: NodeID) -> NodeID? {
     let destination = nextDestination(after: message)
-    if let link = neighbours.position(of: sender) { watch.prefetch(link, forHello: destination == nil) }
+    if let link = neighbors.position(of: sender) { linkMonitor.prefetch(link, forHello: destination == nil) }
     return destination.flatMap { routes.knownHop(to: $0) }
   }
 
-  /// The node to which a packet is forwarded, or an answer to it is sent.
+  /// Returns the likely destination of the next packet: a forwarded packet's destination, or the source of a packet
+  /// addressed to this node.
   private func nextDestination(after message: borrowing MeshMessage) -> NodeID? {
     switch message {
     case .packet(let packet): packet.destination == id ? packet.source : packet.destination
@@ -188,21 +189,24 @@ public struct Mesh: Program {
     }
   }
 
-  /// Whether the input belongs to links, routes, probes or requests. These are nearly all inputs of a large mesh, and concern healing
-  /// only if they change the members.
+  /// Whether the input concerns only links, routes, probes or requests. Nearly all inputs in a large mesh do, and
+  /// they skip the healing logic unless they change the membership.
   private func isRoutine(_ input: borrowing Input<Mesh>) -> Bool {
     switch input {
     case .message(.hello, _), .message(.routing, _): true
-    case .message(.packet(let packet), _): packet.destination != id || !packet.isOfHealing
+    case .message(.packet(let packet), _): packet.destination != id || !packet.isHealingTraffic
     case .timerFired(let timer): timer.rawValue < Self.cycleTimer.rawValue || timer == Self.retryTimer
     case .request, .workDone: true
     default: false
     }
   }
 
-  /// Makes healing part of this step, even if its input is routine.
+  /// Records a membership change, which runs the healing logic in this step even for a routine input.
   mutating func noteMembersChanged() {
-    if heals { (healing.membersHaveChanged, hasHealed) = (true, true) }
+    if heals {
+      healing.membersHaveChanged = true
+      ranHealing = true
+    }
   }
 
   /// Whether `members.deviations` equals the argument. A checker that compared them itself would copy `members`.
@@ -216,7 +220,7 @@ public struct Mesh: Program {
   private mutating func begin(
     _ recovered: Recovered<MeshRecord>, _ context: inout StepContext, _ effects: inout Effects<Mesh>
   ) {
-    steer(&effects) { $0.start(&$1) }
+    withRouting(&effects) { $0.start(&$1) }
     let now = context.monotonic
     probe(&context, &effects) { $0.start(at: now, &$1, &$2) }
     if heals { beginHealing(recovered, &context, &effects) }
@@ -224,9 +228,9 @@ public struct Mesh: Program {
     if settings.value.phi != nil {
       // A neighbor's first hello may take two rounds: one until it starts, and one for its phase.
       let detector = PhiAccrual(
-        interval: hello, leastDeviation: settings.value.phiDeviation ?? max(hello / 10, Nanoseconds(1)),
+        interval: hello, minDeviation: settings.value.phiDeviation ?? max(hello / 10, Nanoseconds(1)),
         acceptablePause: settings.value.phiPause, at: now + hello)
-      arrivals = ContiguousArray(repeating: (detector, false), count: neighbours.count)
+      arrivals = ContiguousArray(repeating: (detector, false), count: neighbors.count)
     }
     // The first round starts at a random time, so that different nodes do not send their hellos at the same time.
     let phase = context.choose(.meshPhase, slot: 1, from: .uniform(Nanoseconds(1), hello + Nanoseconds(1)))
@@ -237,36 +241,36 @@ public struct Mesh: Program {
 
   private mutating func helloTimerFired(_ context: inout StepContext, _ effects: inout Effects<Mesh>) {
     guard var pause = settings.value.hello else { return }
-    if looks == 0 { endRound(context.monotonic, &effects) }
+    if phiPolls == 0 { endRound(context.monotonic, &effects) }
     if let phi = settings.value.phi {
       suspectSilent(above: Double(phi) / 1_000, &context, &effects)
-      looks = (looks + 1) % Self.looksPerRound
-      pause = max(pause / Int64(Self.looksPerRound), Nanoseconds(1))
+      phiPolls = (phiPolls + 1) % Self.phiPollsPerRound
+      pause = max(pause / Int64(Self.phiPollsPerRound), Nanoseconds(1))
     }
     effects.append(.setTimer(Self.helloTimer, after: pause))
   }
 
   private mutating func endRound(_ now: Instant, _ effects: inout Effects<Mesh>) {
-    let neighbours = neighbours
+    let neighbors = neighbors
     var changes: [LinkChange] = []
-    watch.endRound(at: now) { link, isUp in changes.append(isUp ? .up(neighbours[link]) : .down(neighbours[link])) }
-    if !changes.isEmpty { steer(&effects) { $0.linksChanged(changes, &$1) } }
-    for (link, neighbour) in neighbours.enumerated() {
-      var hello = watch.hello(over: link, registry: registry.version, at: now)
+    linkMonitor.endRound(at: now) { link, isUp in changes.append(isUp ? .up(neighbors[link]) : .down(neighbors[link])) }
+    if !changes.isEmpty { withRouting(&effects) { $0.linksChanged(changes, &$1) } }
+    for (link, neighbor) in neighbors.enumerated() {
+      var hello = linkMonitor.hello(over: link, registry: registry.version, at: now)
       hello.load = load
-      effects.send(.hello(hello), to: Endpoint(neighbour))
+      effects.send(.hello(hello), to: Endpoint(neighbor))
     }
   }
 
-  /// Suspects each neighbor once whose hellos are overdue.
+  /// Suspects each neighbor whose φ exceeds the threshold, once per period of silence.
   private mutating func suspectSilent(
     above phi: Double, _ context: inout StepContext, _ effects: inout Effects<Mesh>
   ) {
     let now = context.monotonic
-    for (link, neighbour) in neighbours.enumerated()
+    for (link, neighbor) in neighbors.enumerated()
     where !arrivals[link].isSilent && arrivals[link].detector.phi(at: now) > phi {
       arrivals[link].isSilent = true
-      probe(&context, &effects) { members, _, actions in members.suspect(neighbour, at: now, &actions) }
+      probe(&context, &effects) { members, _, actions in members.suspect(neighbor, at: now, &actions) }
     }
   }
 
@@ -275,10 +279,10 @@ public struct Mesh: Program {
   private mutating func receive(
     _ message: MeshMessage, from sender: NodeID, _ context: inout StepContext, _ effects: inout Effects<Mesh>
   ) {
-    if watch.hasLinks, let link = neighbours.position(of: sender) {
-      watch.hear(link)
+    if linkMonitor.hasLinks, let link = neighbors.position(of: sender) {
+      linkMonitor.hear(link)
       if case .hello(let hello) = message {
-        watch.hear(hello, over: link, at: context.monotonic)
+        linkMonitor.hear(hello, over: link, at: context.monotonic)
         if !arrivals.isEmpty {
           let wasSilent = exchange(&arrivals[link].isSilent, with: false)
           arrivals[link].detector.hear(at: context.monotonic, learns: !wasSilent)
@@ -288,13 +292,13 @@ public struct Mesh: Program {
     switch message {
     case .hello(let hello):
       if hello.registry < registry.version { effects.send(.registry(registry), to: Endpoint(sender)) }
-    case .routing(let message): steer(&effects) { $0.receive(message, from: sender, &$1) }
+    case .routing(let message): withRouting(&effects) { $0.receive(message, from: sender, &$1) }
     case .packet(let packet) where packet.destination == id: take(packet, &context, &effects)
-    case .packet(let packet): handOn(packet, &effects)
+    case .packet(let packet): forwardPacket(packet, &effects)
     case .registry(let registry): adopt(registry, from: sender, &effects)
-    case .lessons(let parcel): learn(parcel, from: sender, &effects)
+    case .sharedExperience(let parcel): learn(parcel, from: sender, &effects)
     case .learned(let number, let incarnation, let own):
-      if heals { healing.learning.acknowledge(number, of: incarnation, by: sender, in: own) }
+      if heals { healing.experienceReplica.acknowledge(number, of: incarnation, by: sender, in: own) }
     }
   }
 
@@ -308,12 +312,12 @@ public struct Mesh: Program {
         members.receive(message, from: packet.source, at: now, &actions)
       }
     case .ask(let request, let operation): serve(request, operation, packet, at: context.monotonic, &effects)
-    case .answer(let request): settle(request, .served(by: packet.source), &effects)
-    case .refusal(let request): settle(request, .overloaded, &effects)
-    case .council(let message):
-      if heals { healing.council?.value.receive(message, from: packet.source, at: context.monotonic) }
-    case .call(isAnswer: false): send(.call(isAnswer: true), to: packet.source, &effects)
-    case .call(isAnswer: true): if heals { healing.hear(from: packet.source, at: context.monotonic) }
+    case .answer(let request): completeRequest(request, .served(by: packet.source), &effects)
+    case .rejection(let request): completeRequest(request, .overloaded, &effects)
+    case .coordinators(let message):
+      if heals { healing.coordinators?.value.receive(message, from: packet.source, at: context.monotonic) }
+    case .call(isResponse: false): send(.call(isResponse: true), to: packet.source, &effects)
+    case .call(isResponse: true): if heals { healing.hear(from: packet.source, at: context.monotonic) }
     case .proposal(let decision): propose(decision, from: packet.source, &effects)
     case .loop(let message): receive(message, from: packet.source, &context, &effects)
     case .dependency(let message): receive(message, from: packet.source, at: context.monotonic, &effects)

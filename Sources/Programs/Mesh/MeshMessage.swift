@@ -5,19 +5,20 @@ import FaultlinePrimitives
 import FaultlineRaftHosting
 import FaultlineRouting
 
-/// The messages between the nodes of a mesh. Neighbors send them directly. All other nodes are reached by packets,
-/// which are forwarded.
+/// A message between neighboring mesh nodes. Traffic for more distant nodes is wrapped in a `packet` and forwarded
+/// hop by hop.
 public enum MeshMessage: WireMessage, Hashable {
-  /// Shows that the link works.
+  /// A link heartbeat.
   case hello(Hello)
   case routing(FaultlineRouting.Message)
   case packet(MeshPacket)
-  /// The decisions of the council.
+  /// The latest registry decided by the coordinator group.
   case registry(Registry)
-  /// Lessons that the receiver may lack. Indirect, so that this rare message does not make all others larger in memory.
-  indirect case lessons(LessonsParcel)
-  /// The sender has all lessons up to `number` of the receiver's incarnation `of`. The sender's own incarnation is
-  /// `in`.
+  /// Shared experience that the receiver may lack. Indirect, so that this rare case does not increase the size of
+  /// the enum.
+  indirect case sharedExperience(ExperienceParcel)
+  /// Acknowledges all experience deltas up to `number` from the receiver's incarnation `of`. The sender's own
+  /// incarnation is `in`.
   case learned(number: UInt64, of: UInt32, in: UInt32)
 
   public static let kinds: [StaticString] =
@@ -33,20 +34,20 @@ public enum MeshMessage: WireMessage, Hashable {
       case .membership(let message): 3 + message.kind
       case .ask: 6
       case .answer: 7
-      case .refusal: 8
-      case .council: 9
+      case .rejection: 8
+      case .coordinators: 9
       case .proposal: 10
       case .call, .loop: 11
       case .dependency: 15
       }
     case .registry: 12
-    case .lessons: 13
+    case .sharedExperience: 13
     case .learned: 14
     }
   }
 
   /// Whether the message is used only for healing.
-  public var isOfHealing: Bool { (9...14).contains(kind) }
+  public var isHealingTraffic: Bool { (9...14).contains(kind) }
 
   public var wireSize: Int {
     switch self {
@@ -54,7 +55,7 @@ public enum MeshMessage: WireMessage, Hashable {
     case .routing(let message): 1 + message.wireSize
     case .packet(let packet): 1 + packet.wireSize
     case .registry(let registry): 1 + registry.wireSize
-    case .lessons(let parcel): 2 + parcel.content.wireSize
+    case .sharedExperience(let parcel): 2 + parcel.content.wireSize
     case .learned: 17
     }
   }
@@ -74,7 +75,7 @@ public enum MeshMessage: WireMessage, Hashable {
     case .routing(let message): message.encode(into: &writer)
     case .packet(let packet): packet.encode(into: &writer)
     case .registry(let registry): registry.encode(into: &writer)
-    case .lessons(let parcel):
+    case .sharedExperience(let parcel):
       writer.write(UInt8(parcel.content.receiver == nil ? 1 : 0))
       parcel.content.encode(into: &writer)
     case .learned(let number, let incarnation, let own):
@@ -101,10 +102,10 @@ public enum MeshMessage: WireMessage, Hashable {
       message = .packet(try MeshPacket.decode(kind: kind, from: &reader))
     case 12: message = .registry(try Registry.decode(from: &reader))
     case 13:
-      let isWhole = try reader.flag()
-      message = .lessons(LessonsParcel(try .decode(isWhole: isWhole, from: &reader)))
+      let isFullState = try reader.flag()
+      message = .sharedExperience(ExperienceParcel(try .decode(isFullState: isFullState, from: &reader)))
     case 14: message = .learned(number: try reader.word64(), of: try reader.word32(), in: try reader.word32())
-    default: throw WireError(position: position, expected: "a kind of mesh message")
+    default: throw WireError(position: position, expected: "a mesh message kind")
     }
     try reader.end()
     return message
@@ -121,7 +122,7 @@ public enum MeshMessage: WireMessage, Hashable {
     case .routing(let message): message.fold(into: &digest)
     case .packet(let packet): packet.fold(into: &digest)
     case .registry(let registry): registry.fold(into: &digest)
-    case .lessons(let parcel): parcel.content.fold(into: &digest)
+    case .sharedExperience(let parcel): parcel.content.fold(into: &digest)
     case .learned(let number, let incarnation, let own):
       digest.fold(number, UInt64(incarnation) << 32 | UInt64(own))
     }
@@ -133,35 +134,35 @@ public enum MeshMessage: WireMessage, Hashable {
     case .routing(let message): message.summary
     case .packet(let packet): packet.summary
     case .registry(let registry): registry.summary
-    case .lessons(let parcel): "up to \(parcel.content.number) of life \(parcel.content.incarnation)"
-    case .learned(let number, let incarnation, _): "\(number) of life \(incarnation)"
+    case .sharedExperience(let parcel): "up to \(parcel.content.number) of incarnation \(parcel.content.incarnation)"
+    case .learned(let number, let incarnation, _): "\(number) of incarnation \(incarnation)"
     }
   }
 }
 
-/// A record on the disk of a node: its state as a member of the council, the reason for a restart that it chose
-/// itself, or its log of requests. A restarted node learns everything else from the others.
+/// A record on a node's disk: coordinator group state, the reason for a self-initiated restart, or a request log
+/// entry. A restarted node recovers all other state from its peers.
 public enum MeshRecord: StoredRecord, Hashable {
-  case council(RaftRecord)
+  case coordinators(RaftRecord)
   case restart(Restart)
   case requests(upTo: UInt64)
 
-  /// A restart that the node chose itself, recorded for its next incarnation.
+  /// A self-initiated restart, recorded for the node's next incarnation.
   public struct Restart: Hashable, Sendable {
     /// When the node decided to restart, on the wall clock.
     public let at: Instant
-    /// The number of the cause that led to the restart.
+    /// The raw value of the `Cause` that led to the restart.
     public let cause: UInt8
-    /// The earlier restarts that still count for the `RemedyLimit`.
+    /// The times of earlier restarts that still count toward the `RemedyLimit`.
     public var earlier: [Instant] = []
   }
 
-  /// The file of the `restart` record, which is followed by the log of requests.
+  /// The file that holds the `restart` record, followed by the request log.
   static let restartFile = FileID(4)
 
   public var storedSize: Int {
     switch self {
-    case .council(let record): record.storedSize
+    case .coordinators(let record): record.storedSize
     case .restart(let restart): 9 + 8 * restart.earlier.count
     case .requests: 8
     }
@@ -169,7 +170,7 @@ public enum MeshRecord: StoredRecord, Hashable {
 
   public func fold(into digest: inout Digest) {
     switch self {
-    case .council(let record): record.fold(into: &digest)
+    case .coordinators(let record): record.fold(into: &digest)
     case .restart(let restart):
       for moment in [restart.at] + restart.earlier {
         digest.fold(UInt64(bitPattern: moment.nanoseconds), UInt64(restart.cause))

@@ -6,7 +6,7 @@ import FaultlineWorkloads
 /// A request that is served by the owner of its key.
 public struct MeshOperation: RecordedOperation, Hashable {
   public let key: UInt64
-  /// How long the request takes on a processor that is otherwise idle.
+  /// How long the request takes on a CPU that is otherwise idle.
   public let work: Nanoseconds
 
   public init(key: UInt64, work: Nanoseconds = .zero) {
@@ -23,22 +23,22 @@ public struct MeshOperation: RecordedOperation, Hashable {
 public enum MeshOutcome: RecordedOutcome, Hashable {
   /// The owner of the key has served the request.
   case served(by: NodeID)
-  /// The owner has answered without the upstream data, or before its record was durable.
+  /// The owner responded without the upstream data, or before the log record was durable.
   case degraded(by: NodeID)
   /// The owner is considered dead, or there is no route to it. Nothing was sent.
   case unreachable
-  /// No answer arrived in time.
-  case silent
+  /// The request timed out.
+  case timedOut
   /// The owner is overloaded.
   case overloaded
-  /// An upstream node, the name service or the owner's disk has not answered in time.
+  /// A call to an upstream node, the name service or the owner's disk timed out.
   case dependencyFailed
 
   public var kind: OutcomeKind {
     switch self {
     case .served, .degraded: .ok
     case .unreachable, .overloaded, .dependencyFailed: .fail
-    case .silent: .info
+    case .timedOut: .info
     }
   }
 
@@ -47,7 +47,7 @@ public enum MeshOutcome: RecordedOutcome, Hashable {
     case .served(let owner): [("by", .text(owner.name))]
     case .degraded(let owner): [("by", .text(owner.name)), ("degraded", .truth(true))]
     case .unreachable: [("error", .text("unreachable"))]
-    case .silent: [("error", .text("timeout"))]
+    case .timedOut: [("error", .text("timeout"))]
     case .overloaded: [("error", .text("overloaded"))]
     case .dependencyFailed: [("error", .text("dependency failed"))]
     }
@@ -57,7 +57,7 @@ public enum MeshOutcome: RecordedOutcome, Hashable {
     switch self {
     case .served(let owner): digest.fold(0, UInt64(owner.rawValue))
     case .unreachable: digest.fold(1)
-    case .silent: digest.fold(2)
+    case .timedOut: digest.fold(2)
     case .overloaded: digest.fold(3)
     case .dependencyFailed: digest.fold(4)
     case .degraded(let owner): digest.fold(5, UInt64(owner.rawValue))
@@ -70,14 +70,14 @@ public struct MeshSource: RequestSource {
   public typealias Request = MeshOperation
   public typealias Response = MeshOutcome
 
-  public static let standardKeys = KeyDistribution.uniform(count: 65_536)
+  public static let defaultKeys = KeyDistribution.uniform(count: 65_536)
 
-  /// The distribution of the processor time of a request; nil for requests that take none.
+  /// The distribution of the CPU time of a request; nil for requests that take none.
   let work: Distribution?
   private let keys: KeyDistribution
   private let weights: [UInt64]
 
-  public init(work: Distribution? = nil, keys: KeyDistribution = standardKeys) {
+  public init(work: Distribution? = nil, keys: KeyDistribution = defaultKeys) {
     self.work = work
     self.keys = keys
     weights = keys.cumulativeWeights

@@ -2,7 +2,7 @@ import FaultlineMembership
 import FaultlineNode
 import FaultlinePrimitives
 
-/// A message for a node that may be many links away.
+/// A routed message, whose destination may be several hops away.
 public struct MeshPacket: Hashable, Sendable {
   public enum Content: Hashable, Sendable {
     case membership(Membership.Message)
@@ -11,22 +11,22 @@ public struct MeshPacket: Hashable, Sendable {
     /// The request was served.
     case answer(RequestID)
     /// The request was not served, because the owner is overloaded.
-    case refusal(RequestID)
-    /// A message between two members of the council. Indirect, so that the other packets, which are small and frequent,
+    case rejection(RequestID)
+    /// A message between two members of the coordinator group. Indirect, so that the other packets, which are small and frequent,
     /// stay small in memory.
-    indirect case council(CouncilMessage)
-    /// Asks for a decision of the council.
+    indirect case coordinators(CoordinatorMessage)
+    /// Proposes a decision to the coordinator group.
     case proposal(Registry.Decision)
-    /// Asks a node that is considered dead whether it is alive, or answers this question.
-    case call(isAnswer: Bool)
-    /// It has the same kind as `call`, because a program has at most 16.
+    /// A liveness check sent to a node that is considered dead, or the response to one.
+    case call(isResponse: Bool)
+    /// A control loop message. Shares its message kind with `call`, because a program can have at most 16 kinds.
     indirect case loop(LoopMessage)
     case dependency(DependencyMessage)
   }
 
   public let source: NodeID
   public internal(set) var destination: NodeID
-  /// How often the packet was forwarded.
+  /// The number of times the packet was forwarded.
   public var hops: UInt16
   public let content: Content
 
@@ -37,10 +37,10 @@ public struct MeshPacket: Hashable, Sendable {
     self.content = content
   }
 
-  var isOfHealing: Bool {
+  var isHealingTraffic: Bool {
     switch content {
-    case .council, .proposal, .call, .loop: true
-    case .membership, .ask, .answer, .refusal, .dependency: false
+    case .coordinators, .proposal, .call, .loop: true
+    case .membership, .ask, .answer, .rejection, .dependency: false
     }
   }
 
@@ -48,8 +48,8 @@ public struct MeshPacket: Hashable, Sendable {
     switch content {
     case .membership(let message): 12 + message.wireSize
     case .ask: 36
-    case .answer, .refusal: 20
-    case .council(let message): 13 + message.wireSize()
+    case .answer, .rejection: 20
+    case .coordinators(let message): 13 + message.wireSize()
     case .proposal: 12 + Registry.Decision.wireSize
     case .call: 13
     case .loop(let message): 13 + message.bytes.count
@@ -67,16 +67,16 @@ public struct MeshPacket: Hashable, Sendable {
       writer.write(request.rawValue)
       writer.write(operation.key)
       writer.write(UInt64(bitPattern: operation.work.count))
-    case .answer(let request), .refusal(let request): writer.write(request.rawValue)
-    case .council(let message):
+    case .answer(let request), .rejection(let request): writer.write(request.rawValue)
+    case .coordinators(let message):
       writer.write(message.kind)
       message.encode(into: &writer)
     case .proposal(let decision): decision.encode(into: &writer)
-    case .call(let isAnswer): writer.write(UInt8(isAnswer ? 1 : 0))
+    case .call(let isResponse): writer.write(UInt8(isResponse ? 1 : 0))
     case .loop(let message): for byte in [2] + message.bytes { writer.write(byte) }
     case .dependency(let message):
-      writer.write(message.words.kind)
-      writer.write(message.words.number)
+      writer.write(message.wireFields.kind)
+      writer.write(message.wireFields.number)
     }
   }
 
@@ -85,19 +85,19 @@ public struct MeshPacket: Hashable, Sendable {
     let destination = NodeID(try reader.word32())
     let position = reader.position
     guard let hops = UInt16(exactly: try reader.word32()) else {
-      throw WireError(position: position, expected: "a number of links up to 65,535")
+      throw WireError(position: position, expected: "a hop count up to 65,535")
     }
     let content: Content
     switch kind {
     case 6: content = .ask(RequestID(try reader.word64()), try operation(from: &reader))
     case 7: content = .answer(RequestID(try reader.word64()))
-    case 8: content = .refusal(RequestID(try reader.word64()))
-    case 9: content = .council(try CouncilMessage.decode(kind: try reader.byte(), from: &reader))
+    case 8: content = .rejection(RequestID(try reader.word64()))
+    case 9: content = .coordinators(try CoordinatorMessage.decode(kind: try reader.byte(), from: &reader))
     case 10: content = .proposal(try Registry.Decision.decode(from: &reader))
     case 11:
       let form = try reader.byte()
       guard form <= 2 else { throw WireError(position: reader.position - 1, expected: "0, 1 or 2") }
-      content = form == 2 ? .loop(try .decode(of: source, from: &reader)) : .call(isAnswer: form == 1)
+      content = form == 2 ? .loop(try .decode(of: source, from: &reader)) : .call(isResponse: form == 1)
     case 15:
       let form = try reader.byte()
       let number = try reader.word64()
@@ -129,28 +129,28 @@ public struct MeshPacket: Hashable, Sendable {
     case .ask(let request, let operation):
       digest.fold(request.rawValue)
       operation.fold(into: &digest)
-    case .answer(let request), .refusal(let request): digest.fold(request.rawValue)
-    case .council(let message): message.fold(into: &digest)
-    case .proposal(let decision): digest.fold(UInt64(decision.node.rawValue), UInt64(decision.standing.rawValue))
-    case .call(let isAnswer): digest.fold(isAnswer ? 1 : 0)
+    case .answer(let request), .rejection(let request): digest.fold(request.rawValue)
+    case .coordinators(let message): message.fold(into: &digest)
+    case .proposal(let decision): digest.fold(UInt64(decision.node.rawValue), UInt64(decision.serviceState.rawValue))
+    case .call(let isResponse): digest.fold(isResponse ? 1 : 0)
     case .loop(let message): digest.fold(bytes: message.bytes)
-    case .dependency(let message): digest.fold(UInt64(message.words.kind), message.words.number)
+    case .dependency(let message): digest.fold(UInt64(message.wireFields.kind), message.wireFields.number)
     }
   }
 
   var summary: String {
-    let way = "\(source.name) to \(destination.name)"
+    let route = "\(source.name) to \(destination.name)"
     switch content {
-    case .membership(let message): return "\(way), \(message.summary)"
-    case .ask(let request, let operation): return "\(way), request \(request.rawValue) for key \(operation.key)"
-    case .answer(let request), .refusal(let request): return "\(way), request \(request.rawValue)"
-    case .council(let message): return "\(way), \(message.summary)"
-    case .proposal(let decision): return "\(way), \(decision.node.name) \(decision.standing)"
-    case .call(let isAnswer): return "\(way), \(isAnswer ? "here" : "are you there")"
-    case .loop(let message): return "\(way), \(message.summary)"
+    case .membership(let message): return "\(route), \(message.summary)"
+    case .ask(let request, let operation): return "\(route), request \(request.rawValue) for key \(operation.key)"
+    case .answer(let request), .rejection(let request): return "\(route), request \(request.rawValue)"
+    case .coordinators(let message): return "\(route), \(message.summary)"
+    case .proposal(let decision): return "\(route), \(decision.node.name) \(decision.serviceState)"
+    case .call(let isResponse): return "\(route), \(isResponse ? "alive" : "liveness check")"
+    case .loop(let message): return "\(route), \(message.summary)"
     case .dependency(let message):
       return
-        "\(way), \(["call", "result of call", "failure of request", "degraded answer to"][Int(message.words.kind)]) \(message.words.number)"
+        "\(route), \(["call", "result of call", "failure of request", "degraded response to"][Int(message.wireFields.kind)]) \(message.wireFields.number)"
     }
   }
 }

@@ -11,14 +11,14 @@ import FaultlineTelemetry
 import FaultlineWorkloads
 import FaultlineWorld
 
-/// The settings of the program `mesh`.
+/// The settings of the `mesh` program.
 public struct MeshSettings: Hashable, Sendable {
   public internal(set) var topology: Topology
   /// The shape from which `topology` was made.
   package var shape: Shape
   /// The file that lists the links of `shape`; nil if there is none.
   var shapeFile: DataFile?
-  /// Whether the cost of a link is its latency, if the links differ in that.
+  /// Whether link costs are derived from link latencies. Has no effect if all latencies are equal.
   var weighsLatency = true
   /// The time between two hellos to each neighbor; nil if nodes send none and assume that every link works.
   public internal(set) var hello: Nanoseconds?
@@ -29,33 +29,36 @@ public struct MeshSettings: Hashable, Sendable {
   public internal(set) var routing: RoutingSettings
   /// The φ, in thousandths, above which a silent neighbor is suspected; nil if failed probes raise the suspicions.
   package var phi: UInt64?
-  /// The least standard deviation of the times between hellos, or nil for a tenth of `hello`; and what is added to their mean.
+  /// The φ accrual detector's minimum standard deviation (nil for 10 % of `hello`), and the grace period added to
+  /// the mean hello interval.
   var phiDeviation: Nanoseconds?
   var phiPause = Nanoseconds.zero
-  /// The rate of requests over all nodes, or that for each node, in thousandths of a request per second.
+  /// The total and the per-node request rate, in thousandths of a request per second. At most one is set.
   package var requests: UInt64?
   var requestsPerNode: UInt64?
   var traffic: [TrafficShape] = []
-  var keys = MeshSource.standardKeys
-  /// nil if failed requests are not tried again.
+  var keys = MeshSource.defaultKeys
+  /// The retry settings; nil if retries are disabled.
   var retry: RetrySettings?
   var utility = Utility()
-  /// Whether each run is repeated without remedies, even if no expectation needs that.
+  /// Whether to run a baseline without remediation even if no expectation requires one.
   var measuresHarm = false
-  /// The processor time of a request, and the memory in bytes that it holds meanwhile. If `work` is nil, requests need
-  /// neither.
+  /// The CPU time of a request, and the memory in bytes that it holds while in progress. If `work` is nil, requests
+  /// use neither.
   public var work: Distribution?
   public var memory: UInt64 = 0
-  /// The maximum number of requests that an owner works on at once. It rejects more.
+  /// The maximum number of concurrent requests on a node. Excess requests are rejected.
   public var queue = 64
-  /// How long a request waits for its answer.
+  /// The timeout for each request attempt.
   public internal(set) var timeout: Nanoseconds
-  /// nil if requests need nothing but the processor.
+  /// The services that requests depend on; nil if there are none.
   package var dependencies: DependencySettings?
-  /// nil if the nodes do not repair faults.
+  /// The self-healing settings; nil if healing is disabled.
   public var healing: HealingSettings?
 
-  /// - Precondition: all times are above zero, and `missedHellos` is at least one.
+  /// Creates mesh settings without a workload or healing.
+  ///
+  /// - Precondition: all durations are positive, and `missedHellos` is at least 1.
   public init(
     topology: Topology, shape: Shape = .full, membership: Membership.Settings = MeshSettings.probing,
     routing: RoutingSettings = .standard, hello: Nanoseconds? = .milliseconds(200), missedHellos: UInt8 = 3,
@@ -71,8 +74,8 @@ public struct MeshSettings: Hashable, Sendable {
     self.timeout = timeout
   }
 
-  /// The settings of the paper, plus pings to dead nodes, so that the two sides of a healed partition find each other
-  /// again.
+  /// The default failure detector settings: those of the SWIM paper, plus pings to dead nodes, which reconnect the
+  /// two sides of a healed partition.
   public static let probing: Membership.Settings = {
     var settings = Membership.Settings.standard
     settings.deadContactInterval = 5
@@ -80,31 +83,32 @@ public struct MeshSettings: Hashable, Sendable {
   }()
 }
 
-/// How a mesh repairs its faults.
+/// The self-healing settings of a mesh.
 public struct HealingSettings: Hashable, Sendable {
-  /// The nodes that decide for the whole mesh, ascending.
-  package var council: [NodeID]
-  /// The nodes that begin out of service, ascending.
+  /// The members of the coordinator group, in ascending order.
+  package var coordinators: [NodeID]
+  /// The spare nodes, which start out of service, in ascending order.
   package var spares: [NodeID] = []
-  /// A region is this many nodes with consecutive numbers.
+  /// The number of consecutively numbered nodes in each region.
   package var regionSize = 10
-  /// The processor time that it takes to take over as many keys as one node owns.
+  /// The CPU time needed to take over all keys of one node.
   var handover = Nanoseconds.zero
-  /// The time from the order to scale up until the council is asked to take the spare into service.
+  /// The startup time of a spare: the delay between a scale-up action and the proposal to put the spare into
+  /// service.
   var spareStart = Nanoseconds.zero
-  /// The program that takes the place of `loop.policy`; nil if there is none.
+  /// The external program that replaces `loop.policy`; nil if there is none.
   var command: PolicyCommand?
   public internal(set) var rules: Rules
-  /// Boxed, because all nodes share it.
+  /// The control loop settings, boxed so that all nodes share one copy.
   private(set) var sharedLoop: Boxed<LoopSettings>
   public internal(set) var loop: LoopSettings {
     get { sharedLoop.value }
     set { sharedLoop = Boxed(newValue) }
   }
 
-  /// - Parameter council: must not be empty when a mesh uses it.
-  public init(council: [NodeID], rules: Rules, loop: LoopSettings) {
-    self.council = council
+  /// Creates healing settings. The coordinator group must not be empty by the time a mesh uses them.
+  public init(coordinators: [NodeID], rules: Rules, loop: LoopSettings) {
+    self.coordinators = coordinators
     self.rules = rules
     sharedLoop = Boxed(loop)
   }
@@ -123,19 +127,22 @@ extension MeshSettings: ProgramSettings {
   package var usesResources: Bool { work != nil }
   package var startsProcesses: Bool { healing?.command != nil }
 
-  /// The rate of requests at the factor 1 of `traffic`, in thousandths of a request per second; nil if there are none.
+  /// The base request rate before `traffic` factors, in thousandths of a request per second; nil if there is no
+  /// workload.
   var rate: UInt64? {
     let peak = traffic.first { $0.kind == .trace }.map { UInt64(max($0.peak * 1e3, 1)) }
     return requests ?? requestsPerNode.map { $0 * UInt64(topology.nodes) } ?? peak
   }
 
-  /// Requests stop early enough for the last one to be answered.
+  /// Returns the period in which requests are issued. It ends one timeout before the run does, so that the last
+  /// request can complete.
   package func requestWindow(in duration: Nanoseconds) -> Range<Instant>? {
     rate.map { _ in .zero..<(.zero + max(duration - timeout, Nanoseconds(1))) }
   }
 
-  /// Keeps the traces of about 15,000 requests, which take 3 MB when they are compressed, and all other traces.
-  package func usualSampler(lasting duration: Nanoseconds) -> Sampler? {
+  /// Returns the default trace sampler for runs with more than 20,000 requests. It keeps about 15,000 request
+  /// traces (3 MB compressed) and all other traces.
+  package func defaultSampler(lasting duration: Nanoseconds) -> Sampler? {
     let requests = Double(rate ?? 0) / 1e3 * duration.seconds
     guard requests > 20_000 else { return nil }
     let share = Ratio(max(UInt64(1_000 * 15_000 / requests), 1), 1_000)
@@ -148,13 +155,13 @@ extension MeshSettings: ProgramSettings {
   {
     guard rate != nil, timeout >= duration else { return }
     throw ScenarioError(
-      at: cluster.value.place,
-      "cluster.mesh: requests wait for \(Units.text(timeout)) in a run of \(Units.text(duration)); "
+      at: cluster.value.location,
+      "cluster.mesh: found a request timeout of \(Units.text(timeout)) in a run of \(Units.text(duration)); "
         + "expected the run to be longer")
   }
 
   /// Returns the mesh without one of its nodes; the numbers of later nodes decrease by one. Returns nil if the
-  /// council would be empty, if others depend on the node, or if the shape is not possible with the remaining nodes.
+  /// coordinator group would be empty, if others depend on the node, or if the shape is not possible with the remaining nodes.
   package func without(node: Int) -> MeshSettings? {
     func moved(_ end: NodeID) -> NodeID { end.index > node ? NodeID(end.rawValue - 1) : end }
     var smaller = self
@@ -163,7 +170,7 @@ extension MeshSettings: ProgramSettings {
       let kept = edges.filter { $0.first.index != node && $0.second.index != node }
       smaller.shape = .listed(kept.map { Edge(moved($0.first), moved($0.second), cost: $0.cost) })
     }
-    smaller.healing?.council = healing?.council.filter { $0.index != node }.map(moved) ?? []
+    smaller.healing?.coordinators = healing?.coordinators.filter { $0.index != node }.map(moved) ?? []
     smaller.healing?.spares = healing?.spares.filter { $0.index != node }.map(moved) ?? []
     smaller.dependencies?.upstream = dependencies?.upstream.map(moved) ?? []
     smaller.dependencies?.nameService = dependencies?.nameService.map(moved)
@@ -171,7 +178,7 @@ extension MeshSettings: ProgramSettings {
       return nil
     }
     if (smaller.healing?.spares.count ?? 0) * 2 >= topology.nodes - 1 { return nil }
-    if smaller.healing?.council.isEmpty == true { return nil }
+    if smaller.healing?.coordinators.isEmpty == true { return nil }
     guard let topology = try? Topology(nodes: topology.nodes - 1, shape: smaller.shape) else { return nil }
     smaller.topology = topology
     return smaller
@@ -185,7 +192,7 @@ extension MeshSettings: ProgramSettings {
       mesh.healing?.loop.policy = Policy(
         ExternalPolicy(command, nodes: scenario.cluster.nodes), phases: command.replaces)
     } else if healing?.loop.policy == .oracle {
-      mesh.healing?.follow(Oracle(of: self, in: scenario, seed: seed))
+      mesh.healing?.install(Oracle(of: self, in: scenario, seed: seed))
     }
     let shared = Boxed(mesh)
     let nodes = 0..<topology.nodes
@@ -208,7 +215,7 @@ extension MeshSettings: ProgramSettings {
     }
     func median(_ from: NodeID, _ to: NodeID) -> Nanoseconds { network.profile(from: from, to: to).latency.median }
     let links = (0..<topology.nodes).map { NodeID(UInt32($0)) }.flatMap { node in
-      topology.neighbours(of: node).filter { node < $0 }.map {
+      topology.neighbors(of: node).filter { node < $0 }.map {
         (node, $0, (median(node, $0) + median($0, node)).seconds)
       }
     }

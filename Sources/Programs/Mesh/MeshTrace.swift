@@ -4,7 +4,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// What a node remembers for its spans and metrics. It does not influence what the node does.
+/// A node's telemetry state for spans and metrics. Does not affect the node's behavior.
 struct MeshTrace: Sendable {
   var isOn = false
   /// When the next cycle is due.
@@ -40,8 +40,9 @@ extension Mesh {
   private var cycleSpan: SpanKey { SpanKey(.cycle, trace.cycles, id.rawValue) }
   private func span(_ phase: SpanType) -> SpanKey { SpanKey(phase, trace.cycles) }
 
-  /// A regular cycle begins with its timer, and ends when its readings have arrived. The loop also runs if an action
-  /// ends or the members change, which is a cycle if the loop reports something.
+  /// Emits the control loop spans for this step. A regular cycle starts when its timer fires and ends when its
+  /// readings arrive. The loop also runs when an action ends or the membership changes, which is traced as a cycle
+  /// only if the loop reports something.
   mutating func traceLoop(after input: Input<Mesh>, at now: Instant, _ effects: inout Effects<Mesh>) {
     switch input {
     case .started: break
@@ -147,7 +148,7 @@ extension Mesh {
     }
   }
 
-  /// An incident that is first contained and later closed counts once.
+  /// Records an incident's time to recovery. An incident that is first contained and later closed counts once.
   private mutating func traceRecovery(
     from incident: SpanKey, _ cause: Cause, after time: Nanoseconds, _ effects: inout Effects<Mesh>
   ) {
@@ -177,7 +178,7 @@ extension Remedy {
     case .clearCache: (.clearCache, "clear_cache")
     case .degrade: (.degrade, "degrade")
     case .reweight: (.reweight, "reweight")
-    case .renew, .reattest, .revoke: preconditionFailure("a mesh has no such remedy")
+    case .renew, .reattest, .revoke: preconditionFailure("a mesh does not support identity remediations")
     }
   }
 }
@@ -197,7 +198,7 @@ extension Series {
     case .nameService: "mape_k.name_service_failures_ppm"
     case .disk: "mape_k.disk_failures_ppm"
     case .demand: "mape_k.demand"
-    case .validity, .attestation, .trust: preconditionFailure("a mesh has no such metric")
+    case .validity, .attestation, .trust: preconditionFailure("a mesh does not support identity metrics")
     }
   }
 }

@@ -4,13 +4,15 @@ import FaultlineScenarios
 import FaultlineWorld
 
 extension Policy {
-  /// Stands for the oracle in a scenario. Each run replaces it by one that knows its faults.
+  /// The placeholder for the oracle policy in a scenario. Each run replaces it with an oracle that knows that run's
+  /// faults.
   static let oracle = Policy(Oracle())
 }
 
 extension HealingSettings {
-  /// The oracle needs no measurements of other nodes and no time to think, and looks twice a second.
-  mutating func follow(_ oracle: Oracle) {
+  /// Installs the oracle as the policy: one loop per node, no decision latency, all remediations, and a 500 ms
+  /// interval.
+  mutating func install(_ oracle: Oracle) {
     loop.policy = Policy(oracle)
     loop.arrangement = .node
     loop.thinkingTime = .zero
@@ -21,17 +23,18 @@ extension HealingSettings {
   }
 }
 
-/// The upper reference of a score: a policy that knows the faults and the traffic, shortly before they happen. It has the remedies
-/// of any other policy and pays the same for them. Its choices come from a simple model, so it can be beaten.
+/// A reference policy that sets the top of the score scale. The oracle sees faults and traffic changes shortly
+/// before they happen, but has the same remediations and costs as any other policy. It uses a simple model, so
+/// another policy can outperform it.
 struct Oracle: LoopController {
   let name = "oracle"
-  private var knowledge: Boxed<Foresight>?
+  private var knowledge: Boxed<OracleModel>?
   /// When this node's process was first observed.
   private var startedAt: Instant?
 
   fileprivate init() {}
 
-  /// Learns which hosts the faults strike from a run without requests.
+  /// Creates an oracle. Runs the scenario once without requests to find out which hosts the faults affect.
   init(of mesh: MeshSettings, in scenario: Scenario, seed: UInt64) {
     var idle = mesh
     idle.requests = nil
@@ -41,54 +44,54 @@ struct Oracle: LoopController {
       FaultTruth.all(in: $0, nodes: mesh.topology.nodes, until: .never)
     }
     knowledge = Boxed(
-      Foresight(
+      OracleModel(
         mesh: mesh, faults: faults ?? [], traffic: mesh.traffic.curve(within: scenario.duration, seed: seed),
         demand: Double(mesh.rate ?? 0) / 1e3 * (mesh.work?.mean.seconds ?? 0),
         restartTime: scenario.cluster.restartAfter))
   }
 
   mutating func control(_ observation: NodeObservation, _ context: inout PolicyContext) -> [Command] {
-    guard let foresight = knowledge?.value else { preconditionFailure("a run gives the oracle its faults") }
+    guard let model = knowledge?.value else { preconditionFailure("the oracle has no fault schedule") }
     let node = observation.node
     let now = context.time
     let startedAt = startedAt ?? now
     self.startedAt = startedAt
-    let faults = foresight.faults(around: now)
-    let placement = foresight.placement(under: faults, at: now)
-    let wanted = foresight.workarounds(observation, under: faults, placement)
+    let faults = model.faults(around: now)
+    let placement = model.placement(under: faults, at: now)
+    let wanted = model.workarounds(observation, under: faults, placement)
     var commands = observation.active.filter { $0.remedy.isRevocable && !wanted.contains($0) }
       .map { Command($0.remedy, $0.subject, revokes: true) }
     commands += wanted
-    if foresight.needsRestart(observation, under: faults, startedAt: startedAt, at: now) {
+    if model.needsRestart(observation, under: faults, startedAt: startedAt, at: now) {
       return commands + [Command(.restart, node)]
     }
     guard !observation.active.contains(Command(.restart, node)) else { return commands }
     let isWanted = placement.serving.contains(node)
-    if foresight.spares.contains(node), !observation.isOutOfService {
+    if model.spares.contains(node), !observation.isOutOfService {
       let serves = observation.situation[.keyShare] > 0
       if serves != isWanted { commands.append(Command(isWanted ? .scaleUp : .scaleDown, node)) }
     } else {
       commands.append(Command(isWanted ? .release : .quarantine, node))
     }
-    // A node that is down or cut off cannot ask for itself.
+    // A node that is down or partitioned cannot request its own quarantine.
     if node == placement.serving.first { commands += placement.unreachable.map { Command(.quarantine, $0) } }
     return commands
   }
 }
 
-/// What the oracle knows, and what follows from it.
-private struct Foresight: Sendable {
+/// The oracle's model of a run: the known faults and traffic, and the decisions derived from them.
+private struct OracleModel: Sendable {
   let mesh: MeshSettings
   let faults: [FaultTruth]
   let traffic: RateCurve?
-  /// The processors that the requests need at the factor 1 of the traffic.
+  /// The number of CPUs that the workload needs at the base request rate.
   let demand: Double
   let restartTime: Nanoseconds
 
-  /// A cycle and a decision of the council fit into this time.
+  /// How far the oracle looks ahead: enough for one cycle and one coordinator group decision.
   private static let lead = Nanoseconds.seconds(1)
-  /// The load up to which a queue stays short.
-  private static let mostLoad = 0.88
+  /// The maximum utilization at which queues stay short.
+  private static let maxLoad = 0.88
 
   var spares: [NodeID] { mesh.healing?.spares ?? [] }
 
@@ -96,22 +99,23 @@ private struct Foresight: Sendable {
     faults.filter { $0.from <= now + Self.lead && now < $0.until }
   }
 
-  // MARK: Which nodes serve
+  // MARK: Placement
 
   struct Placement {
-    /// The best nodes come first.
+    /// The nodes that should be in service, healthiest first.
     var serving: [NodeID]
     var unreachable: [NodeID]
-    /// The share of its processor that the requests of each serving node need.
+    /// The CPU utilization that the workload causes on each node in service.
     var demand: Double
   }
 
-  /// The share of its processor that a node has, and the share of its answers that would arrive whole.
+  /// The modeled health of a node: the fraction of its CPU that is available, and the fraction of its responses
+  /// that succeed without degradation.
   private struct Condition {
     let node: NodeID
     var speed = 1.0, quality = 1.0
 
-    func served(of demand: Double) -> Double { quality * min(1, Foresight.mostLoad * speed / max(demand, 1e-9)) }
+    func served(of demand: Double) -> Double { quality * min(1, OracleModel.maxLoad * speed / max(demand, 1e-9)) }
   }
 
   private func condition(of node: NodeID, under faults: [FaultTruth]) -> Condition {
@@ -130,7 +134,7 @@ private struct Foresight: Sendable {
     return condition
   }
 
-  /// Leaves out as many of the worst nodes, and adds as many spares, as gives the highest utility.
+  /// Returns the placement that maximizes utility by removing the least healthy nodes and adding spares.
   func placement(under faults: [FaultTruth], at now: Instant) -> Placement {
     let soon = now + Self.lead + (mesh.healing?.spareStart ?? .zero)
     let demand = demand * (traffic.map { max($0.factor(at: now), $0.factor(at: soon)) } ?? 1)
@@ -154,9 +158,9 @@ private struct Foresight: Sendable {
       demand: demand / Double(serving.count))
   }
 
-  // MARK: Remedies of one node
+  // MARK: Per-node remediations
 
-  /// The revocable remedies that should be in force.
+  /// The revocable remediations that should be in effect.
   func workarounds(_ observation: NodeObservation, under faults: [FaultTruth], _ placement: Placement) -> [Command]
   {
     let node = observation.node
@@ -185,7 +189,8 @@ private struct Foresight: Sendable {
     return commands
   }
 
-  /// Whether a restart ends a load of the process, or comes just before a leak ends it. Affected nodes take turns.
+  /// Whether the node should restart now, to clear a runaway load in its process or to preempt an out-of-memory
+  /// kill. Affected nodes restart in staggered groups.
   func needsRestart(_ observation: NodeObservation, under faults: [FaultTruth], startedAt: Instant, at now: Instant)
     -> Bool
   {

@@ -1,73 +1,75 @@
 import FaultlinePrimitives
 
-/// Which nodes of a mesh own keys, as decided by its council: all nodes except those that are out of service.
+/// Records which nodes of a mesh are in service and therefore own keys, as decided by the coordinator group.
 /// Registries with the same version are equal.
 public struct Registry: Hashable, Sendable {
-  /// The status that the council has given to a node.
-  public enum Standing: UInt8, Hashable, Sendable, CaseIterable {
+  /// The service state that the coordinator group assigned to a node.
+  public enum ServiceState: UInt8, Hashable, Sendable, CaseIterable {
     case serving
-    /// Other nodes own its keys.
+    /// The node's keys are reassigned to other nodes.
     case drained
-    /// Other nodes own its keys, and routes avoid the node if there is an alternative.
+    /// The node's keys are reassigned to other nodes, and routes avoid the node where possible.
     case quarantined
-    /// It is healthy, and owns no keys until more capacity is needed.
+    /// The node is healthy but owns no keys until more capacity is needed.
     case spare
 
-    /// For users; empty for a node that serves.
-    var words: String { self == .serving ? "" : self == .spare ? "spare" : "out of service" }
+    /// A display label for the state; empty for a node in service.
+    var label: String { self == .serving ? "" : self == .spare ? "spare" : "out of service" }
   }
 
   public struct Deviation: Hashable, Sendable {
     public let node: NodeID
-    public let standing: Standing
+    public let serviceState: ServiceState
   }
 
-  /// A decision of the council.
+  /// A coordinator group decision that changes a node's service state.
   public struct Decision: Hashable, Sendable {
     public let node: NodeID
-    public let standing: Standing
+    public let serviceState: ServiceState
 
-    public init(_ node: NodeID, _ standing: Standing) {
+    public init(_ node: NodeID, _ serviceState: ServiceState) {
       self.node = node
-      self.standing = standing
+      self.serviceState = serviceState
     }
   }
 
   /// The log index of the last decision; 0 if there is none.
   public private(set) var version: UInt64 = 0
-  /// All nodes that are out of service, ascending.
+  /// All nodes that are out of service, sorted by ID.
   public private(set) var deviations: ContiguousArray<Deviation> = []
 
-  /// - Parameter spares: in ascending order.
+  /// Creates a registry in which all nodes except `spares` are in service. `spares` must be sorted.
   public init(spares: [NodeID] = []) {
-    deviations = ContiguousArray(spares.map { Deviation(node: $0, standing: .spare) })
+    deviations = ContiguousArray(spares.map { Deviation(node: $0, serviceState: .spare) })
   }
 
-  public subscript(node: NodeID) -> Standing {
-    let place = place(of: node)
-    return holds(node, at: place) ? deviations[place].standing : .serving
+  public subscript(node: NodeID) -> ServiceState {
+    let index = index(of: node)
+    return holds(node, at: index) ? deviations[index].serviceState : .serving
   }
 
   /// Whether the decision would change anything and is allowed. Apart from spares, more than half of the nodes must stay in service,
   /// because fewer could not handle the load.
   package func admits(_ decision: Decision, nodes: Int) -> Bool {
-    let standing = self[decision.node]
-    guard decision.node.index < nodes, standing != decision.standing else { return false }
-    let unfit = deviations.count { $0.standing != .spare } + (decision.standing == .spare ? 0 : 1)
-    return standing != .serving || nodes - deviations.count - 1 > unfit
+    let serviceState = self[decision.node]
+    guard decision.node.index < nodes, serviceState != decision.serviceState else { return false }
+    let unfit = deviations.count { $0.serviceState != .spare } + (decision.serviceState == .spare ? 0 : 1)
+    return serviceState != .serving || nodes - deviations.count - 1 > unfit
   }
 
+  /// Applies a decision and advances the registry to `version`.
+  ///
   /// - Precondition: `admits` returns true for this decision.
   package mutating func apply(_ decision: Decision, version: UInt64) {
-    let place = place(of: decision.node)
-    let isListed = holds(decision.node, at: place)
-    let deviation = Deviation(node: decision.node, standing: decision.standing)
-    if decision.standing == .serving {
-      deviations.remove(at: place)
+    let index = index(of: decision.node)
+    let isListed = holds(decision.node, at: index)
+    let deviation = Deviation(node: decision.node, serviceState: decision.serviceState)
+    if decision.serviceState == .serving {
+      deviations.remove(at: index)
     } else if isListed {
-      deviations[place] = deviation
+      deviations[index] = deviation
     } else {
-      deviations.insert(deviation, at: place)
+      deviations.insert(deviation, at: index)
     }
     self.version = version
   }
@@ -79,26 +81,26 @@ public struct Registry: Hashable, Sendable {
   ///
   /// - Parameter nodes: the number of nodes in the mesh. At least one of them is in service.
   public func owner(of key: UInt64, nodes: Int) -> NodeID {
-    let home = Self.deal(avalanche(key), nodes)
+    let home = Self.mapToNode(avalanche(key), nodes)
     guard !deviations.isEmpty, self[home] != .serving else { return home }
     var hash = avalanche(key)
     for _ in 0..<64 {
       hash = avalanche(hash &+ 0x9E37_79B9_7F4A_7C15)
-      let other = Self.deal(hash, nodes)
+      let other = Self.mapToNode(hash, nodes)
       if self[other] == .serving { return other }
     }
-    // If a quarter of the nodes are in service, one in 10⁸ keys gets here.
+    // Fallback. If a quarter of the nodes are in service, only one in 10⁸ keys reaches this point.
     return (0..<nodes).lazy.map { NodeID(UInt32($0)) }.first { self[$0] == .serving } ?? home
   }
 
-  private static func deal(_ hash: UInt64, _ nodes: Int) -> NodeID {
+  private static func mapToNode(_ hash: UInt64, _ nodes: Int) -> NodeID {
     NodeID(UInt32(hash.multipliedFullWidth(by: UInt64(nodes)).high))
   }
 
-  private func place(of node: NodeID) -> Int { deviations.firstIndex { $0.node >= node } ?? deviations.count }
+  private func index(of node: NodeID) -> Int { deviations.firstIndex { $0.node >= node } ?? deviations.count }
 
-  private func holds(_ node: NodeID, at place: Int) -> Bool {
-    place < deviations.count && deviations[place].node == node
+  private func holds(_ node: NodeID, at index: Int) -> Bool {
+    index < deviations.count && deviations[index].node == node
   }
 }
 
@@ -111,7 +113,7 @@ extension Registry {
     writer.write(UInt32(deviations.count))
     for deviation in deviations {
       writer.write(deviation.node.rawValue)
-      writer.write(deviation.standing.rawValue)
+      writer.write(deviation.serviceState.rawValue)
     }
   }
 
@@ -127,10 +129,10 @@ extension Registry {
         throw WireError(position: position, expected: "ascending nodes")
       }
       last = node
-      guard let standing = Standing(rawValue: try reader.byte()), standing != .serving else {
+      guard let serviceState = ServiceState(rawValue: try reader.byte()), serviceState != .serving else {
         throw WireError(position: position + 4, expected: "1, 2 or 3")
       }
-      registry.deviations.append(Deviation(node: node, standing: standing))
+      registry.deviations.append(Deviation(node: node, serviceState: serviceState))
     }
     return registry
   }
@@ -138,12 +140,12 @@ extension Registry {
   func fold(into digest: inout Digest) {
     digest.fold(version, UInt64(deviations.count))
     for deviation in deviations {
-      digest.fold(UInt64(deviation.node.rawValue), UInt64(deviation.standing.rawValue))
+      digest.fold(UInt64(deviation.node.rawValue), UInt64(deviation.serviceState.rawValue))
     }
   }
 
   package var summary: String {
-    let names = deviations.map { "\($0.node.name) \($0.standing)" }
+    let names = deviations.map { "\($0.node.name) \($0.serviceState)" }
     return "version \(version): " + (names.isEmpty ? "all serve" : names.joined(separator: ", "))
   }
 }
@@ -153,7 +155,7 @@ extension Registry.Decision {
 
   package func encode(into writer: inout WireWriter) {
     writer.write(node.rawValue)
-    writer.write(standing.rawValue)
+    writer.write(serviceState.rawValue)
   }
 
   package static func decode(from reader: inout WireReader) throws(WireError) -> Registry.Decision {
@@ -166,7 +168,7 @@ extension Registry.Decision {
     return writer.bytes
   }
 
-  /// nil for a no-op, and for bytes that were corrupted.
+  /// Decodes a decision from a Raft log entry. Returns nil for a no-op entry or corrupted bytes.
   package init?(_ bytes: [UInt8]) {
     guard bytes.count == Self.wireSize else { return nil }
     var reader = WireReader(bytes)

@@ -4,80 +4,81 @@ import FaultlinePrimitives
 import FaultlineRPC
 import FaultlineWorld
 
-/// How the node that has received a request tries it again, as a client's library would.
+/// The retry policy for failed requests. The node that received a request retries it, as a client library would.
 package struct RetrySettings: Hashable, Sendable {
-  /// With the first one.
+  /// The maximum number of attempts, including the first.
   var attempts: UInt64 = 3
-  var backoff = Backoff.ofCalls
-  /// The retries that each new request earns, in millionths; nil if there is no limit.
+  var backoff = Backoff.callDefault
+  /// The retry budget that each new request adds, in millionths of a retry; nil for no limit.
   var budget: Int64?
 
-  static let keys = Section("How failed requests are tried again.", RetrySettings()) {
+  static let keys = Section("How failed requests are retried.", RetrySettings()) {
     Key("attempts", \.attempts, .integer(1...255), "The maximum number of attempts of one request.")
-    Backoff.keys(.ofCalls).keys.map { $0.within(\.backoff) }
+    Backoff.keys(.callDefault).keys.map { $0.within(\.backoff) }
     Key(
       "budget", \.budget, .parts(decimals: 4, 0...100_000_000, "a percentage such as 10%"),
-      "The retries of a node as a share of its new requests. It can save up ten."
+      "A node's retry budget, as a percentage of its new requests. Allows bursts of up to 10 retries."
     ).otherwise("unlimited")
   } check: { settings, fields throws(ScenarioError) in
-    try settings.backoff.check(fields, .ofCalls)
+    try settings.backoff.check(fields, .callDefault)
   }
 }
 
 extension RequestID {
-  /// Each attempt has its own number, so that a late answer to an earlier one is ignored. The highest byte counts the retries.
+  /// The retry count, stored in the highest byte. Each attempt thus has its own ID, so a late response to an
+  /// earlier attempt is ignored.
   fileprivate var retries: UInt64 { rawValue >> 56 }
   fileprivate var nextAttempt: RequestID { RequestID(rawValue + 1 << 56) }
   /// The client's request to which this attempt belongs.
-  var ofClient: RequestID { RequestID(rawValue & (1 << 56 - 1)) }
+  var clientRequest: RequestID { RequestID(rawValue & (1 << 56 - 1)) }
 }
 
-/// The requests of one node that may be tried again.
+/// A node's retry state: the retryable requests, the scheduled retries and the retry budget.
 package struct Retries: Sendable {
   package typealias Attempt = (request: RequestID, operation: MeshOperation)
 
-  private static let wholeRetry: Int64 = 1_000_000, mostSaved = 10 * wholeRetry
+  private static let wholeRetry: Int64 = 1_000_000, maxBudget = 10 * wholeRetry
 
   fileprivate let settings: RetrySettings
-  /// By the client's request. Never iterated: the order would not be deterministic.
+  /// The pending operations, keyed by client request ID. Never iterated: the order would not be deterministic.
   private var operations: [RequestID: MeshOperation] = [:]
-  /// In millionths of a retry.
-  private var saved = mostSaved
-  /// The retries that have no time yet, and those that have one, the earliest first.
+  /// The remaining retry budget, in millionths of a retry.
+  private var remainingBudget = maxBudget
+  /// The retries that still need a backoff delay, and the scheduled retries, earliest first.
   fileprivate var unplanned: [Attempt] = []
   fileprivate var planned: [(due: Instant, attempt: Attempt)] = []
-  /// The attempts that began when the timer last fired; for the checker.
+  /// The attempts that started when the retry timer last fired. Read by the checker.
   package fileprivate(set) var begun: [Attempt] = []
 
   init(_ settings: RetrySettings) { self.settings = settings }
 
   mutating func admit(_ request: RequestID, _ operation: MeshOperation) {
     operations[request] = operation
-    saved = min(saved + (settings.budget ?? 0), Self.mostSaved)
+    remainingBudget = min(remainingBudget + (settings.budget ?? 0), Self.maxBudget)
   }
 
-  /// Notes the end of an attempt. Returns whether the request is tried again.
-  mutating func repeats(_ attempt: RequestID, after outcome: MeshOutcome) -> Bool {
-    let isAllowed = attempt.retries + 1 < settings.attempts && (settings.budget == nil || saved >= Self.wholeRetry)
-    guard outcome.kind != .ok, isAllowed, let operation = operations[attempt.ofClient] else {
-      operations[attempt.ofClient] = nil
+  /// Records the end of an attempt. Returns whether the request will be retried.
+  mutating func shouldRetry(_ attempt: RequestID, after outcome: MeshOutcome) -> Bool {
+    let isAllowed = attempt.retries + 1 < settings.attempts && (settings.budget == nil || remainingBudget >= Self.wholeRetry)
+    guard outcome.kind != .ok, isAllowed, let operation = operations[attempt.clientRequest] else {
+      operations[attempt.clientRequest] = nil
       return false
     }
-    if settings.budget != nil { saved -= Self.wholeRetry }
+    if settings.budget != nil { remainingBudget -= Self.wholeRetry }
     unplanned.append((attempt.nextAttempt, operation))
     return true
   }
 }
 
 extension Mesh {
-  /// Chooses the pauses before the retries that this step has made necessary.
+  /// Schedules this step's new retries with their backoff delays.
   mutating func planRetries(_ context: inout StepContext, _ effects: inout Effects<Mesh>) {
     guard !retries!.value.unplanned.isEmpty else { return }
     for attempt in exchange(&retries!.value.unplanned, with: []) {
       let pause = retries!.value.settings.backoff.pause(after: UInt32(attempt.request.retries - 1))
       let due = context.monotonic + context.choose(.meshRetry, slot: 6, from: pause)
-      let place = retries!.value.planned.lastIndex { $0.due <= due }.map { $0 + 1 } ?? 0
-      retries!.value.planned.insert((due, attempt), at: place)
+      let index = retries!.value.planned.lastIndex { $0.due <= due }.map { $0 + 1 } ?? 0
+      retries!.value.planned.insert((due, attempt), at: index)
     }
     setRetryTimer(at: context.monotonic, &effects)
   }

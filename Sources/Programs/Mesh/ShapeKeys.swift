@@ -4,7 +4,7 @@ import FaultlineRouting
 import FaultlineSystem
 import FaultlineWorld
 
-/// A shape that is described by one number, and by a seed if it is random.
+/// A topology shape with one integer parameter, plus a seed if the shape is random.
 private struct NumberedShape: Sendable {
   let kind: String
   let section: Section<(value: Int, seed: UInt64)>
@@ -20,21 +20,22 @@ private struct NumberedShape: Sendable {
     section = Section(explanation, (0, 1)) {
       Key(key, \.value, .integer(range), meaning).required
       if isRandom {
-        Key("seed", \.seed, .integer(0...UInt64.max), "The seed of the shape, which is not that of the run.")
+        Key("seed", \.seed, .integer(0...UInt64.max), "The topology seed, which is independent of the run's seed.")
       }
     }
   }
 }
 
 extension Edge {
-  /// The highest cost of a planned link. Healing raises costs 32 times, and the result has to fit.
-  private static let highestPlannedCost = Double(Topology.highestCost / 32)
+  /// The maximum scaled link cost. Healing multiplies costs by 32, and the result must not exceed
+  /// `Topology.maxCost`.
+  private static let maxPlannedCost = Double(Topology.maxCost / 32)
 
-  /// Links with costs in proportion to their weights, of which one is positive.
+  /// Returns edges whose costs are proportional to the given weights. At least one weight must be positive.
   static func scaled(_ links: [(NodeID, NodeID, Double)]) -> [Edge] {
     let highest = links.map(\.2).max() ?? 1
-    let fits = highest <= highestPlannedCost && links.allSatisfy { $0.2 == $0.2.rounded() }
-    let scale = fits ? 1 : highestPlannedCost / highest
+    let fits = highest <= maxPlannedCost && links.allSatisfy { $0.2 == $0.2.rounded() }
+    let scale = fits ? 1 : maxPlannedCost / highest
     return links.map { Edge($0.0, $0.1, cost: max(1, UInt32(($0.2 * scale).rounded()))) }
   }
 }
@@ -48,12 +49,12 @@ extension Format<(shape: Shape, file: DataFile?)> {
         let data = try DataText(FieldReader(field.value, name: field.name, keys: DataFile.keys))
         return (.listed(try edges(of: Graph(data), nodes, field)), data.file)
       },
-      write: { $0.file.map { Spelling.map($0.written) } ?? shape.write($0.shape) },
-      schema: ["anyOf": [shape.schema, DataFile.schema("A file with GraphML, or with a list of edges.")]])
+      write: { $0.file.map { CanonicalYAML.map($0.written) } ?? shape.write($0.shape) },
+      schema: ["anyOf": [shape.schema, DataFile.schema("A GraphML or edge list file.")]])
   }
 
-  /// The file may use the names of the nodes. Other names stand for the nodes in ascending order if they are numbers, and
-  /// otherwise in the order of the file.
+  /// Converts a graph file to edges. If the file does not use the scenario's node names, its nodes are mapped in
+  /// ascending order if their names are numbers, and otherwise in file order.
   private static func edges(of graph: Graph, _ nodes: [String], _ field: Field) throws(ScenarioError) -> [Edge] {
     let byName = Dictionary(uniqueKeysWithValues: zip(nodes, nodes.indices))
     var numbers = graph.nodes.compactMap { byName[$0] }
@@ -64,8 +65,8 @@ extension Format<(shape: Shape, file: DataFile?)> {
       let numerals = graph.nodes.compactMap { Int($0) }
       let ranks = numerals.count == nodes.count ? numerals : Array(nodes.indices)
       numbers = Array(nodes.indices)
-      for (number, place) in nodes.indices.sorted(by: { ranks[$0] < ranks[$1] }).enumerated() {
-        numbers[place] = number
+      for (number, index) in nodes.indices.sorted(by: { ranks[$0] < ranks[$1] }).enumerated() {
+        numbers[index] = number
       }
     }
     let ids = numbers.map { NodeID(UInt32($0)) }
@@ -134,10 +135,10 @@ extension Format<Shape> {
         case .scaleFree(let links, let seed): "{scale_free: {links: \(links), seed: \(seed)}}"
         case .listed(let edges):
           "{links: "
-            + Spelling.list(
+            + CanonicalYAML.list(
               edges.map { edge in
-                let ends = [edge.first, edge.second].map { Spelling.word(nodes[$0.index]) }
-                return Spelling.list(ends + (edge.cost == 1 ? [] : ["\(edge.cost)"]))
+                let ends = [edge.first, edge.second].map { CanonicalYAML.word(nodes[$0.index]) }
+                return CanonicalYAML.list(ends + (edge.cost == 1 ? [] : ["\(edge.cost)"]))
               }) + "}"
         }
       },
@@ -162,14 +163,14 @@ extension Format<Shape> {
         last.first?.isNumber == true
       {
         named.content = .list(parts.dropLast())
-        cost = try pair.element(parts[2]).integer(in: 1...UInt64(Topology.highestCost))
+        cost = try pair.element(parts[2]).integer(in: 1...UInt64(Topology.maxCost))
       }
       let ends = try hosts.hosts(pair.element(named), nodesOnly: true)
       guard ends.count == 2 else { throw pair.mismatch(expected: "two nodes that are linked") }
       guard seen.insert(Set(ends)).inserted else {
         throw pair.error(
           "\(quoted(nodes[ends[0].index])) and \(quoted(nodes[ends[1].index])) are linked twice; "
-            + "expected it once")
+            + "expected each link only once")
       }
       edges.append(Edge(ends[0], ends[1], cost: UInt32(cost)))
     }

@@ -3,11 +3,11 @@ import FaultlinePrimitives
 import FaultlineSystem
 import FaultlineWorld
 
-/// A factor by which the rate of requests varies over time. The factors of several shapes are multiplied.
+/// A time-varying multiplier for the request rate. The factors of several shapes are multiplied.
 package struct TrafficShape: Hashable, Sendable {
   enum Kind: String, CaseIterable, Sendable { case daily, ramp, burst, random, trace }
 
-  /// A line of a trace: from this many seconds after its first line on, requests have this rate.
+  /// A row of a traffic trace: the request rate that applies from `second`, measured from the first row.
   struct Row: Hashable, Sendable {
     let second: Double
     let rate: Double
@@ -17,9 +17,9 @@ package struct TrafficShape: Hashable, Sendable {
   var start = Nanoseconds.zero
   /// The length of a cycle, a ramp, a burst, or a random level.
   var length = Nanoseconds.seconds(1)
-  /// In thousandths. `high` is the factor of a ramp or a burst.
+  /// The lowest and highest factors, in thousandths. A ramp or burst uses only `high`.
   var low: UInt64 = 500, high: UInt64 = 1_000
-  /// In thousandths: the seconds of a trace that pass in one second of the run.
+  /// The playback speed of a trace, in thousandths of a trace second per simulated second.
   var speed: UInt64 = 1_000
   var file: DataFile?
   var rows: [Row] = []
@@ -28,15 +28,15 @@ package struct TrafficShape: Hashable, Sendable {
 
   var highestFactor: Double { Double(max(low, high, 1_000)) / 1e3 }
 
-  /// Smooth shapes are approximated by this many steps in their `length`.
+  /// The number of steps per `length` used to approximate a smooth shape.
   private static let smoothSteps: Int64 = 64
-  /// The most steps of one shape in a run.
-  private static let mostSteps: Int64 = 100_000
+  /// The maximum number of steps for one shape in a run.
+  private static let maxSteps: Int64 = 100_000
 
   /// The times at which the factor changes.
   fileprivate func changes(within duration: Nanoseconds) -> [Nanoseconds] {
     func every(_ step: Nanoseconds, from first: Nanoseconds = .zero, until last: Nanoseconds) -> [Nanoseconds] {
-      let step = max(step, (last - first) / Self.mostSteps, Nanoseconds(1))
+      let step = max(step, (last - first) / Self.maxSteps, Nanoseconds(1))
       return stride(from: first.count, to: last.count, by: Int(step.count)).map(Nanoseconds.init) + [last]
     }
     switch kind {
@@ -52,7 +52,9 @@ package struct TrafficShape: Hashable, Sendable {
     Nanoseconds(Int64(min(row.second * 1e12 / Double(speed), Double(Distribution.longest.count))))
   }
 
-  /// - Parameter number: the shape's place in the list, so that two random ones differ.
+  /// Returns the rate multiplier at `time`.
+  ///
+  /// - Parameter number: the shape's index in the list, which makes random shapes independent of each other.
   fileprivate func factor(at time: Nanoseconds, number: Int, _ choices: Choices) -> Double {
     let low = Double(low) / 1e3
     let high = Double(high) / 1e3
@@ -66,14 +68,14 @@ package struct TrafficShape: Hashable, Sendable {
     case .burst: return (start..<start + length).contains(time) ? high : 1
     case .random:
       let word = choices.word(.meshTraffic, Entities(UInt64(number)), UInt64(time.count / length.count))
-      return low + (high - low) * Elementary.unit(word)
+      return low + (high - low) * PortableMath.unit(word)
     case .trace: return rows[rows.indices.partitioningIndex { self.time(of: rows[$0]) > time } - 1].rate / peak
     }
   }
 }
 
 extension [TrafficShape] {
-  /// nil if there are no shapes.
+  /// Returns the product of all shapes as a rate curve, or nil if there are no shapes.
   func curve(within duration: Nanoseconds, seed: UInt64) -> RateCurve? {
     guard !isEmpty else { return nil }
     let choices = Choices(seed: seed)
@@ -92,11 +94,11 @@ extension TrafficShape {
   private static let speed = Format<UInt64>.thousandths(1, 1_000_000_000, "a number from 0.001 to 1000000")
 
   private static func keys(_ kind: Kind) -> Section<TrafficShape> {
-    Section("A factor of the rate of requests.", TrafficShape(kind: kind)) {
+    Section("A multiplier for the request rate.", TrafficShape(kind: kind)) {
       if kind == .ramp || kind == .burst {
-        Key("at", \.start, .duration, "When it begins.").required
-        Key("for", \.length, .positiveDuration, "How long it lasts.").required
-        Key("factor", \.high, factor, "The factor during a burst, or from the end of a ramp on.").required
+        Key("at", \.start, .duration, "The start time of the ramp or burst.").required
+        Key("for", \.length, .positiveDuration, "The duration of the ramp or burst.").required
+        Key("factor", \.high, factor, "The factor during a burst, or the final factor of a ramp.").required
       }
       if kind == .daily || kind == .random {
         Key("every", \.length, .positiveDuration, "The length of a day, or of one random level.").required
@@ -124,7 +126,7 @@ extension TrafficShape {
       let second = time - (origin ?? time)
       guard rows.last.map({ $0.second < second }) ?? true else {
         throw data.error(
-          line: line.line, "found the time \(line.cells[0]); expected a later one than in the line before")
+          line: line.line, "found the time \(line.cells[0]); expected a time later than the previous line's")
       }
       origin = origin ?? time
       rows.append(Row(second: second, rate: rate))
@@ -135,7 +137,7 @@ extension TrafficShape {
 
   private var written: String {
     let pairs = file.map { $0.written + [("speed", Self.speed.write(speed))] } ?? Self.keys(kind).write(self)
-    return Spelling.map([(kind.rawValue, Spelling.map(pairs))])
+    return CanonicalYAML.map([(kind.rawValue, CanonicalYAML.map(pairs))])
   }
 
   static let list = Format<[TrafficShape]>(
@@ -148,11 +150,11 @@ extension TrafficShape {
         return try keys(kind).read(inner)
       }
     },
-    write: { Spelling.list($0.map(\.written)) }, schema: ["anyOf": [schema, ["type": "array", "items": schema]]])
+    write: { CanonicalYAML.list($0.map(\.written)) }, schema: ["anyOf": [schema, ["type": "array", "items": schema]]])
 
   private static var schema: SchemaValue {
     let trace = DataFile.schema("A CSV file with seconds and rates.", [("speed", speed.schema)])
     return ScenarioSchema.map(
-      "One shape.", Kind.allCases.map { ($0.rawValue, $0 == .trace ? trace : keys($0).schema) })
+      "A traffic shape.", Kind.allCases.map { ($0.rawValue, $0 == .trace ? trace : keys($0).schema) })
   }
 }

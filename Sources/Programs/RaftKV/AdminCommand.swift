@@ -3,16 +3,16 @@ import FaultlinePrimitives
 
 /// An administrator's command to the leader of a group.
 public enum AdminCommand: AdministratorCommand, Hashable {
-  /// Changes the membership: servers that will be voters, learners, and no members. Of the servers in `turning`, voters
-  /// are removed, and all others become voters.
+  /// Changes the membership by adding voters, adding learners and removing members. Servers in `turning` are
+  /// toggled: voters are removed, and all others become voters.
   case membership(adding: [NodeID], learning: [NodeID], removing: [NodeID], turning: [NodeID])
-  /// Abandons a membership change that waits for learners.
+  /// Cancels a membership change that is waiting for learners to catch up.
   case abandon
   /// Transfers the leadership to the given server. If none or several are given, the leader chooses the voter with the
   /// longest log.
   case transferLeadership(to: [NodeID])
 
-  /// A description for users.
+  /// A human-readable description of the command.
   public var summary: String {
     func names(_ nodes: [NodeID]) -> String { nodes.map(\.name).joined(separator: ", ") }
     switch self {
@@ -25,7 +25,7 @@ public enum AdminCommand: AdministratorCommand, Hashable {
     }
   }
 
-  /// Folds the command and its servers.
+  /// Hashes the command and its servers into `digest`.
   public func fold(into digest: inout Digest) {
     func fold(_ nodes: [NodeID]) {
       digest.fold(UInt64(nodes.count))

@@ -5,7 +5,7 @@ import FaultlineTelemetry
 
 /// The spans and metrics of the client's attempts. They do not influence what the client does.
 extension KVClient {
-  /// An attempt begins.
+  /// Starts the span of an attempt, and counts retries.
   func begin(_ span: SpanKey, at server: NodeID, _ context: StepContext, _ effects: inout Effects<RaftKV>) {
     guard context.isTraced || context.measures else { return }
     effects.report(.start(span, parent: .key(SpanKey(.operation, span.number))))
@@ -13,11 +13,11 @@ extension KVClient {
     if span.detail > 1 { effects.report(.add(SeriesKey(.clientRetries))) }
   }
 
-  /// The current attempt of an operation ends; `failure` is nil if it succeeded.
-  func endTry(
+  /// Ends the span of an operation's current attempt. `failure` is nil if the attempt succeeded.
+  func endAttempt(
     _ position: Int, _ failure: Call.Failure?, _ context: StepContext, _ effects: inout Effects<RaftKV>
   ) {
-    guard open[position].call.phase == .asked else { return }
+    guard open[position].call.phase == .inFlight else { return }
     end(.attempt(open[position].request, open[position].call.attempt), failure, context, &effects)
   }
 
@@ -27,10 +27,10 @@ extension KVClient {
     effects.report(.add(SeriesKey(.clientAttempts, failure?.label ?? "ok")))
   }
 
-  /// No operation needs the requested session any more.
-  func abandon(_ wish: KVClientSession.Wish, _ context: StepContext, _ effects: inout Effects<RaftKV>) {
-    guard context.telemetry, wish.call.phase == .asked else { return }
-    effects.report(.end(.wish(wish.request, wish.call.attempt), .error("abandoned")))
+  /// Ends the span of a session request that no operation needs anymore.
+  func abandon(_ pendingOpen: KVClientSession.PendingOpen, _ context: StepContext, _ effects: inout Effects<RaftKV>) {
+    guard context.telemetry, pendingOpen.call.phase == .inFlight else { return }
+    effects.report(.end(.sessionAttempt(pendingOpen.request, pendingOpen.call.attempt), .error("abandoned")))
     effects.report(.add(SeriesKey(.clientAttempts, "abandoned")))
   }
 }
@@ -39,7 +39,7 @@ extension SpanKey {
   static func attempt(_ request: RequestID, _ attempt: UInt32) -> SpanKey {
     SpanKey(.attempt, request.rawValue, attempt)
   }
-  static func wish(_ request: RequestID, _ attempt: UInt32) -> SpanKey {
+  static func sessionAttempt(_ request: RequestID, _ attempt: UInt32) -> SpanKey {
     SpanKey(.openSession, request.rawValue, attempt)
   }
 }

@@ -8,22 +8,22 @@ package enum KVCommand {
   /// A range of bytes in the command of an entry.
   package typealias Span = Range<Int>
 
-  case openSession(client: UInt64, wish: RequestID)
+  case openSession(client: UInt64, requestID: RequestID)
   case operation(KVCommandHead, KVCommandBody)
 
-  /// 17 bytes. It is never empty, because an empty command is a no-op.
-  package static func bytes(openingFor client: Endpoint, wish: RequestID) -> [UInt8] {
+  /// Encodes an open-session command in 17 bytes. The encoding is never empty, because an empty command is a no-op.
+  package static func bytes(openingFor client: Endpoint, requestID: RequestID) -> [UInt8] {
     var writer = WireWriter(capacity: 17)
     writer.write(UInt8(0))
     writer.write(client.word)
-    writer.write(wish.rawValue)
+    writer.write(requestID.rawValue)
     return writer.bytes
   }
 
   /// The number of bytes before the operation in the command of a request.
   static let headSize = 25
 
-  /// The head, followed by the operation.
+  /// Encodes a request as a command: the header followed by the operation.
   package static func bytes(of request: KVRequest) -> [UInt8] {
     var writer = WireWriter(capacity: headSize + request.operation.wireSize)
     writer.write(UInt8(1))
@@ -34,13 +34,13 @@ package enum KVCommand {
     return writer.bytes
   }
 
-  /// Nil for a no-op, and for an entry that was corrupted in transit.
+  /// Parses a command. Returns nil for a no-op or an entry that was corrupted in transit.
   init?(_ bytes: UnsafeRawBufferPointer) {
     var reader = SpanReader(bytes)
     switch reader.byte() {
     case 0:
-      guard let client = reader.word(), let wish = reader.word(), reader.isAtEnd else { return nil }
-      self = .openSession(client: client, wish: RequestID(wish))
+      guard let client = reader.word(), let requestID = reader.word(), reader.isAtEnd else { return nil }
+      self = .openSession(client: client, requestID: RequestID(requestID))
     case 1:
       guard let session = reader.word(), let request = reader.word(), let oldest = reader.word(),
         let body = KVCommandBody(&reader), reader.isAtEnd

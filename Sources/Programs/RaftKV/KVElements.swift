@@ -1,7 +1,7 @@
 import FaultlineNode
 
-/// Lists and sets as values of the store. Each element is printable text and follows a record separator (0x1E), so that
-/// an element can be appended without reading the others.
+/// Encodes lists and sets as store values. Each element is a printable string preceded by a record separator
+/// (0x1E), so an element can be appended without reading the others.
 package enum KVElements {
   private static let separator: UInt8 = 0x1E
 
@@ -12,7 +12,7 @@ package enum KVElements {
     return digits + [UInt8](repeating: 0x20, count: max(0, size - digits.count))
   }
 
-  /// nil if the bytes are not a list.
+  /// Splits a value into its elements. Returns nil if the value is not a list.
   package static func elements(of value: [UInt8]) -> [ArraySlice<UInt8>]? {
     guard value.first == separator else { return nil }
     let elements = value.dropFirst().split(separator: separator, omittingEmptySubsequences: false)
@@ -20,7 +20,7 @@ package enum KVElements {
     return areTexts ? elements : nil
   }
 
-  /// An element as it appears in a history: an integer if it is one, otherwise text.
+  /// Converts an element to a history value: an integer if it parses as one, and otherwise a string.
   package static func value(of element: some Collection<UInt8>) -> Value {
     let text = String(decoding: element, as: UTF8.self)
     let trimmed = text.prefix { $0 != " " }

@@ -8,8 +8,8 @@ public enum KVMessage: Sendable {
   case request(KVRequest)
   case response(KVResponse)
   case openSession(SessionRequest)
-  case sessionOpened(SessionAnswer)
-  /// The answer of a server that does not support the version of a message. The header says which versions it supports.
+  case sessionOpened(SessionResponse)
+  /// The response to a message in an unsupported wire version. The header has the highest supported version.
   case versionRefused(WireHeader)
 }
 
@@ -17,8 +17,7 @@ public enum KVMessage: Sendable {
 /// was sent (Raft paper, section 8).
 public struct KVRequest: Hashable, Sendable {
   public let request: RequestID
-  /// The number of the client's attempt, so that a late answer to an earlier attempt is not mistaken for one to the
-  /// current attempt.
+  /// The attempt number, which distinguishes a late response to an earlier attempt from the current response.
   public let attempt: UInt32
   /// The client's session; 0 for reads that need no log entry, and for clients that do not use sessions.
   public let session: LogIndex
@@ -46,9 +45,9 @@ public struct KVResponse: Hashable, Sendable {
     case outcome(KVOutcome)
     /// This attempt was not applied and will not be. The associated value is the leader, if it is known.
     case refused(leader: NodeID?)
-    /// The session has ended. This attempt was not applied, and it is no longer known whether an earlier one was.
+    /// The session expired. This attempt was not applied, and it is unknown whether an earlier one was.
     case expired
-    /// The session has used the number of this request for another one. This one was not applied and will not be.
+    /// The session already used this request ID for another operation. The request was not and will not be applied.
     case conflict
   }
 
@@ -65,21 +64,21 @@ public struct KVResponse: Hashable, Sendable {
 
 /// A client's request for a session, within which its requests are applied once (dissertation, 6.3).
 public struct SessionRequest: Hashable, Sendable {
-  /// Identifies this request for a session. It is the number of the client's operation that needed the session first.
-  public let wish: RequestID
+  /// The ID of this session request, taken from the client operation that first needed the session.
+  public let requestID: RequestID
 
-  public init(wish: RequestID) { self.wish = wish }
+  public init(requestID: RequestID) { self.requestID = requestID }
 }
 
-public struct SessionAnswer: Hashable, Sendable {
-  public let wish: RequestID
+public struct SessionResponse: Hashable, Sendable {
+  public let requestID: RequestID
   /// The index of the entry that opened the session; 0 if the server did not open one.
   public let session: LogIndex
   /// The leader, if the server knows it and is not the leader itself.
   public let leader: NodeID?
 
-  public init(wish: RequestID, session: LogIndex, leader: NodeID?) {
-    self.wish = wish
+  public init(requestID: RequestID, session: LogIndex, leader: NodeID?) {
+    self.requestID = requestID
     self.session = session
     self.leader = leader
   }
@@ -106,14 +105,14 @@ extension KVMessage: WireMessage {
     switch self {
     case .raft(let message, let header):
       header.version == .newest ? message.summary : "\(message.summary), in version \(header.version.rawValue)"
-    case .request(let request): "operation \(request.request.rawValue), try \(request.attempt)"
+    case .request(let request): "operation \(request.request.rawValue), attempt \(request.attempt)"
     case .response(let response):
-      "operation \(response.request.rawValue), try \(response.attempt), \(response.answer.summary)"
-    case .openSession(let request): "wish \(request.wish.rawValue)"
+      "operation \(response.request.rawValue), attempt \(response.attempt), \(response.answer.summary)"
+    case .openSession(let request): "request \(request.requestID.rawValue)"
     case .sessionOpened(let answer):
       answer.session == 0
-        ? "wish \(answer.wish.rawValue) refused" : "wish \(answer.wish.rawValue), session \(answer.session)"
-    case .versionRefused(let header): "speaks versions up to \(header.highest.rawValue)"
+        ? "request \(answer.requestID.rawValue) rejected" : "request \(answer.requestID.rawValue), session \(answer.session)"
+    case .versionRefused(let header): "supports versions up to \(header.highest.rawValue)"
     }
   }
 
@@ -145,9 +144,9 @@ extension KVMessage: WireMessage {
       writer.write(response.request.rawValue)
       writer.write(response.attempt)
       response.answer.encode(into: &writer)
-    case .openSession(let request): writer.write(request.wish.rawValue)
+    case .openSession(let request): writer.write(request.requestID.rawValue)
     case .sessionOpened(let answer):
-      writer.write(answer.wish.rawValue)
+      writer.write(answer.requestID.rawValue)
       writer.write(answer.session)
       writer.write(answer.leader.map { $0.rawValue } ?? UInt32.max)
     case .versionRefused(let header): header.encode(into: &writer)
@@ -169,13 +168,13 @@ extension KVMessage: WireMessage {
         KVResponse(
           request: RequestID(try reader.word64()), attempt: try reader.word32(),
           answer: try KVResponse.Answer.decode(from: &reader)))
-    case 10: message = .openSession(SessionRequest(wish: RequestID(try reader.word64())))
+    case 10: message = .openSession(SessionRequest(requestID: RequestID(try reader.word64())))
     case 11:
-      let wish = RequestID(try reader.word64())
+      let requestID = RequestID(try reader.word64())
       let session = try reader.word64()
       let leader = try reader.word32()
       message = .sessionOpened(
-        SessionAnswer(wish: wish, session: session, leader: leader == .max ? nil : NodeID(leader)))
+        SessionResponse(requestID: requestID, session: session, leader: leader == .max ? nil : NodeID(leader)))
     case 12: message = .versionRefused(try WireHeader.decode(from: &reader))
     case let kind where Int(kind) < kinds.count:
       let header = try WireHeader.decode(from: &reader)
@@ -204,9 +203,9 @@ extension KVMessage: WireMessage {
       case .expired: digest.fold(8)
       case .conflict: digest.fold(9)
       }
-    case .openSession(let request): digest.fold(request.wish.rawValue)
+    case .openSession(let request): digest.fold(request.requestID.rawValue)
     case .sessionOpened(let answer):
-      digest.fold(answer.wish.rawValue, answer.session)
+      digest.fold(answer.requestID.rawValue, answer.session)
       digest.fold(answer.leader.map { UInt64($0.rawValue) + 1 } ?? 0)
     case .versionRefused(let header):
       header.fold(into: &digest)
@@ -219,9 +218,9 @@ extension KVResponse.Answer {
   fileprivate var summary: String {
     switch self {
     case .outcome: "done"
-    case .refused(let leader): leader.map { "refused for \($0.name)" } ?? "refused"
-    case .expired: "the session is over"
-    case .conflict: "the number belongs to another request"
+    case .refused(let leader): leader.map { "redirected to \($0.name)" } ?? "rejected"
+    case .expired: "session expired"
+    case .conflict: "request ID already used"
     }
   }
 }

@@ -3,22 +3,22 @@ import FaultlinePrimitives
 import FaultlineTelemetry
 import FaultlineWorkloads
 
-/// A key of the store: any bytes.
+/// A store key, which may be any byte string.
 public struct KVKey: Hashable, Sendable {
   public let bytes: [UInt8]
 
   public init(_ bytes: [UInt8]) { self.bytes = bytes }
 
-  /// `k0`, `k1`, …
+  /// Creates a numbered key: `k0`, `k1`, …
   ///
   /// - Precondition: `number >= 0`.
   public init(number: Int) {
-    // Without a string, since each simulated request makes its key.
+    // Avoid creating a String, because this runs for every simulated request.
     var bytes = [UInt8].zeros(1 + sequence(first: number) { $0 < 10 ? nil : $0 / 10 }.count { _ in true })
     bytes[0] = UInt8(ascii: "k")
     var rest = number
-    for place in bytes.indices.dropFirst().reversed() {
-      bytes[place] = UInt8(ascii: "0") + UInt8(rest % 10)
+    for offset in bytes.indices.dropFirst().reversed() {
+      bytes[offset] = UInt8(ascii: "0") + UInt8(rest % 10)
       rest /= 10
     }
     self.bytes = bytes
@@ -40,7 +40,7 @@ public enum KVOperation: Hashable, Sendable {
   public enum Kind: UInt8, Sendable, CaseIterable {
     case get, put, delete, cas, append, add
 
-    /// The name in histories and scenarios.
+    /// The operation's name in histories and scenarios.
     public var name: StaticText {
       switch self {
       case .get: "get"
@@ -85,21 +85,21 @@ public struct KVOutcome: Hashable, Sendable {
     /// The value that was read; nil if the key is absent.
     case value([UInt8]?)
     case done
-    /// A compare-and-set found another value than it expected.
+    /// A compare-and-set did not find the expected value.
     case mismatch
-    /// Certainly not applied: it was refused before it was proposed, or its log entry was replaced by one of another
-    /// leader.
+    /// The operation was definitely not applied: it was rejected before being proposed, or another leader overwrote
+    /// its log entry.
     case refused
-    /// Certainly not applied: the leader is overloaded.
+    /// The operation was definitely not applied, because the leader is overloaded.
     case overloaded
     /// No outcome arrived in time. The operation may have been applied, or may still be.
     case unknown
   }
 
   public let result: Result
-  /// The log index up to which the answer reflects the log. For an operation that went through the log this is the
-  /// index of the entry that was applied, even if the request entered the log several times. It is 0 if there was no
-  /// answer.
+  /// The last log index that the response reflects, or 0 if there was no response. For an operation that went
+  /// through the log, this is the index of the entry that was applied, even if the request was appended several
+  /// times.
   public let index: UInt64
 
   public init(_ result: Result, index: UInt64 = 0) {
@@ -140,7 +140,7 @@ extension KVOperation: RecordedOperation {
 extension KVOutcome: RecordedOutcome {
   public var kind: OutcomeKind {
     switch result {
-    // A mismatch counts as success: the operation took place and found another value.
+    // A mismatch counts as success: the operation executed and found a different value.
     case .value, .done, .mismatch: .ok
     case .refused, .overloaded: .fail
     case .unknown: .info

@@ -2,9 +2,10 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineWorkloads
 
-/// Turns the operations of a workload into those of the store. A counter is a list of its amounts, and a set is that of one key.
+/// Converts workload operations to store operations. A counter is stored as a list of increments, and a set is
+/// stored under a single key.
 ///
-/// It is a class because the compiler would copy a structure for each request, with all that it refers to.
+/// This is a class because the compiler would copy a struct, and retain all of its references, for each request.
 public final class KVRequests: RequestSource {
   public typealias Response = KVOutcome
 
@@ -12,17 +13,18 @@ public final class KVRequests: RequestSource {
   private static let readPurpose = Purpose(131, "workload-read")
 
   private let generator: Generator
-  /// The generator's workload if it is a store, whose operations then need no `Operation`. That saves 5 % of a run with many commits.
+  /// The generator's workload if it is a `Register`. This fast path creates no `Operation`, which saves 5 % of the
+  /// time of a commit-heavy run.
   private let store: Register?
   private let valueSize: Int
   private let reads: [UInt64]
-  /// Requests share the first keys, which saves an allocation for each.
+  /// Preallocated keys `k0` to `k63`, which save one allocation per request.
   private let firstKeys = (0..<64).map(KVKey.init(number:))
 
   /// - Parameters:
   ///   - valueSize: the size of each written value in bytes, at least 8.
   ///   - reads: the shares of the read modes in thousandths of a percent, in the order of `ReadMode`.
-  package init(_ generator: Generator, valueSize: Int = 8, reads: [UInt64] = ReadMode.readIndex.alone) {
+  package init(_ generator: Generator, valueSize: Int = 8, reads: [UInt64] = ReadMode.readIndex.exclusiveWeights) {
     precondition(valueSize >= 8 && reads.count == ReadMode.allCases.count)
     self.generator = generator
     store = generator.workload as? Register
@@ -31,8 +33,8 @@ public final class KVRequests: RequestSource {
   }
 
   public func request(number: UInt64, choices: Choices) -> KVOperation {
-    let (kind, place, value, expected) = numbers(of: number, choices)
-    let key = place < firstKeys.count ? firstKeys[place] : KVKey(number: place)
+    let (kind, index, value, expected) = numbers(of: number, choices)
+    let key = index < firstKeys.count ? firstKeys[index] : KVKey(number: index)
     switch kind {
     case .put: return .put(key, bytes(value))
     case .get:
@@ -52,11 +54,11 @@ public final class KVRequests: RequestSource {
     case .addElement: return (.add, 0, operation.value?.integer ?? 0, nil)
     case .get, .readCounter, .readSet: return (.get, Int(operation.key?.integer ?? 0), 0, nil)
     case .addAmount: return (.append, 0, operation.value?.integer ?? 0, nil)
-    default: preconditionFailure("a scenario has only functions that its client has")
+    default: preconditionFailure("the workload uses a function that the client does not support")
     }
   }
 
-  /// The first eight bytes contain the number.
+  /// Encodes a number as a value of `valueSize` bytes, in the first eight of them.
   private func bytes(_ number: Int64) -> [UInt8] {
     var bytes = [UInt8].zeros(valueSize)
     for position in 0..<8 { bytes[position] = UInt8(truncatingIfNeeded: number >> Int64(8 * position)) }
@@ -64,17 +66,17 @@ public final class KVRequests: RequestSource {
   }
 }
 
-extension KVRequests: RestatingSource {
-  package func restate(_ history: inout [HistoryEvent]) {
+extension KVRequests: HistoryRewritingSource {
+  package func rewriteHistory(_ history: inout [HistoryEvent]) {
     guard store == nil else { return }
     let isCounter = generator.workload is Counter
-    for place in history.indices {
-      let isRead = history[place].name == Function.get.name
-      history[place].name = (isRead ? Function.readCounter : .addAmount).name
-      history[place].fields.removeAll { $0.name == "key" }
-      guard isRead, let field = history[place].fields.firstIndex(where: { $0.name == "value" }) else { continue }
-      let elements = history[place].fields[field].value.elements
-      history[place].fields[field].value =
+    for index in history.indices {
+      let isRead = history[index].name == Function.get.name
+      history[index].name = (isRead ? Function.readCounter : .addAmount).name
+      history[index].fields.removeAll { $0.name == "key" }
+      guard isRead, let field = history[index].fields.firstIndex(where: { $0.name == "value" }) else { continue }
+      let elements = history[index].fields[field].value.elements
+      history[index].fields[field].value =
         isCounter ? .integer(elements.compactMap(\.integer).reduce(0, +)) : .list(elements)
     }
   }

@@ -14,46 +14,46 @@ extension KVServer {
       client: client, request: request.request, attempt: request.attempt, key: request.operation.key)
     if trace.isTraced { effects.report(.start(read.span, parent: .incoming)) }
     switch mode {
-    case .stale: return answer(read, &effects)
+    case .stale: return respond(read, &effects)
     case .session:
-      if applied >= request.seen { return answer(read, &effects) }
-      guard reads.count < settings.rules.limits.reads else { return refuse(read, overloaded: true, &effects) }
+      if applied >= request.seen { return respond(read, &effects) }
+      guard reads.count < settings.rules.limits.reads else { return reject(read, overloaded: true, &effects) }
       return reads.wait(read, for: request.seen)
     case .local:
-      return raft.role == .leader ? answer(read, &effects) : refuse(read, overloaded: false, &effects)
-    case .lease where raft.holdsLease(at: context.monotonic): return answer(read, &effects)
+      return raft.role == .leader ? respond(read, &effects) : reject(read, overloaded: false, &effects)
+    case .lease where raft.holdsLease(at: context.monotonic): return respond(read, &effects)
     case .lease, .readIndex, .log:
       if mode == .lease, raft.role == .leader { lapsedLeases += 1 }
-      guard raft.role == .leader else { return refuse(read, overloaded: false, &effects) }
+      guard raft.role == .leader else { return reject(read, overloaded: false, &effects) }
     case .follower: break
     }
     switch raft.read() {
     case .waiting(let ticket): reads.wait(read, ticket: ticket)
-    case .notLeader: refuse(read, overloaded: false, &effects)
-    case .overloaded: refuse(read, overloaded: true, &effects)
+    case .notLeader: reject(read, overloaded: false, &effects)
+    case .overloaded: reject(read, overloaded: true, &effects)
     }
   }
 
-  mutating func answerReads(_ effects: inout Effects<RaftKV>) {
-    while let read = reads.next(applied: applied) { answer(read, &effects) }
+  mutating func serveReads(_ effects: inout Effects<RaftKV>) {
+    while let read = reads.next(applied: applied) { respond(read, &effects) }
   }
 
-  mutating func refuseReads(upTo ticket: ReadTicket, _ effects: inout Effects<RaftKV>) {
-    for read in reads.giveUp(upTo: ticket) { refuse(read, overloaded: false, &effects) }
+  mutating func rejectReads(upTo ticket: ReadTicket, _ effects: inout Effects<RaftKV>) {
+    for read in reads.giveUp(upTo: ticket) { reject(read, overloaded: false, &effects) }
   }
 
-  private func answer(_ read: KVReads.Read, _ effects: inout Effects<RaftKV>) {
+  private func respond(_ read: KVReads.Read, _ effects: inout Effects<RaftKV>) {
     let outcome = KVOutcome(.value(store[read.key]), index: applied)
-    answer(read.request, read.attempt, .outcome(outcome), to: read.client, &effects)
+    respond(read.request, read.attempt, .outcome(outcome), to: read.client, &effects)
     guard trace.isTraced else { return }
     effects.report(.annotate(read.span, "raft.term", .integer(Int64(clamping: raft.state.term))))
     effects.report(.annotate(read.span, "raft.applied_index", .integer(Int64(clamping: applied))))
     effects.report(.end(read.span, .ok))
   }
 
-  private func refuse(_ read: KVReads.Read, overloaded: Bool, _ effects: inout Effects<RaftKV>) {
+  private func reject(_ read: KVReads.Read, overloaded: Bool, _ effects: inout Effects<RaftKV>) {
     let reply: KVResponse.Answer = overloaded ? .outcome(KVOutcome(.overloaded)) : .refused(leader: raft.leader)
-    answer(read.request, read.attempt, reply, to: read.client, &effects)
+    respond(read.request, read.attempt, reply, to: read.client, &effects)
     if trace.isTraced { effects.report(.end(read.span, .error(overloaded ? "overloaded" : "not the leader"))) }
   }
 }
@@ -69,9 +69,9 @@ struct KVReads: Sendable {
     var span: SpanKey { SpanKey(.read, request.rawValue, attempt) }
   }
 
-  /// In order of their tickets.
+  /// Reads waiting for the leader's confirmation, ordered by ticket.
   private var unconfirmed: ContiguousArray<(ticket: ReadTicket, read: Read)> = []
-  /// In order of the index that must be applied first.
+  /// Confirmed reads, ordered by the index that must be applied before they are served.
   private var confirmed: ContiguousArray<(index: LogIndex, read: Read)> = []
 
   var count: Int { unconfirmed.count + confirmed.count }
@@ -79,8 +79,8 @@ struct KVReads: Sendable {
   mutating func wait(_ read: Read, ticket: ReadTicket) { unconfirmed.append((ticket, read)) }
 
   mutating func wait(_ read: Read, for index: LogIndex) {
-    let place = confirmed.lastIndex { $0.index <= index }.map { $0 + 1 } ?? 0
-    confirmed.insert((index, read), at: place)
+    let slot = confirmed.lastIndex { $0.index <= index }.map { $0 + 1 } ?? 0
+    confirmed.insert((index, read), at: slot)
   }
 
   mutating func confirm(upTo ticket: ReadTicket, at index: LogIndex) {
@@ -89,7 +89,7 @@ struct KVReads: Sendable {
     unconfirmed.removeFirst(done)
   }
 
-  /// Removes and returns the next read that can be answered with the entries up to `applied`; nil if there is none.
+  /// Removes and returns the next read that can be served from the entries up to `applied`; nil if there is none.
   mutating func next(applied: LogIndex) -> Read? {
     guard let first = confirmed.first, first.index <= applied else { return nil }
     return confirmed.removeFirst().read

@@ -3,9 +3,9 @@ import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineTelemetry
 
-/// What a server remembers for its spans and metrics. It does not influence what the server does.
+/// The state that a server keeps for spans and metrics. It does not affect the server's behavior.
 struct KVServerTrace: Sendable {
-  /// What a leader knows about its traffic with another server.
+  /// The leader's tracing state for one peer.
   fileprivate struct Peer {
     /// The last entry for which a span was started, and the entries whose spans have not ended.
     var sent: LogIndex = 0
@@ -17,19 +17,19 @@ struct KVServerTrace: Sendable {
     var probe: (round: UInt64, at: Instant)?
   }
 
-  /// `telemetry`, `measures` and `isTraced` of this step's context.
+  /// Copies of `telemetry`, `measures` and `isTraced` from the current step's context.
   var isOn = false, measures = false, isTraced = false
-  /// By server; empty unless this server is the leader.
+  /// The tracing state of each peer, by node index. Empty unless this server is the leader.
   fileprivate var peers: [Peer] = []
-  /// The span of the message that this step handles. It ends when the reply leaves, which may wait for a write.
-  fileprivate var answering: SpanKey?
+  /// The span of the message that this step handles. It ends when the reply is sent, which may wait for a write.
+  fileprivate var replySpan: SpanKey?
   fileprivate var writing: [(token: WriteToken, span: SpanKey)] = []
-  fileprivate var answers: UInt64 = 0
+  fileprivate var replyCount: UInt64 = 0
   fileprivate var election, snapshot, change, transfer: SpanKey?
   /// The leader that the server knew after its last step, and the time of that step.
   fileprivate var last: (leader: NodeID?, at: Instant)?
 
-  /// Whether the step has anything to report besides spans that begin a trace.
+  /// Whether the step must report anything other than root spans.
   var isBusy: Bool { measures || isTraced }
 }
 
@@ -45,21 +45,21 @@ extension KVServer {
     switch message {
     case .requestVote: return trace.election
     case .voteReply, .appendReply, .snapshotReply:
-      guard let span = trace.answering else { return nil }
+      guard let span = trace.replySpan else { return nil }
       if case .voteReply(let reply) = message {
         effects.report(.annotate(span, "raft.granted", .flag(reply.granted)))
       }
       guard let write else { return nil }
       trace.writing.append((WriteToken(write), span))
-      trace.answering = nil
+      trace.replySpan = nil
       return nil
     case .timeoutNow: return trace.transfer
-    case .installSnapshot(let piece) where !trace.peers.isEmpty:
-      let span = SpanKey(.sendSnapshot, piece.name.lastIndex, member.rawValue)
+    case .installSnapshot(let request) where !trace.peers.isEmpty:
+      let span = SpanKey(.sendSnapshot, request.name.lastIndex, member.rawValue)
       guard exchange(&trace.peers[member.index].lastSnapshot, with: span.number) != span.number else { return span }
       effects.end(&trace.peers[member.index].snapshot, .error("superseded"))
       effects.start(span, as: &trace.peers[member.index].snapshot)
-      effects.report(.annotate(span, "raft.snapshot.size", .integer(Int64(clamping: piece.name.size))))
+      effects.report(.annotate(span, "raft.snapshot.size", .integer(Int64(clamping: request.name.size))))
       return span
     case .appendEntries(let append) where !trace.peers.isEmpty:
       if trace.measures, exchange(&trace.peers[member.index].round, with: append.round) != append.round,
@@ -106,13 +106,13 @@ extension KVServer {
       }
       if case .matched(let index) = reply.result { endReplication(upTo: index, to: sender, .ok, &effects) }
     case .appendEntries(let append) where !append.entries.isEmpty:
-      beginAnswer(.append, append.entries.count, &effects)
+      beginReplySpan(.append, append.entries.count, &effects)
     case .requestVote(let request):
-      beginAnswer(.vote, request.term, &effects)
-      guard let span = trace.answering else { return }
+      beginReplySpan(.vote, request.term, &effects)
+      guard let span = trace.replySpan else { return }
       effects.report(.annotate(span, "raft.granted", .flag(false)))
       effects.report(.annotate(span, "raft.last_index", .integer(Int64(clamping: raft.log.lastIndex))))
-    case .installSnapshot(let piece): beginAnswer(.receiveSnapshot, piece.piece.count, &effects)
+    case .installSnapshot(let request): beginReplySpan(.receiveSnapshot, request.chunk.count, &effects)
     default: return
     }
   }
@@ -129,12 +129,12 @@ extension KVServer {
     }
   }
 
-  private mutating func beginAnswer(
+  private mutating func beginReplySpan(
     _ type: SpanType, _ detail: some BinaryInteger, _ effects: inout Effects<RaftKV>
   ) {
-    trace.answers += 1
+    trace.replyCount += 1
     guard trace.isTraced else { return }
-    effects.start(SpanKey(type, trace.answers, UInt32(clamping: detail)), parent: .incoming, as: &trace.answering)
+    effects.start(SpanKey(type, trace.replyCount, UInt32(clamping: detail)), parent: .incoming, as: &trace.replySpan)
   }
 
   mutating func traceCompletion(of token: WriteToken, _ effects: inout Effects<RaftKV>) {
@@ -155,7 +155,7 @@ extension KVServer {
     effects.report(.add(SeriesKey(.raftElections)))
   }
 
-  mutating func traceVictory(_ effects: inout Effects<RaftKV>) {
+  mutating func traceElectionWon(_ effects: inout Effects<RaftKV>) {
     effects.end(&trace.election, .ok)
     trace.peers = Array(repeating: .init(), count: settings.servers)
     effects.report(.add(SeriesKey(.raftLeaderChanges)))
@@ -173,7 +173,7 @@ extension KVServer {
 
   // MARK: Commands and snapshots
 
-  /// A command has begun.
+  /// Updates the spans when an admin command starts.
   mutating func traceCommand(_ command: AdminCommand, _ effects: inout Effects<RaftKV>) {
     switch command {
     case .membership:
@@ -198,7 +198,7 @@ extension KVServer {
   // MARK: Every step
 
   mutating func traceEndOfStep(at now: Instant, _ effects: inout Effects<RaftKV>) {
-    effects.end(&trace.answering, .ok)
+    effects.end(&trace.replySpan, .ok)
     if let span = trace.snapshot, raft.snapshot?.lastIndex ?? 0 >= span.number { effects.end(&trace.snapshot, .ok) }
     if trace.change != nil, raft.isMembershipSettled { effects.end(&trace.change, .ok) }
     if trace.transfer != nil, raft.referral == raft.id { effects.end(&trace.transfer, .error("timed out")) }
@@ -207,7 +207,7 @@ extension KVServer {
     }
     if raft.leader != nil, raft.leader != trace.last?.leader { effects.report(.add(SeriesKey(.raftLeadersSeen))) }
     guard exchange(&trace.last, with: (raft.leader, now)) == nil else { return }
-    // The counters of failures exist from the start, so that a rule finds them in a run without failures.
+    // Initialize the failure counters to zero, so that alert rules find them even in a run without failures.
     effects.report(.add(SeriesKey(.raftProposalsFailed, "no_leader"), 0))
     let next = NodeID(UInt32((raft.id.index + 1) % settings.servers))
     if next != raft.id { effects.report(.add(SeriesKey(.raftPeerFailures, peer: next), 0)) }
@@ -224,7 +224,7 @@ extension RaftKV {
     gauges.set(.raftFollowers, to: raft.followers(at: now))
     gauges.set(.raftCommitIndex, to: raft.commit)
     gauges.set(.raftLastIndex, to: raft.log.lastIndex)
-    // Steps count the time up to the last of them.
+    // The counter covers only the time up to the last step, so report the time since then.
     if let last = server.trace.last, last.leader == nil {
       gauges.set(.raftLeaderless, to: max(0, (now - last.at).count))
     }
@@ -244,7 +244,7 @@ extension Effects<RaftKV> {
     if let span = open.take() { report(.end(span, status)) }
   }
 
-  /// The entry that a client waited for was committed and applied, or another entry was committed in its place.
+  /// Ends a proposal's span, after its entry was applied or another entry was committed at its index.
   mutating func endProposal(_ span: SpanKey, isCommitted: Bool, after duration: Nanoseconds) {
     report(.end(span, isCommitted ? .ok : .error("superseded")))
     guard isCommitted else { return report(.add(SeriesKey(.raftProposalsFailed, "superseded"))) }

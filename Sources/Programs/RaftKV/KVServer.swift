@@ -5,9 +5,9 @@ import FaultlineRaftHosting
 import FaultlineTelemetry
 import FaultlineWorkloads
 
-/// A server: its Raft state, the store that Raft replicates, and the clients that wait for answers.
+/// A key-value server: its Raft state, the replicated store, and the clients waiting for responses.
 package struct KVServer: Sendable {
-  /// The second of the three timers of `RaftHost`.
+  /// The heartbeat timer, which is the second of the three `RaftHost` timers.
   package static let heartbeatTimer = TimerID(1)
 
   let settings: RaftKVSettings
@@ -15,7 +15,7 @@ package struct KVServer: Sendable {
   private var host = RaftHost(firstTimer: TimerID(0), slot: 0)
   var versions: WireVersions
   var store: KVStore
-  /// The index of the last entry that the store contains.
+  /// The index of the last entry applied to the store.
   package var applied: LogIndex = 0
   /// The store that was restored from a received snapshot, while the snapshot is being saved.
   private var restored: (name: Snapshot.Name, store: KVStore)?
@@ -53,25 +53,24 @@ package struct KVServer: Sendable {
         return
       }
       raft.start(at: now, &host.actions)
-      if recovered.restarts == 0, settings.campaignsAtOnce == raft.id { raft.campaignNow(at: now, &host.actions) }
+      if recovered.restarts == 0, settings.initialCandidate == raft.id { raft.campaignNow(at: now, &host.actions) }
     case .message(.raft(let message, let header), let sender):
-      guard versions.understands(header, from: sender.host) else {
+      guard versions.supports(header, from: sender.host) else {
         effects.send(.versionRefused(versions.refusal), to: sender)
         return
       }
       if trace.isBusy { traceReceiving(message, from: sender.host, at: now, &effects) }
       raft.receive(message, from: sender.host, at: now, &host.actions)
-    case .message(.request(let request), let client): take(request, from: client, context, &effects)
+    case .message(.request(let request), let client): handle(request, from: client, context, &effects)
     case .message(.openSession(let request), let client): open(request, for: client, context, &effects)
     case .message(.versionRefused(let header), let sender):
-      // Only the first refusal is handled: the peer also refuses all other messages that were sent before this one
-      // arrived.
-      if versions.learns(header, from: sender.host) { raft.versionRefused(by: sender.host, &host.actions) }
+      // Handle only the first rejection: the peer also rejects all other messages that were already in flight.
+      if versions.recordVersion(header, from: sender.host) { raft.versionRefused(by: sender.host, &host.actions) }
     case .undelivered(.raft, let peer): connectionLost(to: peer.host, &effects)
     case .connectionClosed(let peer):
       versions.forget(peer.host)
       connectionLost(to: peer.host, &effects)
-    case .admin(let command): if let command = command as? AdminCommand { take(command) }
+    case .admin(let command): if let command = command as? AdminCommand { enqueue(command) }
     case .message(.response, _), .message(.sessionOpened, _), .request, .resources, .undelivered: break
     case .workDone: if let build = snapshotBuild.take() { save(build(), &effects) }
     case .timerFired(let timer): host.timerFired(timer, &raft, at: now, &effects)
@@ -83,9 +82,9 @@ package struct KVServer: Sendable {
       effects.append(.exit("write failed"))
       return
     }
-    if !commands.isEmpty { obey(at: now, &effects) }
+    if !commands.isEmpty { runAdminCommands(at: now, &effects) }
     while let action = host.next(&raft, &context, &effects, record: { $0 }) {
-      carryOut(consume action, &context, &effects)
+      perform(consume action, &context, &effects)
     }
     if trace.isBusy { traceEndOfStep(at: now, &effects) }
   }
@@ -95,7 +94,7 @@ package struct KVServer: Sendable {
     if trace.isOn, peer.index < settings.servers { effects.report(.add(SeriesKey(.raftPeerFailures, peer: peer))) }
   }
 
-  /// - Returns: false if the disk holds an intact snapshot from which no store can be restored.
+  /// Restores the state from disk. Returns false if the disk has an intact snapshot that cannot be decoded.
   private mutating func recover(_ disk: Recovered<RaftRecord>) -> Bool {
     let found = RecoveredRaft(disk)
     if let snapshot = found.snapshot {
@@ -114,7 +113,7 @@ package struct KVServer: Sendable {
 
   // MARK: Writes
 
-  private mutating func take(
+  private mutating func handle(
     _ request: KVRequest, from client: Endpoint, _ context: StepContext, _ effects: inout Effects<RaftKV>
   ) {
     if let mode = request.operation.read {
@@ -130,29 +129,29 @@ package struct KVServer: Sendable {
       if trace.isTraced { effects.report(.start(.proposal(index, term: raft.state.term), parent: .incoming)) }
     case .notLeader:
       if trace.isOn, raft.leader == nil { effects.report(.add(SeriesKey(.raftProposalsFailed, "no_leader"))) }
-      answer(request.request, request.attempt, .refused(leader: raft.referral), to: client, &effects)
+      respond(request.request, request.attempt, .refused(leader: raft.referral), to: client, &effects)
     case .overloaded:
       if trace.isOn { effects.report(.add(SeriesKey(.raftProposalsFailed, "overloaded"))) }
-      answer(request.request, request.attempt, .outcome(KVOutcome(.overloaded)), to: client, &effects)
+      respond(request.request, request.attempt, .outcome(KVOutcome(.overloaded)), to: client, &effects)
     }
   }
 
   private mutating func open(
     _ request: SessionRequest, for client: Endpoint, _ context: StepContext, _ effects: inout Effects<RaftKV>
   ) {
-    let command = KVCommand.bytes(openingFor: client, wish: request.wish)
+    let command = KVCommand.bytes(openingFor: client, requestID: request.requestID)
     guard case .accepted(let index) = raft.propose(command, &host.actions) else {
-      answer(request.wish, session: 0, to: client, &effects)
+      respond(request.requestID, session: 0, to: client, &effects)
       return
     }
     waiting.add(
       KVWaiting.Client(
-        index: index, term: raft.term, client: client, request: request.wish, attempt: nil,
+        index: index, term: raft.term, client: client, request: request.requestID, attempt: nil,
         since: context.monotonic))
     if trace.isTraced { effects.report(.start(.proposal(index, term: raft.state.term), parent: .incoming)) }
   }
 
-  func answer(
+  func respond(
     _ request: RequestID, _ attempt: UInt32, _ answer: KVResponse.Answer, to client: Endpoint,
     _ effects: inout Effects<RaftKV>
   ) {
@@ -160,16 +159,16 @@ package struct KVServer: Sendable {
       .response(KVResponse(request: request, attempt: attempt, answer: answer)), to: client)
   }
 
-  private func answer(
-    _ wish: RequestID, session: LogIndex, to client: Endpoint,
+  private func respond(
+    _ requestID: RequestID, session: LogIndex, to client: Endpoint,
     _ effects: inout Effects<RaftKV>
   ) {
     let leader = raft.referral == raft.id ? nil : raft.referral
     effects.send(
-      .sessionOpened(SessionAnswer(wish: wish, session: session, leader: leader)), to: client)
+      .sessionOpened(SessionResponse(requestID: requestID, session: session, leader: leader)), to: client)
   }
 
-  /// Applies the committed entries up to `last`, and answers the clients that waited for them.
+  /// Applies the committed entries up to `last`, and responds to the clients that waited for them.
   private mutating func apply(upTo last: LogIndex, _ context: StepContext, _ effects: inout Effects<RaftKV>) {
     while applied < last {
       applied += 1
@@ -180,14 +179,14 @@ package struct KVServer: Sendable {
       while let client = waiting.next(at: applied) {
         // The entry of another leader may be committed at the index for which this client waits.
         let own = client.term == entry.term
-        tell(client, own ? outcome : nil, &effects)
+        notify(client, own ? outcome : nil, &effects)
         guard trace.isBusy else { continue }
         effects.endProposal(
           .proposal(applied, term: client.term), isCommitted: own, after: context.monotonic - client.since)
       }
     }
     waiting.forgetAnswered()
-    answerReads(&effects)
+    serveReads(&effects)
     // The log has reached the end of the snapshot, which is no longer needed.
     if let restored, restored.name.lastIndex <= applied { self.restored = nil }
     takeSnapshot(&effects)
@@ -196,7 +195,7 @@ package struct KVServer: Sendable {
   // MARK: Commands
 
   /// Accepts a command if this server is the leader. Other servers ignore it.
-  private mutating func take(_ command: AdminCommand) {
+  private mutating func enqueue(_ command: AdminCommand) {
     guard raft.role == .leader, commands.count < 64 else { return }
     switch command {
     case .membership(let adding, let learning, let removing, let turning):
@@ -208,21 +207,22 @@ package struct KVServer: Sendable {
           adding: adding + turning.filter { !leaving.contains($0) }, learning: learning,
           removing: removing + leaving,
           turning: []))
-    // This goes first, because the change that it abandons keeps all other commands waiting.
+    // Queue this first, because the change that it cancels blocks all other commands.
     case .abandon: commands.insert(command, at: 0)
     case .transferLeadership: commands.append(command)
     }
   }
 
-  /// Carries out the commands in order, each as soon as it can begin. A server that is no longer the leader drops them.
-  private mutating func obey(at now: Instant, _ effects: inout Effects<RaftKV>) {
+  /// Runs the queued admin commands in order, each as soon as it can start. Drops them if the server lost
+  /// leadership.
+  private mutating func runAdminCommands(at now: Instant, _ effects: inout Effects<RaftKV>) {
     guard raft.role == .leader else { return commands.removeAll() }
     while let command = commands.first {
       do {
         switch command {
         case .membership(let adding, let learning, let removing, _):
-          // Too few voters could read the new configuration.
-          guard speaksOfMembers else { return }
+          // Wait until enough voters can decode the new configuration.
+          guard majoritySupportsMembership else { return }
           try raft.change(.become(adding: adding, learning: learning, removing: removing), &host.actions)
         case .abandon: try raft.change(.abandon, &host.actions)
         case .transferLeadership(let to):
@@ -230,7 +230,7 @@ package struct KVServer: Sendable {
         }
         if trace.isOn { traceCommand(command, &effects) }
       } catch let refusal as MembershipRefusal where refusal == .tooEarly || refusal == .underWay {
-        // The command can only begin later, and is tried again then.
+        // The command cannot start yet and is retried later.
         return
       } catch {
         // A command that cannot be carried out is dropped.
@@ -239,8 +239,8 @@ package struct KVServer: Sendable {
     }
   }
 
-  /// Whether a majority of the voters is known to understand a configuration.
-  private var speaksOfMembers: Bool {
+  /// Whether a majority of the voters is known to use a wire version that supports membership changes.
+  private var majoritySupportsMembership: Bool {
     let voters = raft.configuration.voters
     let speaking = voters.count { voter in
       (voter == raft.id ? versions.own : versions.header(to: voter).version).hasMembership
@@ -267,7 +267,7 @@ package struct KVServer: Sendable {
     effects.append(.work(WorkID(applied), Demand(time: settings.buildTime, memory: 0)))
   }
 
-  /// Raft declines the snapshot if one from the leader has arrived while it was built.
+  /// Stores a newly built snapshot. Raft ignores it if a snapshot from the leader arrived during the build.
   private mutating func save(_ snapshot: Snapshot, _ effects: inout Effects<RaftKV>) {
     guard KVSnapshot.fits(snapshot, settings.rules.limits) else { return snapshotTrigger.built(snapshot) }
     guard raft.saveSnapshot(snapshot, &host.actions) else { return }
@@ -275,10 +275,10 @@ package struct KVServer: Sendable {
     if trace.isOn { traceSnapshot(snapshot, &effects) }
   }
 
-  /// The message in a form that exists in this version; nil if it cannot be sent. If the version lacks snapshots or
-  /// configurations, the follower is sent an empty AppendEntries instead. The follower learns from it that there is a
-  /// leader, and its answer reveals the version that it supports.
-  private func told(_ message: Message, in version: WireVersion) -> Message? {
+  /// Converts a message to an older wire version, or returns nil if it cannot be sent. If the version lacks
+  /// snapshots or configurations, an empty AppendEntries is sent instead. It tells the follower that there is a
+  /// leader, and the response reveals the follower's version.
+  private func downgrade(_ message: Message, in version: WireVersion) -> Message? {
     if message.exists(in: version) { return message.written(in: version) }
     if case .timeoutNow = message { return nil }
     let log = raft.log
@@ -289,7 +289,7 @@ package struct KVServer: Sendable {
 
   private mutating func examine(_ snapshot: Snapshot) {
     guard let store = try? store(from: snapshot) else {
-      raft.refuse(&host.actions)
+      raft.reject(&host.actions)
       return
     }
     restored = (snapshot.name, store)
@@ -302,22 +302,22 @@ package struct KVServer: Sendable {
     self.restored = nil
     applied = snapshot.lastIndex
     snapshotTrigger.taken(snapshot)
-    // The snapshot may contain the results of these requests. The clients will ask again.
+    // The snapshot may contain the results of these requests. The clients will retry.
     for client in waiting.forget(upTo: applied) where trace.isOn {
       effects.report(.end(.proposal(client.index, term: client.term), .error("outcome unknown")))
     }
-    answerReads(&effects)
+    serveReads(&effects)
     if trace.isOn { effects.report(.add(SeriesKey(.raftSnapshots, "received"))) }
   }
 
-  /// - Parameter outcome: nil if another entry has replaced the client's.
-  private func tell(
+  /// Responds to a waiting client. `outcome` is nil if another entry replaced the client's.
+  private func notify(
     _ client: KVWaiting.Client, _ outcome: KVStore.Answer?, _ effects: inout Effects<RaftKV>
   ) {
     guard let attempt = client.attempt else {
       var session: LogIndex = 0
       if case .opened(let index) = outcome { session = index }
-      answer(client.request, session: session, to: client.client, &effects)
+      respond(client.request, session: session, to: client.client, &effects)
       return
     }
     let reply: KVResponse.Answer
@@ -328,14 +328,14 @@ package struct KVServer: Sendable {
     case nil: reply = .refused(leader: raft.leader)
     case .late, .opened, .some(.none): return
     }
-    answer(client.request, attempt, reply, to: client.client, &effects)
+    respond(client.request, attempt, reply, to: client.client, &effects)
   }
 }
 
 // MARK: - Raft's actions
 
 extension KVServer {
-  private mutating func carryOut(
+  private mutating func perform(
     _ action: consuming Action, _ context: inout StepContext, _ effects: inout Effects<RaftKV>
   ) {
     switch action {
@@ -343,13 +343,13 @@ extension KVServer {
       // A configuration that was corrupted in transit may name a server that does not exist.
       guard peer.index < settings.servers else { return }
       let span = trace.isOn ? traceSending(message, to: peer, after: after, at: context.monotonic, &effects) : nil
-      let header = versions.header(to: peer, daring: message.isDaring)
+      let header = versions.header(to: peer, optimistic: message.needsOptimisticVersion)
       let to = Endpoint(peer)
       let write = after.map(WriteToken.init)
       if header.version == .newest {
         effects.send(.raft(message, header), to: to, after: write, under: span)
-      } else if let told = told(message, in: header.version) {
-        effects.send(.raft(told, header), to: to, after: write, under: span)
+      } else if let older = downgrade(message, in: header.version) {
+        effects.send(.raft(older, header), to: to, after: write, under: span)
       }
     case .examine(let snapshot): examine(snapshot)
     case .install(let snapshot): install(snapshot, &effects)
@@ -357,13 +357,13 @@ extension KVServer {
     case .commit(let last): apply(upTo: last, context, &effects)
     case .readable(let ticket, let index):
       reads.confirm(upTo: ticket, at: index)
-      answerReads(&effects)
-    case .unreadable(let ticket): refuseReads(upTo: ticket, &effects)
+      serveReads(&effects)
+    case .unreadable(let ticket): rejectReads(upTo: ticket, &effects)
     case .becamePreCandidate: if trace.isOn { traceCampaign(.preVote, &effects) }
     case .becameCandidate: if trace.isOn { traceCampaign(.election, &effects) }
-    case .becameLeader: if trace.isOn { traceVictory(&effects) }
+    case .becameLeader: if trace.isOn { traceElectionWon(&effects) }
     case .steppedDown: if trace.isOn { traceSteppingDown(&effects) }
-    // All are named, because a switch with a default copies each message instead of moving it.
+    // List all cases, because a switch with a default copies each message instead of moving it.
     case .save, .append, .truncate, .discard, .saveSnapshot, .setElectionTimer, .cancelElectionTimer,
       .setHeartbeatTimer, .cancelHeartbeatTimer:
       break

@@ -4,27 +4,27 @@ import FaultlineRaft
 /// The store's sessions. Methods that change them return the resulting change of the store's fingerprint.
 struct KVSessions: Sendable {
   fileprivate struct Session: Sendable {
-    /// The index of the entry that opened it.
+    /// The session ID: the index of the entry that opened the session.
     let id: LogIndex
     let client: UInt64
     /// The index of the last entry that used the session.
     var used: LogIndex
-    /// The client has an outcome for all requests below this number. A late copy of such a request is not applied.
+    /// The client's oldest pending request. Late duplicates of earlier requests are not applied.
     var oldestOpen: UInt64 = 0
-    var outcomes: ContiguousArray<Known> = []
+    var outcomes: ContiguousArray<CachedResult> = []
 
-    var weight: UInt64 { avalanche(id &* MixingConstant.a ^ client) }
+    var checksum: UInt64 { avalanche(id &* MixingConstant.a ^ client) }
 
     // A method of the session, so that the array is accessed only once for each request.
     mutating func use(at index: LogIndex, oldestOpen oldest: UInt64) -> UInt64 {
       used = index
       guard oldest > oldestOpen else { return 0 }
-      var change = KVSessions.weight(id, oldest) &- KVSessions.weight(id, oldestOpen)
+      var change = KVSessions.checksum(id, oldest) &- KVSessions.checksum(id, oldestOpen)
       oldestOpen = oldest
       var kept = 0
       for position in outcomes.indices {
         if outcomes[position].request < oldest {
-          change &-= outcomes[position].weight
+          change &-= outcomes[position].checksum
         } else {
           if kept != position { outcomes.swapAt(kept, position) }
           kept += 1
@@ -35,65 +35,65 @@ struct KVSessions: Sendable {
     }
   }
 
-  fileprivate struct Known: Sendable {
+  fileprivate struct CachedResult: Sendable {
     let request: UInt64
     let outcome: KVOutcome
-    let weight: UInt64
+    let checksum: UInt64
   }
 
-  /// In ascending order of `id`.
+  /// The open sessions, in ascending order of `id`.
   private var sessions: ContiguousArray<Session> = []
 
   var count: Int { sessions.count }
 
   func find(_ id: LogIndex) -> Int? {
-    let place = sessions.indices.partitioningIndex { sessions[$0].id >= id }
-    return place < sessions.count && sessions[place].id == id ? place : nil
+    let slot = sessions.indices.partitioningIndex { sessions[$0].id >= id }
+    return slot < sessions.count && sessions[slot].id == id ? slot : nil
   }
 
   mutating func open(_ id: LogIndex, _ client: UInt64) -> UInt64 {
     sessions.append(Session(id: id, client: client, used: id))
-    return sessions[sessions.count - 1].weight
+    return sessions[sessions.count - 1].checksum
   }
 
   /// - Precondition: at least one session is open.
   mutating func closeOldest() -> UInt64 {
     var oldest = 0
-    for place in sessions.indices where sessions[place].used < sessions[oldest].used { oldest = place }
+    for slot in sessions.indices where sessions[slot].used < sessions[oldest].used { oldest = slot }
     let session = sessions.remove(at: oldest)
-    return session.outcomes.reduce(session.weight &+ Self.weight(session.id, session.oldestOpen)) {
-      $0 &+ $1.weight
+    return session.outcomes.reduce(session.checksum &+ Self.checksum(session.id, session.oldestOpen)) {
+      $0 &+ $1.checksum
     }
   }
 
-  /// Records that the entry at `index` uses the session. The results of requests before `oldestOpen` are forgotten.
-  mutating func use(_ place: Int, at index: LogIndex, oldestOpen: UInt64) -> UInt64 {
-    sessions[place].use(at: index, oldestOpen: oldestOpen)
+  /// Records that the entry at `index` uses the session, and discards cached results before `oldestOpen`.
+  mutating func use(_ slot: Int, at index: LogIndex, oldestOpen: UInt64) -> UInt64 {
+    sessions[slot].use(at: index, oldestOpen: oldestOpen)
   }
 
-  func isOver(_ request: UInt64, in place: Int) -> Bool { request < sessions[place].oldestOpen }
+  func isCompleted(_ request: UInt64, in slot: Int) -> Bool { request < sessions[slot].oldestOpen }
 
-  func outcome(of request: UInt64, in place: Int) -> KVOutcome? {
-    for known in sessions[place].outcomes where known.request == request { return known.outcome }
+  func outcome(of request: UInt64, in slot: Int) -> KVOutcome? {
+    for known in sessions[slot].outcomes where known.request == request { return known.outcome }
     return nil
   }
 
   /// Whether the outcome of a request was recorded for the operation with this hash.
-  func isRecorded(_ operation: UInt64, as request: UInt64, in place: Int) -> Bool {
-    sessions[place].outcomes.contains {
-      $0.request == request && $0.weight == Self.weight(request, operation, $0.outcome)
+  func isRecorded(_ operation: UInt64, as request: UInt64, in slot: Int) -> Bool {
+    sessions[slot].outcomes.contains {
+      $0.request == request && $0.checksum == Self.checksum(request, operation, $0.outcome)
     }
   }
 
-  private static func weight(_ request: UInt64, _ operation: UInt64, _ outcome: KVOutcome) -> UInt64 {
+  private static func checksum(_ request: UInt64, _ operation: UInt64, _ outcome: KVOutcome) -> UInt64 {
     avalanche(foldedProduct(operation ^ MixingConstant.d, request ^ MixingConstant.e ^ outcome.result.word))
   }
 
   /// - Parameter operation: a hash of the operation that produced the result.
-  mutating func record(_ outcome: KVOutcome, of request: UInt64, in place: Int, operation: UInt64) -> UInt64 {
-    let weight = Self.weight(request, operation, outcome)
-    sessions[place].outcomes.append(Known(request: request, outcome: outcome, weight: weight))
-    return weight
+  mutating func record(_ outcome: KVOutcome, of request: UInt64, in slot: Int, operation: UInt64) -> UInt64 {
+    let checksum = Self.checksum(request, operation, outcome)
+    sessions[slot].outcomes.append(CachedResult(request: request, outcome: outcome, checksum: checksum))
+    return checksum
   }
 
   // MARK: Snapshots
@@ -110,10 +110,10 @@ struct KVSessions: Sendable {
         oldestOpen: try reader.word64())
       for _ in 0..<(try reader.word32()) {
         let request = try reader.word64()
-        let weight = try reader.word64()
+        let checksum = try reader.word64()
         let position = reader.position
         let outcome = try KVOutcome.decode(kind: try reader.byte(), at: position, from: &reader)
-        session.outcomes.append(Known(request: request, outcome: outcome, weight: weight))
+        session.outcomes.append(CachedResult(request: request, outcome: outcome, checksum: checksum))
       }
       self.session = session
     }
@@ -129,7 +129,7 @@ struct KVSessions: Sendable {
       writer.write(UInt32(session.outcomes.count))
       for known in session.outcomes {
         writer.write(known.request)
-        writer.write(known.weight)
+        writer.write(known.checksum)
         known.outcome.encode(into: &writer)
       }
     }
@@ -139,15 +139,15 @@ struct KVSessions: Sendable {
   mutating func restore(_ restored: Restored) throws(WireError) -> UInt64 {
     let session = restored.session
     guard session.id > sessions.last?.id ?? 0 else {
-      throw WireError(position: restored.position, expected: "a session opened after the one before")
+      throw WireError(position: restored.position, expected: "session IDs in ascending order")
     }
     sessions.append(session)
-    return session.outcomes.reduce(session.weight &+ Self.weight(session.id, session.oldestOpen)) {
-      $0 &+ $1.weight
+    return session.outcomes.reduce(session.checksum &+ Self.checksum(session.id, session.oldestOpen)) {
+      $0 &+ $1.checksum
     }
   }
 
-  private static func weight(_ id: LogIndex, _ oldestOpen: UInt64) -> UInt64 {
+  private static func checksum(_ id: LogIndex, _ oldestOpen: UInt64) -> UInt64 {
     oldestOpen == 0 ? 0 : avalanche(id &* MixingConstant.b &+ oldestOpen)
   }
 }

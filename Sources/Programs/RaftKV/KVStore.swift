@@ -12,11 +12,11 @@ package struct KVStore: Sendable {
   package enum Answer {
     case outcome(KVOutcome)
     case opened(LogIndex)
-    /// The session of the request has ended.
+    /// The request's session expired.
     case expired
-    /// The session has used the number of the request for another operation.
+    /// The session already used the request ID for another operation.
     case conflict
-    /// The client already has an outcome for the request, which is a late copy.
+    /// The request is a late duplicate, for which the client already has an outcome.
     case late
     /// The entry contains no command for the store.
     case none
@@ -60,14 +60,14 @@ package struct KVStore: Sendable {
 
     /// A value that no entry contains as a whole, such as a list with a new element. Its fingerprint is derived from
     /// the entry that changed the value and from the old value.
-    static func made(
+    static func derived(
       of value: [UInt8], _ key: UnsafeRawBufferPointer, by entry: Entry, from old: Value?
     ) -> Value {
       let fingerprint = foldedProduct(
         entry.fingerprint ^ MixingConstant.a, (old?.entry.fingerprint ?? 0) ^ MixingConstant.b)
       let bytes = Array(key) + value
-      let made = bytes.withUnsafeBytes { Entry(standingFor: fingerprint, bytes: $0) }
-      return Value(entry: made, key: 0..<key.count, value: key.count..<bytes.count)
+      let derived = bytes.withUnsafeBytes { Entry(originalFingerprint: fingerprint, bytes: $0) }
+      return Value(entry: derived, key: 0..<key.count, value: key.count..<bytes.count)
     }
   }
 
@@ -78,9 +78,9 @@ package struct KVStore: Sendable {
   // Values of keys whose hash equals that of a key in `values`.
   private(set) var others: [[UInt8]: Value] = [:]
   private(set) var sessions = KVSessions()
-  /// A sum over everything in the store, whatever the order of the changes: equal for equal content.
+  /// An order-independent checksum of the store's content.
   package private(set) var fingerprint: UInt64 = 0
-  /// The number of requests that arrived again and were not applied. This is not part of the content.
+  /// The number of duplicate requests that were not applied. Not part of the replicated state.
   private(set) var duplicates: UInt64 = 0
 
   /// - Precondition: `limit >= 1`.
@@ -119,7 +119,7 @@ package struct KVStore: Sendable {
     guard head.session != 0 else { return .outcome(KVOutcome(perform(body, entry, bytes), index: index)) }
     guard let session = sessions.find(head.session) else { return .expired }
     fingerprint &+= sessions.use(session, at: index, oldestOpen: head.oldestOpen)
-    guard !sessions.isOver(head.request, in: session) else {
+    guard !sessions.isCompleted(head.request, in: session) else {
       duplicates += 1
       return .late
     }
@@ -169,7 +169,7 @@ package struct KVStore: Sendable {
     case .append, .add:
       let old = value(at: place)
       let value = KVElements.adding(bytes[body.value], to: old?.bytes ?? [], isSet: body.kind == .add)
-      if let value { set(.made(of: value, key, by: entry, from: old), place, key) }
+      if let value { set(.derived(of: value, key, by: entry, from: old), place, key) }
       return .done
     }
     set(Value(entry: entry, key: body.key, value: body.value), place, key)
@@ -177,23 +177,23 @@ package struct KVStore: Sendable {
   }
 
   /// Where the value of a key is, or would be stored.
-  private enum Place {
-    /// In `values`, in this slot.
+  private enum Location {
+    /// The value is in this slot of `values`.
     case own(Int)
-    /// Nowhere yet. `values` has no value for this hash.
+    /// The key is absent, and `values` has no entry for its hash.
     case free(hash: UInt64)
-    /// In `others`, because another key has the same hash, or had it when the value was written.
+    /// The value belongs in `others`, because another key has the same hash or had it when the value was written.
     case other(hash: UInt64, Value?)
   }
 
-  private func find(_ key: UnsafeRawBufferPointer, hash: UInt64) -> Place {
-    let place = values.place(of: hash)
+  private func find(_ key: UnsafeRawBufferPointer, hash: UInt64) -> Location {
+    let place = values.slot(of: hash)
     if let place, values[place].holds(key: key) { return .own(place) }
     let other = others.isEmpty ? nil : others[Array(key)]
     return place == nil && other == nil ? .free(hash: hash) : .other(hash: hash, other)
   }
 
-  private func value(at place: Place) -> Value? {
+  private func value(at place: Location) -> Value? {
     switch place {
     case .own(let place): values[place]
     case .free: nil
@@ -201,35 +201,35 @@ package struct KVStore: Sendable {
     }
   }
 
-  private mutating func set(_ value: Value, _ place: Place, _ key: UnsafeRawBufferPointer) {
+  private mutating func set(_ value: Value, _ place: Location, _ key: UnsafeRawBufferPointer) {
     switch place {
     case .own(let place):
       let hash = values.hash(at: place)
-      fingerprint &+= Self.weight(hash, value) &- Self.weight(hash, values[place])
+      fingerprint &+= Self.checksum(hash, value) &- Self.checksum(hash, values[place])
       values[place] = value
     case .free(let hash):
-      fingerprint &+= Self.weight(hash, value)
+      fingerprint &+= Self.checksum(hash, value)
       values.insert(value, hash)
     case .other(let hash, let old):
-      fingerprint &+= Self.weight(hash, value) &- (old.map { Self.weight(hash, $0) } ?? 0)
+      fingerprint &+= Self.checksum(hash, value) &- (old.map { Self.checksum(hash, $0) } ?? 0)
       others[Array(key)] = value
     }
   }
 
-  private mutating func remove(_ place: Place, _ key: UnsafeRawBufferPointer) {
+  private mutating func remove(_ place: Location, _ key: UnsafeRawBufferPointer) {
     switch place {
     case .own(let place):
-      fingerprint &-= Self.weight(values.hash(at: place), values[place])
+      fingerprint &-= Self.checksum(values.hash(at: place), values[place])
       values.remove(at: place)
     case .free: break
     case .other(let hash, let old):
-      if let old { fingerprint &-= Self.weight(hash, old) }
+      if let old { fingerprint &-= Self.checksum(hash, old) }
       others[Array(key)] = nil
     }
   }
 
   // The fingerprint of the entry that wrote a value represents the value.
-  private static func weight(_ hash: UInt64, _ value: Value) -> UInt64 {
+  private static func checksum(_ hash: UInt64, _ value: Value) -> UInt64 {
     avalanche(foldedProduct(hash ^ MixingConstant.a, value.entry.fingerprint ^ MixingConstant.b))
   }
 

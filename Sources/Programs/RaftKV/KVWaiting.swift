@@ -2,32 +2,32 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
 
-/// Clients that wait for entries in this server's log.
+/// The clients waiting for their entries in this server's log to be committed.
 struct KVWaiting: Sendable {
   struct Client: Sendable {
     let index: LogIndex
     let term: Term
     let client: Endpoint
     let request: RequestID
-    /// nil if the client waits for a session.
+    /// The attempt number, or nil for a session request.
     let attempt: UInt32?
     let since: Instant
   }
 
-  /// In order of index. If two clients wait at the same index, at most one of them has the term of the entry that is
-  /// committed there.
+  /// The waiting clients, ordered by log index. If two wait at the same index, at most one has the term of the
+  /// entry that is committed there.
   private var clients: ContiguousArray<Client> = []
-  /// The number of clients at the beginning of `clients` that were answered.
+  /// The number of clients at the start of `clients` that already got a response.
   private var answered = 0
 
   var count: Int { clients.count - answered }
 
   mutating func add(_ client: Client) {
-    var place = clients.count
+    var slot = clients.count
     // If this server is the leader again after its log was truncated, older clients may still wait at the same or
     // higher indices.
-    while place > answered, clients[place - 1].index > client.index { place -= 1 }
-    clients.insert(client, at: place)
+    while slot > answered, clients[slot - 1].index > client.index { slot -= 1 }
+    clients.insert(client, at: slot)
   }
 
   /// The next client that waits for the entry at `index`.

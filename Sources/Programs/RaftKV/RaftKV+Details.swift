@@ -31,11 +31,11 @@ extension KVServer {
       details.append(("transfers leadership to", .node(successor)))
     }
     if let end = raft.leaseEnd {
-      details.append(("lease", "until \(HumanFormat.moment(end.nanoseconds)) on the clock that it is measured on"))
+      details.append(("lease", "until \(HumanFormat.moment(end.nanoseconds)) on the server's monotonic clock"))
     }
     for (member, progress) in zip(raft.members, raft.progress) where member != raft.id {
       let words: StaticText =
-        progress.mode == .probe ? "n% has to %, next %, probing" : "n% has to %, next %, replicating"
+        progress.mode == .probe ? "n% match %, next %, probing" : "n% match %, next %, replicating"
       details.append(("follower", .numbers(words, UInt64(member.rawValue) + 1, progress.match, progress.next)))
     }
     return details
@@ -45,17 +45,17 @@ extension KVServer {
 extension KVClient {
   var details: [(name: StaticText, value: Detail)] {
     [("leader", .node(leader))]
-      + open.map { ("open", "operation \($0.request.rawValue), try \($0.call.attempt) at \($0.server.name)") }
+      + open.map { ("open", "operation \($0.request.rawValue), attempt \($0.call.attempt) at \($0.server.name)") }
   }
 }
 
 extension Configuration {
-  /// For example `n1, n2 vote; n4 learn`.
+  /// A human-readable list of the members by role, for example `voters n1, n2; learners n4`.
   package var summary: String {
     func names(_ nodes: [NodeID]) -> String { nodes.map(\.name).joined(separator: ", ") }
     let parts = [
-      voters.isEmpty ? "nobody" : "\(names(voters)) vote", isJoint ? "and \(names(outgoing)) too" : "",
-      learners.isEmpty ? "" : "\(names(learners)) learn", next.isEmpty ? "" : "\(names(next)) are to vote",
+      voters.isEmpty ? "no voters" : "voters \(names(voters))", isJoint ? "old voters \(names(outgoing))" : "",
+      learners.isEmpty ? "" : "learners \(names(learners))", next.isEmpty ? "" : "next voters \(names(next))",
     ]
     return parts.filter { !$0.isEmpty }.joined(separator: "; ")
   }

@@ -4,7 +4,7 @@ import FaultlineRaft
 
 /// The state of a server that checkers read.
 extension RaftKV {
-  /// All zero for a client.
+  /// A server's role, term and log indices. All zero for a client.
   @usableFromInline
   package struct ServerStatus: Sendable {
     @usableFromInline package var role = Role.follower
@@ -25,26 +25,26 @@ extension RaftKV {
   package var lastEntry: UInt64? { boxedServer?.value.raft.log.lastFingerprint }
 
   /// Whether the latest snapshot covers the whole log.
-  package var standsForAll: Bool {
+  package var snapshotCoversLog: Bool {
     boxedServer.map { $0.value.raft.log.base == $0.value.raft.log.lastIndex } ?? false
   }
 
-  /// The number of requests that came through the log again and were not applied a second time.
+  /// The number of duplicate requests in the log that were not applied again.
   package var duplicateRequests: UInt64 { boxedServer?.value.store.duplicates ?? 0 }
 
   /// The number of lease reads that arrived while the server was the leader without a lease, in this incarnation.
   package var lapsedLeases: UInt64 { boxedServer?.value.lapsedLeases ?? 0 }
 
-  /// When a majority had last answered this leader, on its own clock; nil on other servers.
+  /// When this leader last heard from a majority, on its own clock. Nil if this server is not the leader.
   package var majorityHeardAt: Instant? { boxedServer?.value.raft.majorityHeardAt }
 
   /// The minimum election timeout. With leader stickiness a server rejects candidates for this long after it heard from
   /// a leader.
-  package var shortestTimeout: Nanoseconds? { boxedServer?.value.raft.rules.timing.minElectionTimeout }
+  package var minElectionTimeout: Nanoseconds? { boxedServer?.value.raft.rules.timing.minElectionTimeout }
 
-  /// Whether leader stickiness is on: a server that hears from a leader then takes part only in elections that the
-  /// leader has asked for.
-  package var keepsLeaders: Bool { boxedServer?.value.raft.rules.leaderStickiness ?? false }
+  /// Whether leader stickiness is enabled, so that a server that recently heard from a leader votes only in
+  /// leadership transfers.
+  package var hasLeaderStickiness: Bool { boxedServer?.value.raft.rules.leaderStickiness ?? false }
 
   /// A fingerprint of the store's content.
   package var fingerprint: UInt64 { boxedServer?.value.fingerprint ?? 0 }
@@ -61,7 +61,7 @@ extension RaftKV.ServerStatus: Equatable {
 }
 
 extension KVServer {
-  /// Like `step`, but also updates the state that the server shows to others.
+  /// Runs a step and updates `serverStatus` with the server's new state.
   mutating func step(
     _ input: Input<RaftKV>, context: inout StepContext, effects: inout Effects<RaftKV>,
     showing serverStatus: inout RaftKV.ServerStatus

@@ -22,9 +22,9 @@ public struct RaftKV: Program {
     replicated: [RaftRecord.logFile, RaftRecord.snapshotFile],
     impaired: impaired)
 
-  public static let lengths: [Purpose] = [.electionTimeout, .clientRest]
+  public static let lengths: [Purpose] = [.electionTimeout, .clientBackoff]
 
-  /// The bit of the tag of a server that has lost data that it had acknowledged.
+  /// The tag bit that marks a server that lost acknowledged data.
   @usableFromInline static let impaired: UInt8 = 4
 
   // Exactly one of the two is set. This is not an enum, because an optional can be changed in place, while the payload
@@ -33,20 +33,19 @@ public struct RaftKV: Program {
   var boxedServer: Boxed<KVServer>?
   var boxedClient: Boxed<KVClient>?
   @usableFromInline let isServer: Bool
-  /// The highest version of the protocol between servers that this process supports.
+  /// The highest server-to-server protocol version that this process supports.
   package let wireVersion: WireVersion
-  /// The state that the server shows to others. It is kept here because `status` and the checkers read it after every
-  /// step.
+  /// The server's externally visible state, cached here because `status` and the checkers read it after every step.
   @usableFromInline package private(set) var serverStatus = ServerStatus()
 
-  /// A server of the group.
+  /// Creates a server.
   public init(server id: NodeID, settings: RaftKVSettings) {
     boxedServer = Boxed(KVServer(id: id, settings: settings))
     isServer = true
     wireVersion = settings.wireVersion
   }
 
-  /// A client of the group. It runs on a host of its own.
+  /// Creates a client, which runs on its own host.
   public init(client id: NodeID, settings: RaftKVSettings) {
     boxedClient = Boxed(KVClient(id: id, settings: settings))
     isServer = false
@@ -78,7 +77,7 @@ public struct RaftKV: Program {
     case .leader: 0
     case .follower: 1
     case .candidate: 2
-    // The other servers treat it as a follower that has lost its leader.
+    // To the other servers, a pre-candidate is a follower that lost its leader.
     case .preCandidate: 3
     }
   }
@@ -93,22 +92,22 @@ public struct RaftKVSettings: Hashable, Sendable {
   public let sessions: Int
   /// How long a client waits for the outcome of an operation.
   public let timeout: Nanoseconds
-  /// How clients wait and retry until then.
+  /// The clients' attempt timeout and retry policy.
   public let calls: CallPolicy
   /// Whether clients write within sessions. Without a session, a request is applied each time it appears in the log.
   public let usesSessions: Bool
-  /// The highest version of the protocol between servers that a server supports.
+  /// The highest server-to-server protocol version that a server supports.
   public var wireVersion: WireVersion
-  /// When a server takes a snapshot of its store; nil for never.
+  /// When a server takes a snapshot of its store, or nil to disable snapshots.
   public var snapshots: SnapshotSettings?
-  /// The first voters of the group, the same for all processes. All other servers wait until they are added.
+  /// The group's initial voters, the same for all processes. Other servers wait until they are added.
   public let voters: [NodeID]
   /// A server that campaigns as soon as it starts for the first time, as if a leader had asked it to take over.
-  public var campaignsAtOnce: NodeID?
+  public var initialCandidate: NodeID?
 
   /// - Parameters:
-  ///   - calls: by default a policy with an attempt timeout that suits `timeout`.
-  ///   - voters: the first voters of the group, in ascending order; by default all servers.
+  ///   - calls: the retry policy. By default, the attempt timeout is derived from `timeout`.
+  ///   - voters: the group's initial voters, in ascending order. Defaults to all servers.
   /// - Precondition: there is at least one server, one voter and one session, and `timeout` is above zero.
   public init(
     servers: Int, rules: Rules = .standard, sessions: Int = 1_024, timeout: Nanoseconds = .seconds(5),
@@ -129,5 +128,5 @@ public struct RaftKVSettings: Hashable, Sendable {
 }
 
 extension Purpose {
-  static let clientRest = Purpose(65, "client-rest")
+  static let clientBackoff = Purpose(65, "client-rest")
 }

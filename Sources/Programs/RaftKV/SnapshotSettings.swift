@@ -4,13 +4,14 @@ import FaultlineRaft
 /// When a server of the key-value store takes a snapshot, and how it is compressed. How much of the log is kept, and
 /// how snapshots are sent, is configured by the group's `Limits`.
 public struct SnapshotSettings: Hashable, Sendable {
-  /// A snapshot is due after this many applied entries.
+  /// The number of applied entries that triggers a snapshot.
   public var entries: Int
-  /// A snapshot is also due after this many bytes of applied commands.
+  /// The number of applied command bytes that triggers a snapshot, even if `entries` is not reached.
   public var bytes: Int
   /// The level of zlib compression, from 1 (fastest) to 9; 0 for none.
   public var level: Int
-  /// The processor time for building a snapshot, during which the server goes on serving. With zero, it is built within one step.
+  /// The CPU time to build a snapshot, during which the server keeps serving requests. If zero, the snapshot is
+  /// built within one step.
   public var buildTime = Nanoseconds.zero
 
   /// - Precondition: `entries` and `bytes` at least 1, `level` from 0 to 9.
@@ -24,23 +25,23 @@ public struct SnapshotSettings: Hashable, Sendable {
   public static let standard = SnapshotSettings()
 }
 
-/// What a server has applied since its last snapshot.
+/// Decides when a snapshot is due, by tracking what a server applied since its last one.
 struct SnapshotTrigger: Hashable, Sendable {
   /// The last index that the latest snapshot covers, and its size in bytes.
   private var last: LogIndex = 0
   private var size = 0
-  /// The bytes of commands that were applied since then.
+  /// The command bytes applied since the latest snapshot.
   private var bytes = 0
 
   mutating func applied(_ entry: Entry) { bytes += entry.count }
 
-  /// The server has loaded a snapshot.
+  /// Resets the trigger after the server loaded a snapshot.
   mutating func taken(_ snapshot: Snapshot) {
     beginBuild()
     built(snapshot)
   }
 
-  /// Commands that are applied during a build count for the next snapshot.
+  /// Resets the byte count, so that commands applied during the build count toward the next snapshot.
   mutating func beginBuild() { bytes = 0 }
 
   mutating func built(_ snapshot: Snapshot) {
@@ -48,8 +49,8 @@ struct SnapshotTrigger: Hashable, Sendable {
     size = snapshot.content.count
   }
 
-  /// Whether a snapshot is due. The commands since the last snapshot must have at least its size, so that a large store
-  /// that changes little is not written again and again (dissertation, 5.1.3).
+  /// Whether a snapshot is due. The commands since the last snapshot must be at least as large as that snapshot, so
+  /// that a large, slowly changing store is not rewritten repeatedly (dissertation, 5.1.3).
   func isDue(applied: LogIndex, _ settings: SnapshotSettings) -> Bool {
     (applied - min(applied, last) >= LogIndex(settings.entries) || bytes >= settings.bytes) && bytes >= size
   }

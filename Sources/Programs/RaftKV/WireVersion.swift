@@ -8,19 +8,20 @@ public struct WireVersion: RawRepresentable, Hashable, Comparable, Sendable {
   @inlinable
   public init(rawValue: UInt8) { self.rawValue = rawValue }
 
-  /// The rejection of an AppendEntries names the missing entry, and the leader goes back by one entry at a time.
+  /// Version 1, in which an AppendEntries rejection names only the missing entry, and the leader steps back one
+  /// entry at a time.
   public static let lowest = WireVersion(rawValue: 1)
-  /// In version 2, rejections also say where the logs may agree. Version 3 adds snapshots, and version 4 adds
-  /// membership changes and leadership transfer.
+  /// The latest version. Version 2 added conflict hints to rejections, version 3 added snapshots, and version 4
+  /// added membership changes and leadership transfer.
   public static let newest = WireVersion(rawValue: 4)
 
-  /// Whether rejections say where the logs may agree.
+  /// Whether rejections include a conflict hint that tells the leader where the logs may agree.
   var hints: Bool { rawValue > 1 }
 
   /// Whether snapshots can be sent.
   var hasSnapshots: Bool { rawValue > 2 }
 
-  /// Whether configurations and the request to take over the leadership can be sent.
+  /// Whether configuration entries and leadership transfer requests can be sent.
   var hasMembership: Bool { rawValue > 3 }
 
   @inlinable
@@ -50,8 +51,8 @@ public struct WireHeader: Hashable, Sendable {
     writer.write(highest.rawValue)
   }
 
-  /// - Throws: if the message has a version that this program does not know, even if the server is configured for a
-  ///   lower one. The sender may support versions that are not known here.
+  /// - Throws: if the message's version is unknown to this build, regardless of the server's configured version.
+  ///   The sender's highest version may be unknown.
   static func decode(from reader: inout WireReader) throws(WireError) -> WireHeader {
     let position = reader.position
     let version = WireVersion(rawValue: try reader.byte())
@@ -72,12 +73,12 @@ public struct WireHeader: Hashable, Sendable {
   }
 }
 
-/// The versions that a server's peers support, and therefore the version in which it writes to each of them.
+/// Tracks the wire versions that a server's peers support, to choose the version for each outgoing message.
 ///
-/// The latest header from a peer counts, not the highest version, because the peer may have returned to an older
-/// program. If messages are reordered, an outdated header may arrive last. The server then writes in a version that the
-/// peer no longer supports, the peer refuses the message, and the refusal corrects the version. This ends, because only
-/// a limited number of messages of an earlier incarnation can still arrive.
+/// A peer's latest header counts, not the highest version seen, because the peer may have been downgraded. If
+/// messages are reordered, a stale header may arrive last. The server then uses a version that the peer no longer
+/// supports, and the peer's rejection corrects it. This converges, because only a finite number of messages from an
+/// earlier incarnation can still arrive.
 package struct WireVersions: Sendable {
   package let own: WireVersion
   /// The highest version in the latest header from each member; nil if there was none. All members support the lowest
@@ -90,41 +91,41 @@ package struct WireVersions: Sendable {
     heard = ContiguousArray(repeating: nil, count: members)
   }
 
-  /// - Parameter daring: whether a peer of unknown version is assumed to support membership changes, if this server
-  ///   does. The peer may refuse the message.
-  package func header(to peer: NodeID, daring: Bool = false) -> WireHeader {
+  /// - Parameter optimistic: whether to assume that a peer of unknown version supports membership changes, if this
+  ///   server does. The peer may reject the message.
+  package func header(to peer: NodeID, optimistic: Bool = false) -> WireHeader {
     WireHeader(
-      version: min(own, heard[peer.index] ?? (daring && own.hasMembership ? own : .lowest)), highest: own)
+      version: min(own, heard[peer.index] ?? (optimistic && own.hasMembership ? own : .lowest)), highest: own)
   }
 
-  /// The answer to a message that cannot be read, in the version that all servers support.
+  /// The header for rejecting an unsupported message. Uses the version that all servers support.
   package var refusal: WireHeader { WireHeader(version: .lowest, highest: own) }
 
-  /// Whether the message with this header can be read. Records in any case which version its sender supports.
-  package mutating func understands(_ header: WireHeader, from peer: NodeID) -> Bool {
-    _ = learns(header, from: peer)
+  /// Records the sender's highest version, and returns whether this server supports the message's version.
+  package mutating func supports(_ header: WireHeader, from peer: NodeID) -> Bool {
+    _ = recordVersion(header, from: peer)
     return header.version <= own
   }
 
   /// Records which version the peer supports. Returns whether this is new information.
-  package mutating func learns(_ header: WireHeader, from peer: NodeID) -> Bool {
+  package mutating func recordVersion(_ header: WireHeader, from peer: NodeID) -> Bool {
     guard heard.indices.contains(peer.index), heard[peer.index] != header.highest else { return false }
     heard[peer.index] = header.highest
     return true
   }
 
-  /// The connection was closed. The peer may run a different version of the program when it connects again.
+  /// Clears a peer's version after its connection closes, because it may reconnect with a different version.
   package mutating func forget(_ peer: NodeID) {
     if heard.indices.contains(peer.index) { heard[peer.index] = nil }
   }
 }
 
 extension Message {
-  /// Whether the message would lose its purpose in an older version. A server that hears from a leader rejects a vote
-  /// request unless the request says that this leader has asked for the election. A server that cannot read this
-  /// refuses the message, and is asked again in an older version.
+  /// Whether the message would be ineffective in an older version. This applies to the vote request of a leadership
+  /// transfer, which leader stickiness rejects without its transfer flag. A peer that cannot decode the request
+  /// rejects it, and it is resent in an older version.
   @inline(__always)
-  var isDaring: Bool {
+  var needsOptimisticVersion: Bool {
     if case .requestVote(let request) = self { request.isLeadershipTransfer } else { false }
   }
 
@@ -139,7 +140,7 @@ extension Message {
     return version.hints ? self : withoutHint()
   }
 
-  /// Whether this version has such a message.
+  /// Whether `version` supports this message.
   package func exists(in version: WireVersion) -> Bool {
     switch self {
     case .installSnapshot(let message):

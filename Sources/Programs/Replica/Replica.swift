@@ -3,19 +3,19 @@ import FaultlinePrimitives
 import FaultlineReplication
 import FaultlineTelemetry
 
-/// The program `crdt`: replicas of a few shared objects. Each replica changes them independently, and gossip
-/// distributes the changes. A replica answers as soon as its own disk has the state that the answer is based on, even
-/// if it cannot reach any other replica. The answer may lack recent changes of the others.
+/// The `crdt` program: replicas of a few shared objects. Each replica changes the objects independently, and gossip
+/// distributes the changes. A replica responds as soon as the relevant state is durable on its own disk, even if it
+/// cannot reach any peer. A response may therefore miss recent changes from other replicas.
 public struct Replica: Program {
   public typealias Message = ReplicaMessage
   public typealias Record = ReplicaRecord
   public typealias Requests = ReplicaSource
 
   static let roundTimer = TimerID(0)
-  /// The whole state at some time, and the changes since then.
+  /// The file that stores a snapshot, followed by the deltas since that snapshot.
   static let changesFile = FileID(0)
-  /// A file with this many records is replaced by one with a single record.
-  static let mostRecords = 64
+  /// The number of records at which the file is compacted into a single snapshot.
+  static let maxRecords = 64
 
   public let id: NodeID
   let settings: ReplicaSettings
@@ -26,8 +26,8 @@ public struct Replica: Program {
   private var durable: UInt64 = 0
   /// The last write that replaces the file. While it is in flight, the disk may still have the old file.
   private var replacement: UInt64 = 0
-  private var asked: [(token: WriteToken, request: RequestID, outcome: ReplicaOutcome)] = []
-  /// nil if telemetry is off.
+  private var pendingRequests: [(token: WriteToken, request: RequestID, outcome: ReplicaOutcome)] = []
+  /// The telemetry state; nil if telemetry is disabled.
   private var trace: ReplicaTrace?
 
   public init(id: NodeID, settings: ReplicaSettings) {
@@ -57,18 +57,18 @@ public struct Replica: Program {
     case .started(let recovered):
       if context.telemetry { trace = ReplicaTrace() }
       begin(recovered, &effects)
-      rest(&context, &effects)
+      scheduleRound(&context, &effects)
     case .request(let request, let operation): perform(operation, request, &context, &effects)
     case .message(let message, let sender): receive(message.content, from: sender, at: context.monotonic, &effects)
     case .timerFired:
       if settings.collects, let delta = replicator.collect(at: context.monotonic) { store(delta, &effects) }
-      tell(&context, &effects)
-      rest(&context, &effects)
+      gossip(&context, &effects)
+      scheduleRound(&context, &effects)
     case .writeCompleted(let token):
       durable = max(durable, token.rawValue)
-      while let first = asked.first, first.token <= token {
+      while let first = pendingRequests.first, first.token <= token {
         effects.append(.reply(first.request, first.outcome))
-        asked.removeFirst()
+        pendingRequests.removeFirst()
       }
     case .writeFailed: effects.append(.exit("write failed"))
     case .connectionClosed, .undelivered, .workDone, .resources, .admin: break
@@ -103,7 +103,7 @@ public struct Replica: Program {
     if writes == durable {
       effects.append(.reply(request, outcome))
     } else {
-      asked.append((WriteToken(writes), request, outcome))
+      pendingRequests.append((WriteToken(writes), request, outcome))
     }
   }
 
@@ -123,8 +123,8 @@ public struct Replica: Program {
     if let reply { send(reply, to: sender.host, at: now, &effects) }
   }
 
-  /// Writes the keys again that a peer had neither a value nor a tombstone for. Cassandra's repair does so, because it has no causal
-  /// context that tells a forgotten removal from a write that the peer has missed.
+  /// Rewrites the map keys for which a peer had neither a value nor a tombstone. This mimics Cassandra's repair,
+  /// which has no causal context to distinguish a collected removal from a write that the peer missed.
   private mutating func repair(since before: SharedObjects, _ effects: inout Effects<Replica>) {
     let missing = before.map.keys.filter { objects.map.timestamp(of: $0) == nil }
     let delta = replicator.change(\.map, at: .zero) { map, timestamp in
@@ -133,7 +133,7 @@ public struct Replica: Program {
     if let delta { store(delta, &effects) }
   }
 
-  /// A replica must not forget what it has sent, so each message waits for the last write.
+  /// Sends a message once the last write is durable, so that a crash cannot lose changes that peers have seen.
   private mutating func send(
     _ message: SyncMessage<SharedObjects>, to peer: NodeID, at now: Instant, _ effects: inout Effects<Replica>
   ) {
@@ -147,7 +147,7 @@ public struct Replica: Program {
   private mutating func store(_ delta: Versioned<SharedObjects>, _ effects: inout Effects<Replica>) {
     // If a replacement fails, changes that were appended after it would follow the old content, with a gap in between.
     // Until the replacement is durable, each change replaces the file again.
-    if records >= Self.mostRecords || replacement > durable {
+    if records >= Self.maxRecords || replacement > durable {
       effects.append(.replace(Self.changesFile, with: ReplicaRecord(replicator.snapshot)))
       records = 1
       replacement = writes + 1
@@ -159,22 +159,22 @@ public struct Replica: Program {
     effects.append(.sync(WriteToken(writes), directory: true))
   }
 
-  private mutating func tell(_ context: inout StepContext, _ effects: inout Effects<Replica>) {
+  private mutating func gossip(_ context: inout StepContext, _ effects: inout Effects<Replica>) {
     guard settings.nodes > 1 else { return }
-    var told: Set<NodeID> = []
-    while told.count < min(settings.fanout, settings.nodes - 1) {
+    var contacted: Set<NodeID> = []
+    while contacted.count < min(settings.fanout, settings.nodes - 1) {
       let other = context.choose(.replicaPeer, slot: 0, below: UInt64(settings.nodes - 1))
       let peer = NodeID(UInt32(other < UInt64(id.rawValue) ? other : other + 1))
-      guard told.insert(peer).inserted else { continue }
+      guard contacted.insert(peer).inserted else { continue }
       send(replicator.message(for: peer), to: peer, at: context.monotonic, &effects)
     }
   }
 
-  private func rest(_ context: inout StepContext, _ effects: inout Effects<Replica>) {
-    // The pause varies by an eighth in both directions, so that replicas that started together do not send in step.
-    let least = settings.interval - settings.interval / 8
+  private func scheduleRound(_ context: inout StepContext, _ effects: inout Effects<Replica>) {
+    // Adds ±12.5 % jitter, so that replicas that started together do not send in lockstep.
+    let minDelay = settings.interval - settings.interval / 8
     let pause = context.choose(
-      .replicaPause, slot: 1, from: .uniform(least, least + settings.interval / 4 + Nanoseconds(1)))
+      .replicaPause, slot: 1, from: .uniform(minDelay, minDelay + settings.interval / 4 + Nanoseconds(1)))
     effects.append(.setTimer(Self.roundTimer, after: pause))
   }
 }

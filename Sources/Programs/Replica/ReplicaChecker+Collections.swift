@@ -1,18 +1,19 @@
 import FaultlinePrimitives
 import FaultlineReplication
 
-/// What the collections of tombstones have done.
-struct CollectionsView: Sendable {
-  /// The indices of the removals that were forgotten.
+/// The checker's statistics on tombstone garbage collection.
+struct GarbageCollectionStats: Sendable {
+  /// The history indices of the removals whose tombstones were collected.
   var collected: Set<Int> = []
   var evictions = 0
-  /// The slots that have read differently than without collection.
+  /// The slots whose value differed from what it would have been without garbage collection.
   var changed: Set<Slot> = []
 }
 
-/// Judges garbage collection by the whole history, which no replica knows.
+/// Checks garbage collection against the global history, which no replica can see.
 extension ReplicaChecker {
-  /// Records a change that no client has asked for, and checks that the tombstones that it forgets are stable.
+  /// Records a garbage collection, if the step performed one, and checks that the collected tombstones are causally
+  /// stable.
   mutating func noteCollection(_ program: borrowing Replica, _ process: Int, _ now: Instant) {
     guard let dot = newChange(of: program, process, now) else { return }
     let past = views[process].known
@@ -37,12 +38,14 @@ extension ReplicaChecker {
     record(
       ReplicaInvariant.collectionIsStable, process, now,
       """
-      n\(process + 1) forgot the tombstone of \(history.changes[youngest].entry!.slot.words), although \(member.name) \
-      had not stored it, or had changes from before that n\(process + 1) lacked. It was not allowed to evict that member.
+      n\(process + 1) collected the tombstone of \(history.changes[youngest].entry!.slot.description), although \
+      \(member.name) had not stored it or had earlier changes that n\(process + 1) lacked. Evicting that member was \
+      not allowed.
       """)
   }
 
-  /// Records a violation if the node has a key that the changes of the clients do not leave.
+  /// Checks whether the node resurrected a map key that clients removed. If so, records a violation and returns
+  /// true.
   mutating func hasResurrected(_ program: borrowing Replica, _ process: Int, _ now: Instant) -> Bool {
     guard newChange(of: program, process, now) != nil else { return false }
     let expected = history.values(knowing: program.known).values
@@ -51,14 +54,14 @@ extension ReplicaChecker {
     record(
       ReplicaInvariant.nothingResurrects, process, now,
       """
-      n\(process + 1) brought \(slot.words) back\(history.origin(of: slot, in: program.known) ?? ""). The others had \
-      forgotten the tombstone before n\(process + 1) received it.
+      n\(process + 1) resurrected \(slot.description)\(history.origin(of: slot, in: program.known) ?? ""). The other \
+      replicas had collected the tombstone before n\(process + 1) received it.
       """)
     return true
   }
 
-  /// Whether a node has stored these changes, and all that it made without knowing them is in `known`. Changes of a node that has lost
-  /// its disk may be gone, so that no replica can wait for them.
+  /// Whether `node` has persisted `dots`, and `known` contains every change that the node made before observing
+  /// them. The second condition is waived if the node lost its disk, because those changes may be gone.
   private func hasConfirmed(_ node: Int, _ dots: [Dot], to known: VersionVector) -> Bool {
     let stored = views[node].everDurable
     guard dots.allSatisfy(stored.contains) else { return false }
@@ -77,13 +80,14 @@ extension ReplicaChecker {
       guard hasLateChange(slot, in: known) else {
         return record(
           ReplicaInvariant.collectionKeepsValues, process, now,
-          "Since a tombstone was forgotten, \(found.words(slot, insteadOf: expected)) on n\(process + 1).")
+          "Because a tombstone was collected, \(found.description(slot, insteadOf: expected)) on n\(process + 1).")
       }
       collections.changed.insert(slot)
     }
   }
 
-  /// Whether a member has changed the slot without knowing what a collection forgot there, and was evicted from that collection or has lost its disk.
+  /// Whether a member that was evicted from a garbage collection, or lost its disk, changed `slot` without having
+  /// observed the collected entries.
   private func hasLateChange(_ slot: Slot, in known: VersionVector) -> Bool {
     let changes = history.indices(in: known).map { history.changes[$0] }
     func entries(of change: SharedHistory.Change) -> [Dot] {

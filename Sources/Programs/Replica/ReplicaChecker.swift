@@ -4,33 +4,32 @@ import FaultlineReplication
 import FaultlineScenarios
 import FaultlineTelemetry
 
-/// Checks replicas of shared objects against the guarantees of conflict-free replicated data types. The invariants are
-/// in `ReplicaInvariant`. It also records since when each replica has known each change, which is how convergence is
-/// measured.
+/// Checks replicas against the CRDT guarantees listed in `ReplicaInvariant`. Also records when each replica learned
+/// of each change, to measure convergence.
 public struct ReplicaChecker: Checker {
   public typealias Watched = Replica
 
   let nodes: Int
-  /// One for each change that a client asked for, in the order in which the changes were made.
+  /// The propagation of each client-requested change, in the order in which the changes were made.
   package private(set) var spreads: [Spread] = []
   var history = SharedHistory()
-  var collections = CollectionsView()
+  var collections = GarbageCollectionStats()
   var views: ContiguousArray<View>
   /// For each set of known changes, the first state that was seen with it. Never iterated: the order would not be
   /// deterministic.
   private var states: [Digest: Seen] = [:]
-  /// The unanswered requests, by number. Never iterated: the order would not be deterministic.
-  private var asked: [UInt64: Asked] = [:]
+  /// The pending requests, keyed by request ID. Never iterated: the order would not be deterministic.
+  private var pendingRequests: [UInt64: PendingRequest] = [:]
   /// The index of each change in `spreads`. Never iterated: the order would not be deterministic.
-  private var places: [Dot: Int] = [:]
+  private var spreadIndices: [Dot: Int] = [:]
   /// For each node: whether it is down and the content of its disk was lost.
-  private var forgetful: ContiguousArray<Bool>
+  private var isWiped: ContiguousArray<Bool>
   public private(set) var violations: [Violation] = []
 
-  /// What the checker knows about one node.
+  /// The checker's record of one node.
   struct View {
     var known = VersionVector()
-    /// The objects when the node came to know these changes.
+    /// The node's objects as of the last change to `known`.
     var objects = SharedObjects()
     var values: SharedValues { SharedValues(objects) }
     /// For each write in flight, the changes that the node knew when it requested the write.
@@ -41,15 +40,16 @@ public struct ReplicaChecker: Checker {
     private(set) var everDurable = VersionVector()
     var hasLostDisk = false
 
-    /// Whether these changes are certain to be on the disk once the write has completed; nil stands for now.
+    /// Whether `changes` are guaranteed to be durable once the write `token` completes, or already durable if
+    /// `token` is nil.
     func holds(_ changes: VersionVector, after token: WriteToken?) -> Bool {
       let then = token.flatMap { token in writing.last { $0.token <= token } }?.known ?? durable
       return then.covers(changes)
     }
   }
 
-  /// A request that is not answered yet.
-  private enum Asked {
+  /// A request that awaits its response.
+  private enum PendingRequest {
     case change(Dot)
     /// The state when the read arrived, and the changes that the node knew then.
     case read(SharedValues, known: VersionVector)
@@ -60,15 +60,15 @@ public struct ReplicaChecker: Checker {
     let process: Int
   }
 
-  /// - Parameter nodes: the number of nodes, which are the processes `0..<nodes`.
+  /// Creates a checker for replicas that run as the processes `0..<nodes`.
   public init(nodes: Int) {
     self.nodes = nodes
     views = ContiguousArray(repeating: View(), count: nodes)
-    forgetful = ContiguousArray(repeating: false, count: nodes)
+    isWiped = ContiguousArray(repeating: false, count: nodes)
   }
 
-  /// The number of changes that were acknowledged and that no replica has any more.
-  package var lostChanges: Int { spreads.count { $0.isLost(forgetful) } }
+  /// The number of changes that were acknowledged and that no replica has anymore.
+  package var lostChanges: Int { spreads.count { $0.isLost(isWiped) } }
 
   @inlinable
   public var isViolated: Bool { !violations.isEmpty }
@@ -84,14 +84,14 @@ public struct ReplicaChecker: Checker {
     case .timerFired: noteCollection(program, process, now)
     case .message where program.settings.replication.collectAfter != nil:
       if hasResurrected(program, process, now) { return }
-    case .writeCompleted(let token): settle(token, process)
+    case .writeCompleted(let token): recordDurable(token, process)
     default: break
     }
     if program.known != views[process].known { learn(program, process, now) }
     // The state is compared again at each timer, because a defect may alter it although the known changes stay the
     // same.
     if case .timerFired = input, program.objects != views[process].objects { compare(program, process, now) }
-    if !effects.items.isEmpty { survey(effects, process, now) }
+    if !effects.items.isEmpty { checkEffects(effects, process, now) }
   }
 
   public mutating func observeCrash(process: Int, at now: Instant) {
@@ -99,15 +99,15 @@ public struct ReplicaChecker: Checker {
     views[process].writing.removeAll()
   }
 
-  public mutating func observeForgetting(process: Int) {
+  public mutating func observeDataLoss(process: Int) {
     guard process < nodes else { return }
     views[process].durable = VersionVector()
     views[process].hasLostDisk = true
-    forgetful[process] = true
+    isWiped[process] = true
   }
 
   mutating func record(_ invariant: StaticText, _ process: Int, _ now: Instant, _ detail: String) {
-    guard violations.count < Violation.most else { return }
+    guard violations.count < Violation.maxRecorded else { return }
     violations.append(Violation(invariant: invariant, at: now, process: process, detail: detail))
   }
 
@@ -118,53 +118,54 @@ public struct ReplicaChecker: Checker {
     if !known.covers(views[process].durable) {
       record(
         ReplicaInvariant.nothingForgotten, process, now,
-        "n\(process + 1) forgot changes in a restart, although they were durable on its disk.")
+        "n\(process + 1) lost changes in a restart, although they were durable on its disk.")
     }
     // Changes that were not on the disk are lost, and were never sent to other nodes.
     forget(known, process)
     views[process].known = known
     views[process].objects = program.objects
     views[process].durable = known
-    forgetful[process] = false
+    isWiped[process] = false
     compare(program, process, now)
   }
 
-  private mutating func settle(_ token: WriteToken, _ process: Int) {
+  private mutating func recordDurable(_ token: WriteToken, _ process: Int) {
     while let first = views[process].writing.first, first.token <= token {
       views[process].durable = first.known
       views[process].writing.removeFirst()
     }
   }
 
-  // MARK: Messages and answers
+  // MARK: Messages and responses
 
-  /// Checks that the node sends and answers nothing that a crash can undo.
-  private mutating func survey(_ effects: borrowing Effects<Replica>, _ process: Int, _ now: Instant) {
+  /// Checks that the node's messages and responses expose only durable state, and that reads return the correct
+  /// values.
+  private mutating func checkEffects(_ effects: borrowing Effects<Replica>, _ process: Int, _ now: Instant) {
     let known = views[process].known
-    var hasty: String?
+    var prematureAction: String?
     var wrong: RequestID?
-    effects.items.lendEach { effect in
+    effects.items.forEachBorrowed { effect in
       switch effect {
       case .sync(let token, _): views[process].writing.append((token, known))
       case .reply(let request, let outcome):
-        switch (asked.removeValue(forKey: request.rawValue), outcome) {
+        switch (pendingRequests.removeValue(forKey: request.rawValue), outcome) {
         case (.change(let dot)?, _):
-          if !views[process].durable.contains(dot) { hasty = "answered request \(request.rawValue) based on" }
-          if let place = places[dot] { spreads[place].isAcknowledged = true }
+          if !views[process].durable.contains(dot) { prematureAction = "answered request \(request.rawValue) based on" }
+          if let index = spreadIndices[dot] { spreads[index].isAcknowledged = true }
         case (.read(let state, let known)?, .read(let reading)):
-          if !views[process].durable.covers(known) { hasty = "answered request \(request.rawValue) based on" }
+          if !views[process].durable.covers(known) { prematureAction = "answered request \(request.rawValue) based on" }
           if !state.reads(as: reading) { wrong = request }
         case (.read?, .done), (nil, _): break
         }
       case .send(let message, let peer, let token, _):
-        if !views[process].holds(message.content.known, after: token) { hasty = "sent \(peer.host.name)" }
+        if !views[process].holds(message.content.known, after: token) { prematureAction = "sent \(peer.host.name)" }
       default: break
       }
     }
-    if let hasty {
+    if let prematureAction {
       record(
         ReplicaInvariant.durableBeforeTold, process, now,
-        "n\(process + 1) \(hasty) changes that were not yet durable on its disk.")
+        "n\(process + 1) \(prematureAction) changes that were not yet durable on its disk.")
     }
     if let wrong {
       record(
@@ -180,29 +181,27 @@ public struct ReplicaChecker: Checker {
     _ now: Instant
   ) {
     if operation == .read {
-      asked[request.rawValue] = .read(views[process].values, known: program.known)
+      pendingRequests[request.rawValue] = .read(views[process].values, known: program.known)
       return
     }
     guard let dot = newChange(of: program, process, now) else { return }
     let past = views[process].known
-    asked[request.rawValue] = .change(dot)
+    pendingRequests[request.rawValue] = .change(dot)
     let timestamp = timestamp(of: operation, in: program.objects)
     if let timestamp { check(timestamp, after: past, process, now) }
-    let (before, after) = (
-      Array(views[process].objects.text.description.unicodeScalars),
-      Array(program.objects.text.description.unicodeScalars)
-    )
+    let before = Array(views[process].objects.text.description.unicodeScalars)
+    let after = Array(program.objects.text.description.unicodeScalars)
     if after != operation.applied(to: before) {
       record(
         ReplicaInvariant.textKeepsOrder, process, now,
-        "n\(process + 1) did not edit the text at the place that request \(request.rawValue) named.")
+        "n\(process + 1) did not edit the text at the index specified by request \(request.rawValue).")
     }
     history.append(operation, as: dot, after: past, on: before, timestamp, at: now)
-    places[dot] = spreads.count
+    spreadIndices[dot] = spreads.count
     spreads.append(Spread(number: request.rawValue, begunAt: now, nodes: nodes))
   }
 
-  /// The change that the node has made in this step; nil if it has made none.
+  /// Returns the dot of the change that the node made in this step, or nil if it made none.
   mutating func newChange(of program: borrowing Replica, _ process: Int, _ now: Instant) -> Dot? {
     let number = program.known[program.replica]
     guard number > views[process].known[program.replica] else { return nil }
@@ -239,12 +238,13 @@ public struct ReplicaChecker: Checker {
   }
 
   private mutating func learn(_ program: borrowing Replica, _ process: Int, _ now: Instant) {
-    let (known, before) = (program.known, views[process].known)
+    let known = program.known
+    let before = views[process].known
     views[process].known = known
     if !known.covers(before) {
       record(
         ReplicaInvariant.knowledgeGrows, process, now,
-        "n\(process + 1) forgot changes without a restart.")
+        "n\(process + 1) lost changes without a restart.")
     }
     for (replica, count) in known.entries where count > before[replica] {
       guard count <= history.made[replica] else {
@@ -257,8 +257,8 @@ public struct ReplicaChecker: Checker {
         continue
       }
       for number in before[replica] + 1...count {
-        guard let place = places[Dot(replica, number)], spreads[place].knownAt[process] == nil else { continue }
-        spreads[place].knownAt[process] = now
+        guard let index = spreadIndices[Dot(replica, number)], spreads[index].knownAt[process] == nil else { continue }
+        spreads[index].knownAt[process] = now
       }
     }
     views[process].objects = program.objects
@@ -269,7 +269,7 @@ public struct ReplicaChecker: Checker {
   private mutating func forget(_ known: VersionVector, _ process: Int) {
     for (replica, count) in views[process].known.entries where count > known[replica] {
       for number in known[replica] + 1...count {
-        if let place = places[Dot(replica, number)] { spreads[place].knownAt[process] = nil }
+        if let index = spreadIndices[Dot(replica, number)] { spreads[index].knownAt[process] = nil }
       }
     }
   }
@@ -284,7 +284,7 @@ public struct ReplicaChecker: Checker {
       let origin = difference.slot.flatMap { history.origin(of: $0, in: program.known) } ?? ""
       record(
         ReplicaInvariant.stateFollowsChanges, process, now,
-        "n\(process + 1) has values that do not match the changes that it knows: \(difference.words)\(origin).")
+        "n\(process + 1) has values that do not match the changes that it knows: \(difference.description)\(origin).")
     } else if let character = history.misplacedCharacter(in: found.text) {
       record(
         ReplicaInvariant.textKeepsOrder, process, now,
@@ -309,7 +309,7 @@ public struct ReplicaChecker: Checker {
     record(
       ReplicaInvariant.strongConvergence, process, now,
       """
-      n\(process + 1) is in another state than n\(seen.process + 1) was, although it knows the same changes.
+      n\(process + 1) diverged from n\(seen.process + 1), although both received the same changes.
       """)
   }
 }

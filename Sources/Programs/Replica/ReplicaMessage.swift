@@ -4,7 +4,7 @@ import FaultlineReplication
 
 /// A message between two replicas.
 public struct ReplicaMessage: WireMessage, Hashable {
-  /// Out of line, because the host moves a message many times.
+  /// The message content, boxed because the runtime moves each message many times.
   private let boxed: Boxed<SyncMessage<SharedObjects>>
   private let bytes: [UInt8]
 
@@ -34,11 +34,11 @@ public struct ReplicaMessage: WireMessage, Hashable {
     let bytes = try reader.string()
     try reader.end()
     let message = ReplicaMessage(try SyncMessage(decoding: bytes), bytes: bytes)
-    guard message.kind == kind else { throw WireError(position: 0, expected: "the kind of the message") }
+    guard message.kind == kind else { throw WireError(position: 0, expected: "a message kind that matches the content") }
     return message
   }
 
-  /// Compressed bytes would make the digest depend on the version of zlib.
+  /// Hashes the uncompressed encoding, so that the digest does not depend on the zlib version.
   public func fold(into digest: inout Digest) {
     digest.fold(bytes: bytes.first == kind ? bytes : content.encoded(compressed: false))
   }
@@ -51,19 +51,19 @@ public struct ReplicaMessage: WireMessage, Hashable {
         !["0", "", "empty"].contains($0.value)
       }
       return
-        (["up to \(parcel.number) of life \(parcel.incarnation)"]
-        + ["knowing \(known.isEmpty ? "nobody" : known.joined(separator: ", "))"]
+        (["up to \(parcel.number) of incarnation \(parcel.incarnation)"]
+        + ["version \(known.isEmpty ? "empty" : known.joined(separator: ", "))"]
         + values.map { "\($0.name) \($0.value)" }).joined(separator: ", ")
-    case .acknowledgement(let number, let incarnation): return "\(number) of life \(incarnation)"
+    case .acknowledgement(let number, let incarnation): return "\(number) of incarnation \(incarnation)"
     case .digestRequest: return ""
     case .digest(let digest): return "\(digest.count) bytes"
     }
   }
 }
 
-/// A change, or the whole state, as it is stored on disk.
+/// A change, or the full state, as it is stored on disk.
 public struct ReplicaRecord: StoredRecord, Hashable {
-  /// Out of line, because each effect has room for a record.
+  /// The record content, boxed because storing it inline would increase the size of every effect.
   private let boxed: Boxed<Versioned<SharedObjects>>
 
   package init(_ content: Versioned<SharedObjects>) { boxed = Boxed(content) }

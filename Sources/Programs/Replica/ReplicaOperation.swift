@@ -4,22 +4,23 @@ import FaultlineTelemetry
 
 /// An operation on the shared objects of a replica.
 public enum ReplicaOperation: RecordedOperation, Hashable {
-  /// Adds to the counter that can only grow.
+  /// Increments the grow-only counter.
   case increment(UInt64)
-  /// Adds to the counter that can also decrease.
+  /// Adds a positive or negative amount to the PN-counter.
   case adjust(Int64)
   case add(UInt64), remove(UInt64)
   /// Writes the register.
   case write(UInt64)
   /// Writes or deletes a key of the map.
   case put(UInt64, UInt64), delete(UInt64)
-  /// Adds an element to one of the further sets, or removes it.
+  /// Adds an element to, or removes it from, the given `SharedSet`.
   case include(UInt64, in: SharedSet), exclude(UInt64, from: SharedSet)
   /// Removes a key of the map of sets.
   case drop(UInt64)
   /// Writes the multi-value register.
   case assign(UInt64)
-  /// Inserts the character with this number into the text, or erases one. The place counts modulo the number of possible ones.
+  /// Inserts the character with the given number into the text, or erases a character. The index is taken modulo
+  /// the number of valid positions.
   case insert(UInt64, at: UInt64), erase(at: UInt64)
   case read
 
@@ -53,17 +54,17 @@ public enum ReplicaOperation: RecordedOperation, Hashable {
     case .delete(let key), .drop(let key): [("key", .integer(Int64(clamping: key)))]
     case .include(let element, let set), .exclude(let element, let set):
       [("element", .integer(Int64(clamping: element))), ("set", .text(set.slot(element).container))]
-    case .insert(let number, let place):
+    case .insert(let number, let position):
       [
         ("character", .text(String(Unicode.Scalar(character: number)))),
-        ("place", .integer(Int64(clamping: place))),
+        ("place", .integer(Int64(clamping: position))),
       ]
-    case .erase(let place): [("place", .integer(Int64(clamping: place)))]
+    case .erase(let position): [("place", .integer(Int64(clamping: position)))]
     case .read: []
     }
   }
 
-  private var words: (kind: UInt64, first: UInt64, second: UInt64) {
+  private var digestFields: (kind: UInt64, first: UInt64, second: UInt64) {
     switch self {
     case .increment(let amount): (0, amount, 0)
     case .adjust(let amount): (1, UInt64(bitPattern: amount), 0)
@@ -77,14 +78,14 @@ public enum ReplicaOperation: RecordedOperation, Hashable {
     case .exclude(let element, let set): (9 | set.slot(0).object.number << 8, element, set.slot(0).key)
     case .drop(let key): (10, key, 0)
     case .assign(let value): (11, value, 0)
-    case .insert(let number, let place): (12, number, place)
-    case .erase(let place): (13, place, 0)
+    case .insert(let number, let position): (12, number, position)
+    case .erase(let position): (13, position, 0)
     }
   }
 
   public func fold(into digest: inout Digest) {
-    digest.fold(words.kind)
-    digest.fold(words.first, words.second)
+    digest.fold(digestFields.kind)
+    digest.fold(digestFields.first, digestFields.second)
   }
 }
 
@@ -96,7 +97,7 @@ public enum SharedSet: Hashable, Sendable {
 }
 
 extension Unicode.Scalar {
-  /// A different character for each number below 20,000.
+  /// Maps each number below 20,000 to a distinct character.
   init(character number: UInt64) { self = Unicode.Scalar(0x4E00 + UInt32(number % 20_000))! }
 }
 
@@ -126,7 +127,8 @@ public enum ReplicaOutcome: RecordedOutcome, Hashable {
   }
 }
 
-/// What a read returns. The checker compares all objects at each change, so a read need not cover them all.
+/// The result of a read. Covers only some objects, because the checker already compares all of them on every
+/// change.
 public struct ReplicaReading: Hashable, Sendable {
   public let counter: UInt64
   public let balance: Int64
@@ -152,7 +154,7 @@ public struct ReplicaSource: RequestSource {
   /// The number of different elements of the set, and of keys of the map.
   static let names: UInt64 = 12
 
-  /// The kinds of operations that the chosen objects have, and nil for a read.
+  /// The operation kinds to draw from for the selected objects. A nil entry denotes a read.
   private let kinds: [(object: SharedObject, variant: Int)?]
 
   package init(objects: [SharedObject] = SharedObject.standard) {

@@ -5,11 +5,11 @@ import FaultlineReplication
 import FaultlineScenarios
 import FaultlineWorld
 
-/// The settings of the program `crdt`.
+/// The settings of the `crdt` program.
 public struct ReplicaSettings: Hashable, Sendable {
   /// The number of replicas, which are numbered from 0.
   public private(set) var nodes: Int
-  /// The mean time between two rounds of a replica.
+  /// The mean interval between a replica's gossip rounds.
   public internal(set) var interval: Nanoseconds
   /// The number of peers that are sent a message in each round.
   public internal(set) var fanout: Int
@@ -21,6 +21,8 @@ public struct ReplicaSettings: Hashable, Sendable {
   /// The number of operations. Each is sent to a random replica, at a random time in the first half of the run.
   public internal(set) var operations: Int
 
+  /// Creates settings for `nodes` replicas.
+  ///
   /// - Precondition: `fanout` is at least one, `interval` is above zero, and `deltas` is not negative.
   public init(nodes: Int, interval: Nanoseconds, fanout: Int, deltas: Int, operations: Int = 100) {
     precondition(interval > .zero && fanout >= 1 && deltas >= 0)
@@ -39,7 +41,7 @@ extension ReplicaSettings: ProgramSettings {
 
   package static func keys(_ nodes: [String]) -> Section<ReplicaSettings> {
     Section(
-      "The settings of the program `crdt`.",
+      "The settings of the `crdt` program.",
       ReplicaSettings(nodes: nodes.count, interval: .milliseconds(500), fanout: 1, deltas: 64)
     ) {
       Key(
@@ -52,17 +54,17 @@ extension ReplicaSettings: ProgramSettings {
         "The number of recent changes that a replica keeps. Peers that lack older changes have to catch up.")
       Key(
         "catch_up", \.replication.catchUp, .word,
-        "Whether a peer that has to catch up is asked for a `digest` and sent the difference, or is sent the whole `state`."
+        "How a lagging peer catches up: `digest` sends only the difference, and `state` sends the full state."
       )
       Key("compress", \.compresses, .flag, "Whether messages of more than 256 bytes are compressed with zlib.")
-      Key("collect", \.collects, .flag, "Whether replicas forget the tombstones that all members have confirmed.")
+      Key("collect", \.collects, .flag, "Whether replicas discard the tombstones that all members have confirmed.")
         .page("reference/crdt.md#garbage-collection")
       Key(
-        "evict_after", \.replication.evictAfter, Format<Nanoseconds>.positiveDuration.orNothing("never"),
+        "evict_after", \.replication.evictAfter, Format<Nanoseconds>.positiveDuration.orNil("never"),
         "How long a replica waits for the other members once a majority has confirmed a tombstone.")
       Key(
         "collect_after", \.replication.collectAfter, .positiveDuration,
-        "With this, replicas forget tombstones at this age without confirmations, and send others the keys of the map that they lack."
+        "The age at which tombstones are discarded without confirmation. Replicas then also resend map keys that peers lack."
       ).page("reference/crdt.md#collection-by-age")
       Key("objects", \.objects, .words("objects, such as [set, text]"), "The objects that the operations change.")
         .page("reference/crdt.md")
@@ -74,12 +76,12 @@ extension ReplicaSettings: ProgramSettings {
       guard let field = fields.optional("collect_after"),
         !settings.collects || settings.replication.evictAfter != nil
       else { return }
-      throw field.keyError("expected neither 'collect: false' nor 'evict_after' beside it")
+      throw field.keyError("cannot be combined with 'collect: false' or 'evict_after'")
     }
   }
 
-  package func check(_ section: Field?, _ cluster: Place, nodes: Int) throws(ScenarioError) {
-    try Self.refuse(fanout: fanout, section, cluster, nodes: nodes)
+  package func check(_ section: Field?, _ cluster: FileLocation, nodes: Int) throws(ScenarioError) {
+    try Self.validate(fanout: fanout, section, cluster, nodes: nodes)
   }
 
   package func without(node: Int) -> ReplicaSettings? {
@@ -114,8 +116,9 @@ extension ReplicaChecker: ProgramChecker {
     ]
   }
 
-  /// Computing the state visits every change on every node, so it is done once every `nodes` events.
-  package static func lookInterval(nodes: Int) -> Int { nodes }
+  /// Returns the number of events between state samples. Computing the state visits every change on every node, so
+  /// the interval is `nodes`.
+  package static func abstractionInterval(nodes: Int) -> Int { nodes }
 
   package func abstraction(_ programs: [Replica], _ conditions: [ProcessState]) -> [UInt64] {
     Spread.abstraction(spreads, conditions)
@@ -123,13 +126,13 @@ extension ReplicaChecker: ProgramChecker {
 }
 
 extension Scenario.Measure {
-  static let tombstones = Self("tombstones", .count, "The most tombstones that a live replica had at the end.")
-  static let collectedTombstones = Self("collected_tombstones", .count, "Removals that replicas have forgotten.")
+  static let tombstones = Self("tombstones", .count, "The highest tombstone count of any live replica at the end.")
+  static let collectedTombstones = Self("collected_tombstones", .count, "Tombstones that were garbage-collected.")
   static let evictions = Self(
     "evictions", .count,
-    "How often a replica forgot tombstones without a member that did not know them, or had unseen changes.")
+    "The number of times a replica collected tombstones without a member's confirmation.")
   static let changedByEviction = Self(
     "changed_by_eviction", .count,
-    "Elements and keys that had another value than without collection, because of a change of a member that was evicted or lost its disk."
+    "Elements and keys whose value garbage collection changed, because a writer was evicted or lost its disk."
   )
 }

@@ -31,6 +31,8 @@ struct ReplicaTrace: Sendable {
     effects.report(.observe(SeriesKey(.crdtSyncDuration), now - since, exemplar: span))
   }
 
+  /// Starts the span for merging a received parcel.
+  ///
   /// - Parameter write: the write that the acknowledgment waits for.
   mutating func merged(isNew: Bool, until write: UInt64, _ effects: inout Effects<Replica>) {
     merges += 1

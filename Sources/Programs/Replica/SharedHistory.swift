@@ -1,28 +1,29 @@
 import FaultlinePrimitives
 import FaultlineReplication
 
-/// All changes to shared objects, each with the changes that its replica knew before, and the specifications of the objects. The
-/// only code shared with the objects themselves is that of operations, dots, timestamps and version vectors.
+/// The reference model of the shared objects: every change with its causal past, and the specification of each
+/// object. Shares only operations, dots, timestamps and version vectors with the implementation under test.
 ///
-/// A change replaces the earlier changes of its slot that it knew. The value of a slot follows from those that are left.
+/// A change supersedes the changes to the same slot in its causal past. A slot's value is derived from the
+/// surviving changes.
 struct SharedHistory: Sendable {
   struct Change: Sendable {
     let dot: Dot
     let past: VersionVector
     let at: Instant
-    /// nil for a collection.
+    /// The client operation; nil for a garbage collection.
     var operation: ReplicaOperation?
     /// The timestamp of a write to the register or the map; nil for other changes.
     var timestamp: HybridTimestamp?
-    /// What the change leaves in a slot. The value is nil for a tombstone.
+    /// The slot and value that the change writes. The value is nil for a tombstone.
     var entry: (slot: Slot, value: UInt64?)?
-    /// The indices of the changes that it replaces or, if it is a collection, forgets.
+    /// The indices of the changes that this change supersedes or, for a garbage collection, discards.
     var replaced: [Int] = []
     /// The members for which a collection did not wait.
     var evicted: [NodeID] = []
   }
 
-  /// In the order in which they were made.
+  /// All changes, in the order in which they were made.
   private(set) var changes: ContiguousArray<Change> = []
   /// The number of changes that each replica has made.
   private(set) var made = VersionVector()
@@ -31,14 +32,16 @@ struct SharedHistory: Sendable {
   /// The characters between which each character was inserted. Never iterated: the order would not be deterministic.
   private var neighbors: [Unicode.Scalar: (left: Unicode.Scalar?, right: Unicode.Scalar?)] = [:]
 
-  /// - Precondition: the change is its replica's next.
+  /// Appends a change, which must have its replica's next sequence number.
   mutating func append(_ change: Change) {
     let dot = made.next(change.dot.replica)
-    precondition(dot == change.dot, "changes are numbered without gaps")
+    precondition(dot == change.dot, "changes must be numbered consecutively")
     indices[dot.replica] = (indices[dot.replica] ?? []) + [changes.count]
     changes.append(change)
   }
 
+  /// Appends the change that a client operation made.
+  ///
   /// - Parameter text: the replica's text before the operation.
   mutating func append(
     _ operation: ReplicaOperation, as dot: Dot, after past: VersionVector, on text: [Unicode.Scalar],
@@ -57,14 +60,14 @@ struct SharedHistory: Sendable {
     case .exclude(let element, let set): change.entry = (set.slot(element), nil)
     case .drop(let key): isReplaced = { $0.object == .nested && $0.key == key }
     case .assign(let value): change.entry = (Slot(object: .multiValue), value)
-    case .insert(let number, let place):
+    case .insert(let number, let position):
       let character = Unicode.Scalar(character: number)
-      let index = Int(place % UInt64(text.count + 1))
+      let index = Int(position % UInt64(text.count + 1))
       neighbors[character] = (text[..<index].last, text[index...].first)
       change.entry = (Slot(object: .text, element: UInt64(character.value)), 0)
-    case .erase(let place):
+    case .erase(let position):
       isReplaced = {
-        $0.object == .text && !text.isEmpty && $0.element == text[Int(place % UInt64(text.count))].value
+        $0.object == .text && !text.isEmpty && $0.element == text[Int(position % UInt64(text.count))].value
       }
     }
     // Nothing replaces a removal from a two-phase set.
@@ -81,7 +84,8 @@ struct SharedHistory: Sendable {
     return found
   }
 
-  /// The changes in `known` that have an entry and are not replaced, and those of them that are not forgotten either.
+  /// Returns the indices of the changes in `known` whose entry is not superseded, and the subset that is not
+  /// garbage-collected either.
   func left(in known: VersionVector) -> (all: [Int], remembered: [Int]) { left(among: indices(in: known)) }
 
   private func left(among indices: [Int]) -> (all: [Int], remembered: [Int]) {
@@ -97,7 +101,8 @@ struct SharedHistory: Sendable {
     return (all, all.filter { !isForgotten[$0] })
   }
 
-  /// The values for a set of known changes, and what they would be if no tombstone had been forgotten; nil if none was.
+  /// Returns the expected values for a set of known changes. `uncollected` holds the values without garbage
+  /// collection, or nil if nothing was collected.
   func values(knowing known: VersionVector) -> (values: SharedValues, uncollected: SharedValues?) {
     let indices = indices(in: known)
     let (all, remembered) = left(among: indices)
@@ -136,17 +141,17 @@ struct SharedHistory: Sendable {
     indices(in: known).lazy.compactMap { changes[$0].timestamp }.max()
   }
 
-  /// A character that is there twice, or not between the characters that it was inserted between.
+  /// Returns the first character that is duplicated or not between its original neighbors, if any.
   func misplacedCharacter(in text: [Unicode.Scalar]) -> Unicode.Scalar? {
-    let places = Dictionary(zip(text, text.indices)) { first, _ in first }
-    return text.enumerated().first { place, character in
+    let positions = Dictionary(zip(text, text.indices)) { first, _ in first }
+    return text.enumerated().first { position, character in
       let (left, right) = neighbors[character] ?? (nil, nil)
-      return places[character] != place || left.flatMap { places[$0] } ?? -1 > place
-        || right.flatMap { places[$0] } ?? .max < place
+      return positions[character] != position || left.flatMap { positions[$0] } ?? -1 > position
+        || right.flatMap { positions[$0] } ?? .max < position
     }?.element
   }
 
-  /// Names the last known change of a slot, in parentheses.
+  /// Returns a parenthesized description of the last known change to a slot, for violation messages.
   func origin(of slot: Slot, in known: VersionVector) -> String? {
     indices(in: known).filter { changes[$0].entry?.slot == slot }.max().map { index in
       let change = changes[index]

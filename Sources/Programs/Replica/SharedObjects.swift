@@ -14,7 +14,7 @@ package enum SharedObject: String, CaseIterable, Sendable {
 
   package static let standard: [SharedObject] = [.counter, .balance, .set, .register, .map]
 
-  /// Its index in `allCases`. Each comparison of two slots needs it.
+  /// The index of the case in `allCases`. Spelled out for speed, because every slot comparison uses it.
   package var number: UInt64 {
     switch self {
     case .counter: 0
@@ -31,7 +31,7 @@ package enum SharedObject: String, CaseIterable, Sendable {
     }
   }
 
-  /// Its share of the workload. A text has two kinds of insertions to one removal, so that it grows.
+  /// The object's weight in the workload. The text gets two insertions per removal, so that it grows.
   var operations: Int {
     switch self {
     case .counter, .balance, .register, .growOnlySet, .multiValue: 1
@@ -41,7 +41,7 @@ package enum SharedObject: String, CaseIterable, Sendable {
   }
 }
 
-/// One object of each kind. This type is both the whole state of a replica and, as a delta, a single change.
+/// One object of each kind. This type is both the full state of a replica and, as a delta, a single change.
 package struct SharedObjects: Document {
   package var counter = GCounter()
   package var balance = PNCounter()
@@ -64,7 +64,7 @@ package struct SharedObjects: Document {
 
   package init() {}
 
-  // These three do what `Document` does with `fields`, whose key paths took a sixth of a run.
+  // The next three members replace the `Document` defaults, whose key path accesses took a sixth of the run time.
 
   @discardableResult
   package mutating func merge(_ other: SharedObjects) -> Bool {
@@ -98,6 +98,8 @@ package struct SharedObjects: Document {
     text.encode(into: &writer)
   }
 
+  /// Applies a client operation.
+  ///
   /// - Returns: the delta; the bottom value if the operation changes nothing.
   package mutating func perform(_ operation: ReplicaOperation, at time: HybridTimestamp) -> SharedObjects {
     let replica = time.replica
@@ -122,13 +124,13 @@ package struct SharedObjects: Document {
       update(\.nested) { $0.update(key) { $0.remove(element, by: replica) } }
     case .drop(let key): update(\.nested) { $0.remove(key) }
     case .assign(let value): update(\.multiValue) { $0.write(value, by: replica) }
-    case .insert(let number, let place):
+    case .insert(let number, let position):
       update(\.text) {
-        $0.insert(String(Unicode.Scalar(character: number)), at: Int(place % UInt64($0.count + 1)), by: replica)
+        $0.insert(String(Unicode.Scalar(character: number)), at: Int(position % UInt64($0.count + 1)), by: replica)
       }
-    case .erase(let place):
+    case .erase(let position):
       update(\.text) { text in
-        let index = Int(place % UInt64(max(text.count, 1)))
+        let index = Int(position % UInt64(max(text.count, 1)))
         return text.remove(index..<min(index + 1, text.count))
       }
     }
@@ -136,7 +138,7 @@ package struct SharedObjects: Document {
 
   private static let names = SharedObject.allCases.map { StaticText(keeping: $0.rawValue) }
 
-  /// The values of these objects, for users.
+  /// Returns the values of the given objects, formatted for display.
   func details(of objects: [SharedObject]) -> [(name: StaticText, value: Detail)] {
     func list(_ elements: [UInt64]) -> String { elements.map { "\($0)" }.joined(separator: " ") }
     return objects.map { object in

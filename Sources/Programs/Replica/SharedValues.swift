@@ -13,11 +13,11 @@ struct Slot: Hashable, Comparable, Sendable {
   // The synthesized function would hash the name of the object, which is a string.
   func hash(into hasher: inout Hasher) { hasher.combine(key << 32 ^ element) }
 
-  /// Such as `the set`.
+  /// A description of the object that contains the slot, such as `the set`.
   var container: String { object == .nested ? "the set under key \(key)" : "the \(object.rawValue)" }
 
-  /// Such as `element 3 of the set`.
-  var words: String {
+  /// A description of the slot, such as `element 3 of the set`.
+  var description: String {
     switch object {
     case .register, .multiValue: container
     case .map: "key \(key) of the map"
@@ -38,25 +38,28 @@ extension SharedSet {
   }
 }
 
-/// What can be read from the shared objects, in a form that both the objects and their specifications can produce.
+/// The observable values of the shared objects, in a form that both the implementation and the reference model can
+/// produce.
 struct SharedValues: Sendable {
   var counter: UInt64 = 0
   var balance: Int64 = 0
-  /// The values of each slot that has any, in ascending order. An element or a character has none, and is only listed.
-  /// Slots are few, so a search among them takes less time than a hash.
+  /// The sorted values of each present slot. Set elements and characters map to an empty array. There are few
+  /// slots, so binary search is faster than hashing.
   var slots = AscendingMap<Slot, [UInt64]>()
-  /// In ascending order.
+  /// The slots that have a tombstone, in ascending order.
   var tombstones: [Slot] = []
-  /// The specifications leave the order of concurrent insertions open, and do not set this.
+  /// The characters of the text. The reference model leaves this empty, because the order of concurrent insertions
+  /// is unspecified.
   var text: [Unicode.Scalar] = []
 
   init() {}
 
   init(_ objects: SharedObjects) {
-    (counter, balance) = (objects.counter.value, objects.balance.value)
+    counter = objects.counter.value
+    balance = objects.balance.value
     text = Array(objects.text.description.unicodeScalars)
     slots.entries.reserveCapacity(64 + text.count)
-    // The slots are added in ascending order, so that none has to be moved.
+    // The slots are added in ascending order, which avoids shifting elements.
     add(objects.set.elements) { Slot(object: .set, element: $0) }
     slots[Slot(object: .register)] = objects.register.value.map { [$0] }
     for key in objects.map.keys { slots[Slot(object: .map, key: key)] = objects.map[key].map { [$0] } }
@@ -87,29 +90,29 @@ struct SharedValues: Sendable {
         register: slots[Slot(object: .register)]?.first, keys: slots.entries.count { $0.key.object == .map })
   }
 
-  /// The slots that read differently, in ascending order.
+  /// Returns the slots whose values differ from those in `other`, in ascending order.
   func slots(differingFrom other: SharedValues) -> [Slot] {
     guard slots != other.slots else { return [] }
     let all = Set((slots.entries + other.slots.entries).map(\.key))
     return all.filter { slots[$0] != other.slots[$0] }.sorted()
   }
 
-  /// Such as `key 3 of the map is absent instead of 9`.
-  func words(_ slot: Slot, insteadOf other: SharedValues) -> String {
-    func words(_ values: [UInt64]?) -> String {
+  /// Describes how a slot differs from `other`, for example `key 3 of the map is absent instead of 9`.
+  func description(_ slot: Slot, insteadOf other: SharedValues) -> String {
+    func description(_ values: [UInt64]?) -> String {
       values.map { $0.isEmpty ? "present" : $0.map { "\($0)" }.joined(separator: " and ") } ?? "absent"
     }
-    return "\(slot.words) is \(words(slots[slot])) instead of \(words(other.slots[slot]))"
+    return "\(slot.description) is \(description(slots[slot])) instead of \(description(other.slots[slot]))"
   }
 
-  /// The first difference; nil if there is none.
-  func difference(from other: SharedValues) -> (words: String, slot: Slot?)? {
+  /// Describes the first difference from `other`. Returns nil if there is none.
+  func difference(from other: SharedValues) -> (description: String, slot: Slot?)? {
     if counter != other.counter { return ("the counter is \(counter) instead of \(other.counter)", nil) }
     if balance != other.balance { return ("the balance is \(balance) instead of \(other.balance)", nil) }
-    if let slot = slots(differingFrom: other).first { return (words(slot, insteadOf: other), slot) }
+    if let slot = slots(differingFrom: other).first { return (description(slot, insteadOf: other), slot) }
     guard tombstones != other.tombstones else { return nil }
     return Set(tombstones).symmetricDifference(other.tombstones).min().map {
-      ("\($0.words) \(tombstones.contains($0) ? "has an extra" : "lacks its") tombstone", $0)
+      ("\($0.description) \(tombstones.contains($0) ? "has an extra" : "lacks its") tombstone", $0)
     }
   }
 }
@@ -118,9 +121,9 @@ extension ReplicaOperation {
   func applied(to text: [Unicode.Scalar]) -> [Unicode.Scalar] {
     var text = text
     switch self {
-    case .insert(let number, let place):
-      text.insert(Unicode.Scalar(character: number), at: Int(place % UInt64(text.count + 1)))
-    case .erase(let place) where !text.isEmpty: text.remove(at: Int(place % UInt64(text.count)))
+    case .insert(let number, let position):
+      text.insert(Unicode.Scalar(character: number), at: Int(position % UInt64(text.count + 1)))
+    case .erase(let position) where !text.isEmpty: text.remove(at: Int(position % UInt64(text.count)))
     default: break
     }
     return text

@@ -28,15 +28,15 @@ package struct AscendingMap<Key: Comparable & Hashable & Sendable, Value: Hashab
   @inlinable
   package subscript(key: Key) -> Value? {
     get {
-      let place = place(of: key)
-      return holds(key, at: place) ? entries[place].value : nil
+      let index = index(of: key)
+      return holds(key, at: index) ? entries[index].value : nil
     }
     set {
-      let place = place(of: key)
-      switch (holds(key, at: place), newValue) {
-      case (true, let value?): entries[place].value = value
-      case (true, nil): entries.remove(at: place)
-      case (false, let value?): entries.insert(Entry(key: key, value: value), at: place)
+      let index = index(of: key)
+      switch (holds(key, at: index), newValue) {
+      case (true, let value?): entries[index].value = value
+      case (true, nil): entries.remove(at: index)
+      case (false, let value?): entries.insert(Entry(key: key, value: value), at: index)
       case (false, nil): break
       }
     }
@@ -45,7 +45,7 @@ package struct AscendingMap<Key: Comparable & Hashable & Sendable, Value: Hashab
   /// Merges `other` into this map, key by key. `combine` receives the values that the two maps have for a key, and
   /// returns the value to keep, or nil for none.
   ///
-  /// - Returns: whether this map has changed.
+  /// - Returns: whether this map changed.
   @inlinable
   package mutating func join(_ other: AscendingMap, _ combine: (Key, Value?, Value?) -> Value?) -> Bool {
     if entries.isEmpty, other.entries.isEmpty { return false }
@@ -64,7 +64,7 @@ package struct AscendingMap<Key: Comparable & Hashable & Sendable, Value: Hashab
       keep(entry.key, entry.value, isShared ? other.entries[rest].value : nil)
       if isShared { rest += 1 }
     }
-    for place in rest..<other.count { keep(other.entries[place].key, nil, other.entries[place].value) }
+    for index in rest..<other.count { keep(other.entries[index].key, nil, other.entries[index].value) }
     // An unchanged map keeps its storage, so that comparing it with an earlier copy takes constant time.
     guard entries != joined else { return false }
     entries = joined
@@ -72,11 +72,11 @@ package struct AscendingMap<Key: Comparable & Hashable & Sendable, Value: Hashab
   }
 
   @inlinable
-  func holds(_ key: Key, at place: Int) -> Bool { place < entries.count && entries[place].key == key }
+  func holds(_ key: Key, at index: Int) -> Bool { index < entries.count && entries[index].key == key }
 
   /// The index of the key, or the index at which it would be inserted.
   @inlinable
-  func place(of key: Key) -> Int { entries.indices.partitioningIndex { entries[$0].key >= key } }
+  func index(of key: Key) -> Int { entries.indices.partitioningIndex { entries[$0].key >= key } }
 }
 
 extension AscendingMap where Value: Comparable {
@@ -84,10 +84,10 @@ extension AscendingMap where Value: Comparable {
   @inlinable
   func exceeding(_ other: AscendingMap) -> AscendingMap {
     var greater = AscendingMap()
-    var place = 0
+    var index = 0
     for entry in entries {
-      while place < other.count, other.entries[place].key < entry.key { place += 1 }
-      if !other.holds(entry.key, at: place) || other.entries[place].value < entry.value {
+      while index < other.count, other.entries[index].key < entry.key { index += 1 }
+      if !other.holds(entry.key, at: index) || other.entries[index].value < entry.value {
         greater.entries.append(entry)
       }
     }
@@ -115,7 +115,7 @@ extension AscendingMap: WireValue where Key: WireValue, Value: WireValue {
       let position = reader.position
       let key = try Key.decode(from: &reader)
       if let last = map.entries.last, last.key >= key {
-        throw WireError(position: position, expected: "a key above the one before")
+        throw WireError(position: position, expected: "keys in strictly ascending order")
       }
       map.entries.append(Entry(key: key, value: try Value.decode(from: &reader)))
     }

@@ -1,6 +1,7 @@
 @_exported import FaultlinePrimitives
 
-// Generic members of this module are inlinable, because the program `crdt` is seven times slower if they are not specialized.
+// Generic members of this module are inlinable, because the `crdt` program is seven times slower without
+// specialization.
 
 /// A value that replicas change independently and merge later: a state-based CRDT, with states that form a
 /// join-semilattice.
@@ -13,35 +14,35 @@
 /// that contains a version vector must therefore receive the deltas of each replica without gaps, as `DeltaSync` sends
 /// them.
 ///
-/// A type of your own needs `init`, `merge`, `encode` and `decode`.
+/// A custom type must implement `init`, `merge`, `encode` and `decode`.
 public protocol CRDT: WireValue, Hashable {
   /// Creates the bottom value, the initial state of every replica. Merging it into another value changes nothing.
   init()
 
   /// Merges the changes of the other value into this one.
   ///
-  /// - Returns: whether this value has changed.
+  /// - Returns: whether this value changed.
   @discardableResult
   mutating func merge(_ other: Self) -> Bool
 
-  /// The number of removed elements and keys that are remembered until `collect` forgets them.
+  /// The number of tombstones: removed elements and keys that are retained until `collect` discards them.
   var tombstones: Int { get }
 
-  /// Forgets the tombstones that `stable` has too. No value changes.
+  /// Garbage-collects the tombstones that `stable` also contains. The observable value does not change.
   ///
   /// - Parameter stable: an earlier state of this replica that is causally stable: all other replicas have merged it, and this one
   ///   has merged all changes that they made before that. `Replicator` finds such states.
-  /// - Returns: the delta, which has to reach each replica before any later change of this one.
+  /// - Returns: the delta, which must reach each replica before any later change of this one.
   mutating func collect(stable: Self) -> Self
 
-  /// Writes a short description of this state, from which another replica can tell what is missing here.
+  /// Writes a compact digest of this state, from which another replica can compute the changes that this one lacks.
   func encodeDigest(into writer: inout WireWriter)
 
-  /// Reads another replica's digest, and returns a delta with all that this state would add there (Enes et al., "Join
-  /// decompositions for efficient synchronization of CRDTs after a network partition", 2016).
+  /// Reads another replica's digest and returns a delta with the changes that the other replica lacks (Enes et al.,
+  /// "Join decompositions for efficient synchronization of CRDTs after a network partition", 2016).
   func difference(fromDigest reader: inout WireReader) throws(WireError) -> Self
 
-  /// The concurrent writes between which a person has to choose.
+  /// The concurrent writes that require manual resolution.
   var conflicts: [Conflict] { get }
 }
 
@@ -58,7 +59,7 @@ extension CRDT {
   public mutating func collect(stable: Self) -> Self { Self() }
   public var conflicts: [Conflict] { [] }
 
-  /// The digest is a hash, so the difference is all or nothing.
+  /// Writes a hash of the state as the default digest, so the difference is either empty or the full state.
   public func encodeDigest(into writer: inout WireWriter) { encodeHash(into: &writer) }
 
   public func difference(fromDigest reader: inout WireReader) throws(WireError) -> Self {
@@ -84,9 +85,9 @@ extension CRDT {
 
 /// Concurrent writes of different values to a `ReviewedRegister`. The next write to it resolves the conflict.
 public struct Conflict: Hashable, Sendable {
-  /// The names of the fields and the keys that lead to the register.
+  /// The path to the register, as field names and map keys.
   public internal(set) var path: [String] = []
-  /// Each value as text, with the replica that wrote it.
+  /// The conflicting values as strings, each with the replica that wrote it.
   public let alternatives: [Sibling<String>]
 
   @usableFromInline func within(_ name: String) -> Conflict {

@@ -1,13 +1,15 @@
-/// A CRDT that consists of entries, and of the dots of all entries that it has ever known. An entry whose dot is known and that is not
-/// there was removed, so that a removal leaves nothing behind (Almeida et al., section 7). Such types can be values of an `ORMap`.
+/// A CRDT that consists of a dot store and a causal context with the dots of all entries ever observed. An entry
+/// whose dot is in the context but not in the store was removed, so removals need no tombstones (Almeida et al.,
+/// section 7). Conforming types can be values of an `ORMap`.
 ///
-/// The requirements are for the types of this module. Changing `store` or `context` directly breaks the laws.
+/// The requirements are intended for this module's types. Modifying `store` or `context` directly violates the CRDT
+/// merge laws.
 public protocol CausalCRDT: CRDT {
   associatedtype Store: DotStore
   var store: Store { get set }
   var context: CausalContext { get set }
 
-  /// The entries that `collect` forgets, if these dots are stable.
+  /// Returns the entries that `collect` can discard once the dots in `stable` are causally stable.
   func garbage(stable: CausalContext) -> Store
 }
 
@@ -21,11 +23,11 @@ extension CausalCRDT {
   @discardableResult
   @inlinable public mutating func merge(_ other: Self) -> Bool {
     guard !other.context.isEmpty else { return false }
-    let hasChanged = store.merge(other.store, known: context, knownThere: other.context)
+    let hasChanged = store.merge(other.store, known: context, otherKnown: other.context)
     return context.merge(other.context) || hasChanged
   }
 
-  /// Removes all that this replica knows. Concurrent changes stay.
+  /// Removes all entries that this replica has observed. Concurrent changes are preserved.
   ///
   /// - Returns: the delta.
   @discardableResult
@@ -45,17 +47,17 @@ extension CausalCRDT {
     context.encode(into: &writer)
   }
 
-  /// Has the entries that the other replica does not know, and the dots of all that were removed.
+  /// Returns a delta with the entries that the other replica has not observed and the dots of all removed entries.
   @inlinable public func difference(fromDigest reader: inout WireReader) throws(WireError) -> Self {
     let isEqual = try hasHash(in: &reader)
-    let knownThere = try CausalContext.decode(from: &reader)
+    let otherKnown = try CausalContext.decode(from: &reader)
     guard !isEqual else { return Self() }
-    let missing = store.entries(missingFrom: knownThere)
+    let missing = store.entries(missingFrom: otherKnown)
     return Self(missing, context.subtracting(store.dots).merged(with: missing.dots))
   }
 
-  /// The part of this value that would change `known` in a merge: the dots and entries that it lacks, and the dots of its entries that
-  /// were removed here.
+  /// Returns the part of this value that would change `known` in a merge: the dots and entries that `known` lacks,
+  /// and the dots of its entries that this value removed.
   @inlinable package func subtracting(_ known: Self) -> Self {
     var dots = context.subtracting(known.context)
     let removed = context.subtracting(store.dots).subtracting(dots)
@@ -74,7 +76,7 @@ extension CausalCRDT {
     let position = reader.position
     let value = Self(try Store.decode(from: &reader), try CausalContext.decode(from: &reader))
     guard value.store.entries(missingFrom: value.context).isEmpty else {
-      throw WireError(position: position, expected: "entries with dots that are known")
+      throw WireError(position: position, expected: "entries whose dots are in the causal context")
     }
     return value
   }

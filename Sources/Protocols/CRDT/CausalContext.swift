@@ -1,5 +1,5 @@
-/// A set of dots, such as the changes that a replica knows. It is a dotted version vector: one range for each replica, and
-/// further ones after gaps (Almeida et al., section 7.2).
+/// A set of dots, such as the changes that a replica has observed. Stored as a dotted version vector: one range per
+/// replica, plus additional ranges after gaps (Almeida et al., section 7.2).
 public struct CausalContext: Sendable {
   /// Consecutive dots of one replica.
   @usableFromInline struct Span: Hashable, Sendable {
@@ -10,12 +10,12 @@ public struct CausalContext: Sendable {
     func ends(before dot: Dot) -> Bool { (replica, last) < (dot.replica, dot.number) }
   }
 
-  /// In ascending order, with a gap between any two.
+  /// The sorted spans, which are neither overlapping nor adjacent.
   @usableFromInline private(set) var spans: ContiguousArray<Span> = []
 
   public init() {}
 
-  /// - Parameter spans: in any order; they may overlap.
+  /// Creates a context from spans, which may be unsorted and may overlap.
   @usableFromInline init(_ spans: some Sequence<Span>) {
     for span in spans.sorted(by: { $0.begins(before: $1) }) { append(span) }
   }
@@ -28,8 +28,8 @@ public struct CausalContext: Sendable {
   }
 
   public func contains(_ dot: Dot) -> Bool {
-    let place = place(of: dot)
-    return place < spans.count && spans[place].replica == dot.replica && spans[place].first <= dot.number
+    let index = index(of: dot)
+    return index < spans.count && spans[index].replica == dot.replica && spans[index].first <= dot.number
   }
 
   public mutating func insert(_ dot: Dot) {
@@ -38,20 +38,20 @@ public struct CausalContext: Sendable {
 
   /// Adds the next `count` dots of a replica, and returns the first of them.
   public mutating func next(_ replica: ReplicaID, count: Int = 1) -> Dot {
-    precondition(count > 0, "a number of dots")
-    let place = spans.indices.partitioningIndex { spans[$0].replica > replica } - 1
-    guard place >= 0, spans[place].replica == replica else {
-      spans.insert(Span(replica: replica, first: 1, last: UInt64(count)), at: place + 1)
+    precondition(count > 0, "the dot count must be positive")
+    let index = spans.indices.partitioningIndex { spans[$0].replica > replica } - 1
+    guard index >= 0, spans[index].replica == replica else {
+      spans.insert(Span(replica: replica, first: 1, last: UInt64(count)), at: index + 1)
       return Dot(replica, 1)
     }
-    defer { spans[place].last += UInt64(count) }
-    return Dot(replica, spans[place].last + 1)
+    defer { spans[index].last += UInt64(count) }
+    return Dot(replica, spans[index].last + 1)
   }
 
-  /// The index of the span that has the dot, or else of the next one.
-  private func place(of dot: Dot) -> Int { spans.indices.partitioningIndex { !spans[$0].ends(before: dot) } }
+  /// Returns the index of the span that contains `dot`, or of the next span if none does.
+  private func index(of dot: Dot) -> Int { spans.indices.partitioningIndex { !spans[$0].ends(before: dot) } }
 
-  /// - Precondition: no span begins after this one.
+  /// Appends a span, coalescing it with the last span if possible. No existing span may start after `span`.
   private mutating func append(_ span: Span) {
     guard let last = spans.last, last.replica == span.replica, last.last + 1 >= span.first else {
       return spans.append(span)
@@ -59,14 +59,15 @@ public struct CausalContext: Sendable {
     spans[spans.count - 1].last = max(last.last, span.last)
   }
 
-  /// - Returns: whether a dot was new.
+  /// Inserts a span. Returns whether it contained a new dot.
   @discardableResult
   mutating func insert(_ span: Span) -> Bool {
-    let start = place(of: Dot(span.replica, span.first - 1))
+    let start = index(of: Dot(span.replica, span.first - 1))
     var end = start
     var joined = span
     while end < spans.count, spans[end].replica == span.replica, spans[end].first <= span.last + 1 {
-      (joined.first, joined.last) = (min(joined.first, spans[end].first), max(joined.last, spans[end].last))
+      joined.first = min(joined.first, spans[end].first)
+      joined.last = max(joined.last, spans[end].last)
       end += 1
     }
     guard end != start + 1 || spans[start] != joined else { return false }
@@ -77,7 +78,7 @@ public struct CausalContext: Sendable {
   /// Calls `body` with each part of the span that this context lacks, in ascending order.
   func gaps(in span: Span, _ body: (Span) -> Void) {
     var rest = span
-    for own in spans[place(of: Dot(span.replica, span.first))...] {
+    for own in spans[index(of: Dot(span.replica, span.first))...] {
       guard own.replica == span.replica, own.first <= span.last else { break }
       if own.first > rest.first { body(Span(replica: span.replica, first: rest.first, last: own.first - 1)) }
       rest.first = own.last + 1
@@ -97,15 +98,15 @@ extension CausalContext: CRDT {
   public mutating func merge(_ other: CausalContext) -> Bool {
     guard other.spans.count > 8 else { return other.spans.reduce(false) { insert($1) || $0 } }
     var union = CausalContext()
-    var place = 0
+    var index = 0
     for span in spans {
-      while place < other.spans.count, other.spans[place].begins(before: span) {
-        union.append(other.spans[place])
-        place += 1
+      while index < other.spans.count, other.spans[index].begins(before: span) {
+        union.append(other.spans[index])
+        index += 1
       }
       union.append(span)
     }
-    for span in other.spans[place...] { union.append(span) }
+    for span in other.spans[index...] { union.append(span) }
     guard union != self else { return false }
     self = union
     return true
@@ -130,7 +131,7 @@ extension CausalContext: CRDT {
       let first = try reader.varint(in: 1...Dot.highest, "a number from 1 to 2⁶⁰")
       let last = first + (try reader.varint(in: 0...(Dot.highest - first), "a number from 1 to 2⁶⁰"))
       guard context.spans.last?.ends(before: Dot(replica, first - 1)) ?? true else {
-        throw WireError(position: position, expected: "changes beyond a gap")
+        throw WireError(position: position, expected: "sorted, nonadjacent dot ranges")
       }
       context.spans.append(Span(replica: replica, first: first, last: last))
     }

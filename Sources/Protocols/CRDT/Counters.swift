@@ -10,6 +10,8 @@ public struct GCounter: Sendable {
   /// The sum of all counts. Saturates at the highest `UInt64`.
   public var value: UInt64 { counts.entries.reduce(0) { $0.addingSaturated($1.value) } }
 
+  /// Increments the counter by `amount`.
+  ///
   /// - Returns: the delta; the bottom value if `amount` is 0.
   @discardableResult
   public mutating func add(_ amount: UInt64, by replica: ReplicaID) -> GCounter {
@@ -51,14 +53,15 @@ extension GCounter: CRDT {
   public func fold(into digest: inout Digest) { counts.fold(into: &digest) }
 }
 
-/// A counter that can go up and down, made of two that only grow (Shapiro et al., specification 7).
+/// A counter that supports increments and decrements, built from two grow-only counters (Shapiro et al.,
+/// specification 7).
 public struct PNCounter: Sendable {
   private var up = GCounter()
   private var down = GCounter()
 
   public init() {}
 
-  /// The ups minus the downs. Saturates at the lowest and at the highest `Int64`.
+  /// The sum of increments minus the sum of decrements. Saturates at `Int64.min` and `Int64.max`.
   public var value: Int64 {
     let rises = up.value
     let falls = down.value
@@ -66,6 +69,8 @@ public struct PNCounter: Sendable {
       ? Int64(clamping: rises - falls) : falls - rises > UInt64(Int64.max) ? .min : -Int64(falls - rises)
   }
 
+  /// Adds `amount`, which may be negative, to the counter.
+  ///
   /// - Returns: the delta.
   @discardableResult
   public mutating func add(_ amount: Int64, by replica: ReplicaID) -> PNCounter {
@@ -81,7 +86,8 @@ public struct PNCounter: Sendable {
   /// The part of this value that would change `known` in a merge.
   package func subtracting(_ known: PNCounter) -> PNCounter {
     var delta = PNCounter()
-    (delta.up, delta.down) = (up.subtracting(known.up), down.subtracting(known.down))
+    delta.up = up.subtracting(known.up)
+    delta.down = down.subtracting(known.down)
     return delta
   }
 }

@@ -1,19 +1,19 @@
 import FaultlinePrimitives
 
 /// Decides what a replica sends to each peer: the deltas since the last one that the peer has acknowledged, or the
-/// whole state if some of these deltas are no longer kept (Almeida et al., section 5.1, algorithm 2).
+/// full state if some of these deltas are no longer kept (Almeida et al., section 5.1, algorithm 2).
 ///
 /// A peer never receives a delta without all earlier ones, so its knowledge has no gaps. Deltas that came from a peer
 /// are not sent back to it while it stays in the same incarnation.
 @usableFromInline package struct DeltaSync<State: CRDT>: Hashable, Sendable {
-  /// A message for one peer.
+  /// A batch of merged deltas, or the full state, for one peer.
   @usableFromInline package struct Parcel: Hashable, Sendable {
     /// The sender's incarnation. Delta numbers of other incarnations are unrelated.
     @usableFromInline package let incarnation: UInt32
     /// The number of the sender's last delta that the parcel covers.
     @usableFromInline package let number: UInt64
-    /// The receiver's incarnation that has acknowledged all earlier deltas; any other one might lack some of them. nil
-    /// if the parcel contains the whole state of the sender.
+    /// The incarnation of the receiver that acknowledged all earlier deltas. Other incarnations might lack some of
+    /// them. nil if the parcel contains the sender's full state.
     @usableFromInline package let receiver: UInt32?
     @usableFromInline package let state: State
 
@@ -58,11 +58,13 @@ import FaultlinePrimitives
   @usableFromInline var count: UInt64 = 0
   @usableFromInline var peers = AscendingMap<NodeID, Peer>()
 
+  /// Creates an empty delta buffer.
+  ///
   /// - Parameter capacity: the number of deltas to keep.
   /// - Precondition: `capacity >= 0`.
   @inlinable
   package init(incarnation: UInt32, capacity: Int) {
-    precondition(capacity >= 0, "a number of deltas")
+    precondition(capacity >= 0, "the delta capacity must not be negative")
     self.incarnation = incarnation
     self.capacity = capacity
   }
@@ -79,21 +81,21 @@ import FaultlinePrimitives
 
   /// Returns the next parcel for a peer.
   ///
-  /// - Parameter state: the whole state of this replica.
+  /// - Parameter state: the full state of this replica.
   @inlinable
   package func parcel(for peer: NodeID, of state: State) -> Parcel {
     guard let known = peers[peer], let acknowledged = known.acknowledged,
       acknowledged + UInt64(entries.count) >= count
     else { return Parcel(incarnation: incarnation, number: count, receiver: nil, state: state) }
     let receiver = ReplicaID(peer, incarnation: known.incarnation)
-    let places = entries.indices.suffix(Int(count - acknowledged)).filter { entries[$0].from != receiver }
-    var deltas = places.map { entries[$0].delta }
+    let unsentIndices = entries.indices.suffix(Int(count - acknowledged)).filter { entries[$0].from != receiver }
+    var deltas = unsentIndices.map { entries[$0].delta }
     // Merges the deltas pairwise, neighbors first. Each change is then copied O(log n) times for n deltas, instead of
     // O(n) times.
     var distance = 1
     while distance < deltas.count {
-      for place in stride(from: 0, to: deltas.count - distance, by: 2 * distance) {
-        deltas[place].merge(deltas[place + distance])
+      for index in stride(from: 0, to: deltas.count - distance, by: 2 * distance) {
+        deltas[index].merge(deltas[index + distance])
       }
       distance *= 2
     }
@@ -101,7 +103,8 @@ import FaultlinePrimitives
       incarnation: incarnation, number: count, receiver: known.incarnation, state: deltas.first ?? State())
   }
 
-  /// Returns a parcel with all that a peer has lacked at some time in its incarnation `receiver`.
+  /// Returns a catch-up parcel for a peer's incarnation `receiver`. `difference` must contain everything that the
+  /// peer lacked at some point in that incarnation.
   @inlinable
   package func parcel(completing receiver: UInt32, with difference: State) -> Parcel {
     Parcel(incarnation: incarnation, number: count, receiver: receiver, state: difference)
@@ -139,8 +142,8 @@ import FaultlinePrimitives
   }
 }
 
-/// The wire form of parcels. The kind of the message, which is encoded separately, says whether a parcel contains the
-/// whole state.
+/// The wire format of parcels. The kind of the message, which is encoded separately, says whether a parcel contains the
+/// full state.
 extension DeltaSync.Parcel {
   @inlinable
   package var wireSize: Int { 12 + (receiver == nil ? 0 : 4) + state.wireSize }
@@ -153,13 +156,15 @@ extension DeltaSync.Parcel {
     state.encode(into: &writer)
   }
 
-  /// - Parameter isWhole: whether the parcel contains the whole state of the sender, and so does not depend on earlier
-  ///   ones.
+  /// Decodes a parcel.
+  ///
+  /// - Parameter isFullState: whether the parcel contains the sender's full state and therefore does not depend on
+  ///   earlier parcels.
   @inlinable
-  package static func decode(isWhole: Bool, from reader: inout WireReader) throws(WireError) -> Self {
+  package static func decode(isFullState: Bool, from reader: inout WireReader) throws(WireError) -> Self {
     let incarnation = try reader.word32()
     let number = try reader.word64()
-    let receiver: UInt32? = isWhole ? nil : try reader.word32()
+    let receiver: UInt32? = isFullState ? nil : try reader.word32()
     return Self(
       incarnation: incarnation, number: number, receiver: receiver, state: try State.decode(from: &reader))
   }

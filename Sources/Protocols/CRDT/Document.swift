@@ -10,7 +10,7 @@ public protocol Document: CRDT {
   static var fields: [DocumentField<Self>] { get }
 }
 
-// A copy of a struct would retain each closure.
+// A class, because copying a struct would retain every closure.
 /// A field of a `Document`.
 public final class DocumentField<Root>: Sendable {
   @usableFromInline let merge: @Sendable (inout Root, Root) -> Bool
@@ -23,7 +23,9 @@ public final class DocumentField<Root>: Sendable {
   @usableFromInline let value: @Sendable (Root) -> any CRDT
   @usableFromInline let name: String
 
-  /// - Parameter name: begins the path of the field's conflicts.
+  /// Creates a field for the property at `path`.
+  ///
+  /// - Parameter name: the first path component of the field's conflicts.
   @inlinable public init<Value: CRDT>(_ name: String, _ path: any WritableKeyPath<Root, Value> & Sendable) {
     self.name = name
     value = { $0[keyPath: path] }

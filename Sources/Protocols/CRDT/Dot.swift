@@ -1,12 +1,14 @@
 import FaultlinePrimitives
 
-/// The author of changes: a node in one of its incarnations. A node that has restarted is a new replica. Otherwise it
-/// could reuse the names of changes that it has lost.
+/// Identifies a replica: one incarnation of a node. A restarted node is a new replica, because it could otherwise
+/// reuse the dots of changes that it lost.
 public struct ReplicaID: Hashable, Comparable, Sendable {
   /// The node in the upper 32 bits, the incarnation in the lower 32.
   public let rawValue: UInt64
 
-  /// - Parameter incarnation: has to be higher each time that the node starts.
+  /// Creates a replica ID.
+  ///
+  /// - Parameter incarnation: must increase each time the node starts.
   public init(_ node: NodeID, incarnation: UInt32 = 0) {
     rawValue = UInt64(node.rawValue) << 32 | UInt64(incarnation)
   }
@@ -30,10 +32,10 @@ extension ReplicaID: WireValue {
   public func fold(into digest: inout Digest) { digest.fold(rawValue) }
 }
 
-/// The name of one change: the replica that made it, and its number among the changes of that replica, from 1 to
+/// The unique identifier of a change: the replica that made it, and a per-replica sequence number from 1 to
 /// `highest`.
 public struct Dot: Hashable, Comparable, Sendable {
-  /// The highest number that is accepted from a message. It leaves room to continue counting after a damaged message.
+  /// The highest number that is accepted from a message. It leaves room to continue counting after a corrupted message.
   static let highest: UInt64 = 1 << 60
 
   public let replica: ReplicaID

@@ -1,4 +1,5 @@
-/// The data of a `CausalCRDT`, in which each entry is named by the dot of the change that made it (Almeida et al., section 7.3).
+/// The data of a `CausalCRDT`. Each entry is identified by the dot of the change that created it (Almeida et al.,
+/// section 7.3).
 /// Only the types of this module conform.
 public protocol DotStore: WireValue, Hashable {
   init()
@@ -7,13 +8,14 @@ public protocol DotStore: WireValue, Hashable {
   var dots: CausalContext { get }
   /// The entries whose dots the context lacks.
   func entries(missingFrom context: CausalContext) -> Self
-  /// Keeps an entry if both stores have it, or if one has it and the other has never known it.
+  /// Merges two stores. Keeps an entry if both stores contain it, or if one contains it and the other never
+  /// observed it.
   ///
-  /// - Returns: whether this store has changed.
-  mutating func merge(_ other: Self, known: CausalContext, knownThere: CausalContext) -> Bool
+  /// - Returns: whether this store changed.
+  mutating func merge(_ other: Self, known: CausalContext, otherKnown: CausalContext) -> Bool
 }
 
-/// One value for each dot.
+/// A dot store that maps each dot to a value.
 public struct DotValues<Value: WireValue & Hashable>: DotStore {
   @usableFromInline var values = AscendingMap<Dot, Value>()
 
@@ -36,18 +38,18 @@ public struct DotValues<Value: WireValue & Hashable>: DotStore {
     return missing
   }
 
-  @inlinable public mutating func merge(_ other: DotValues, known: CausalContext, knownThere: CausalContext) -> Bool
+  @inlinable public mutating func merge(_ other: DotValues, known: CausalContext, otherKnown: CausalContext) -> Bool
   {
     // Most entries are the same on both sides, or on one side only. They need no new array.
     if self == other { return false }
     guard isEmpty || other.isEmpty else {
       return values.join(other.values) { dot, mine, theirs in
         guard let mine else { return known.contains(dot) ? nil : theirs }
-        return theirs == nil && knownThere.contains(dot) ? nil : mine
+        return theirs == nil && otherKnown.contains(dot) ? nil : mine
       }
     }
     let count = values.count
-    self = isEmpty ? other.entries(missingFrom: known) : entries(missingFrom: knownThere)
+    self = isEmpty ? other.entries(missingFrom: known) : entries(missingFrom: otherKnown)
     return values.count != count
   }
 
@@ -61,7 +63,7 @@ public struct DotValues<Value: WireValue & Hashable>: DotStore {
   }
 }
 
-/// One store for each key. A key whose store is empty is not kept.
+/// A dot store that maps keys to nested dot stores. Keys with an empty store are dropped.
 public struct DotMap<Key: WireValue & Comparable & Hashable, Store: DotStore>: DotStore {
   @usableFromInline var stores = AscendingMap<Key, Store>()
 
@@ -75,15 +77,16 @@ public struct DotMap<Key: WireValue & Comparable & Hashable, Store: DotStore>: D
   @inlinable public var isEmpty: Bool { stores.isEmpty }
   @inlinable public var dots: CausalContext { CausalContext(stores.entries.flatMap { $0.value.dots.spans }) }
 
-  /// Replaces each store, and leaves out those that become empty.
+  /// Transforms each nested store and drops the stores that become empty.
   @inlinable func map(_ transform: (Store) -> Store) -> DotMap {
     var mapped = DotMap()
     for entry in stores.entries { mapped[entry.key] = transform(entry.value) }
     return mapped
   }
 
-  /// The removed keys whose entries are all stable. Entries that have lost to a removal must go with it, or they would take effect.
-  /// They must be stable too, because a replica that does not know them could still erase the removal alone.
+  /// Returns the removed keys whose entries are all causally stable. Entries that lost to a removal must be
+  /// collected together with its tombstone, or they would be resurrected. They must also be stable, because a
+  /// replica that has not observed them could still erase only the tombstone.
   @inlinable func garbage(stable: CausalContext, isRemoved: (Store) -> Bool) -> DotMap {
     map { isRemoved($0) && $0.entries(missingFrom: stable).isEmpty ? $0 : Store() }
   }
@@ -92,10 +95,10 @@ public struct DotMap<Key: WireValue & Comparable & Hashable, Store: DotStore>: D
     map { $0.entries(missingFrom: context) }
   }
 
-  @inlinable public mutating func merge(_ other: DotMap, known: CausalContext, knownThere: CausalContext) -> Bool {
+  @inlinable public mutating func merge(_ other: DotMap, known: CausalContext, otherKnown: CausalContext) -> Bool {
     stores.join(other.stores) { _, mine, theirs in
       var store = mine ?? Store()
-      _ = store.merge(theirs ?? Store(), known: known, knownThere: knownThere)
+      _ = store.merge(theirs ?? Store(), known: known, otherKnown: otherKnown)
       return store.isEmpty ? nil : store
     }
   }
@@ -108,7 +111,7 @@ public struct DotMap<Key: WireValue & Comparable & Hashable, Store: DotStore>: D
     var position = reader.position
     map.stores = try AscendingMap.decode(from: &reader)
     guard !map.stores.entries.contains(where: { $0.value.isEmpty }) else {
-      throw WireError(position: position, expected: "keys that have an entry")
+      throw WireError(position: position, expected: "at least one entry per key")
     }
     return map
   }

@@ -10,15 +10,20 @@ public struct LWWRegister<Value: WireValue & Hashable>: Sendable {
     public let value: Value
     public let at: HybridTimestamp
 
-    @inlinable init(value: Value, at: HybridTimestamp) { (self.value, self.at) = (value, at) }
+    @inlinable init(value: Value, at: HybridTimestamp) {
+      self.value = value
+      self.at = at
+    }
   }
 
   @inlinable public init() {}
 
   @inlinable public var value: Value? { written?.value }
 
-  /// - Parameter timestamp: from the replica's clock, which must have received the timestamps of the values that were
-  ///   read here.
+  /// Writes a value.
+  ///
+  /// - Parameter timestamp: a timestamp from the replica's clock. The clock must have received the timestamps of
+  ///   all values that the replica read.
   /// - Returns: the delta; the bottom value if the register has a later value.
   @discardableResult
   @inlinable public mutating func write(_ value: Value, at timestamp: HybridTimestamp) -> LWWRegister {

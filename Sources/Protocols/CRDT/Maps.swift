@@ -1,5 +1,6 @@
-/// A map whose values are CRDTs themselves, such as sets, texts or other maps (Almeida et al., section 7.4). Concurrent changes of one
-/// value are merged. Removing a key removes what the replica knows of its value, so that a concurrent change stays.
+/// An observed-remove map whose values are CRDTs, such as sets, `Text` or other maps (Almeida et al., section 7.4).
+/// Concurrent changes to a value are merged. Removing a key removes only the changes that the replica has observed,
+/// so concurrent changes survive.
 ///
 ///     var comments = ORMap<String, Text>()
 ///     comments.update("first") { $0.insert("Hello", at: 0, by: replica) }
@@ -9,27 +10,34 @@ public struct ORMap<Key: WireValue & Comparable & Hashable, Value: CausalCRDT>: 
 
   @inlinable public init() {}
 
-  /// In ascending order, the keys whose values hold anything. A value that holds only tombstones counts until they are collected.
+  /// The keys with a nonempty value, in ascending order. A value that contains only tombstones counts until they
+  /// are collected.
   @inlinable public var keys: [Key] { store.stores.entries.map { $0.key } }
 
-  /// The value of a key; an empty one if there is none. To change it, use `update`.
+  /// The value for `key`, or an empty value if the key is absent. Use `update` to modify it.
   @inlinable public subscript(key: Key) -> Value { Value(store[key], context) }
 
-  /// - Parameter change: calls any number of methods of the value. It must not assign another value.
+  /// Modifies the value for `key` in place.
+  ///
+  /// - Parameter change: a closure that mutates the value through its methods. It must not assign a different
+  ///   value.
   /// - Returns: the delta.
   @discardableResult
   @inlinable public mutating func update(_ key: Key, _ change: (inout Value) throws -> Void) rethrows -> ORMap {
     var value = self[key]
     try change(&value)
     precondition(
-      context.subtracting(value.context).isEmpty, "the value was replaced, which would reuse the names of changes")
+      context.subtracting(value.context).isEmpty, "the value must not be replaced, because dots would be reused")
     var delta = ORMap(
       DotMap(), store[key].dots.subtracting(value.store.dots).merged(with: value.context.subtracting(context)))
     delta.store[key] = value.store.entries(missingFrom: context)
-    (store[key], context) = (value.store, value.context)
+    store[key] = value.store
+    context = value.context
     return delta
   }
 
+  /// Removes a key and the observed changes to its value.
+  ///
   /// - Returns: the delta; the bottom value if the key is not in the map.
   @discardableResult
   @inlinable public mutating func remove(_ key: Key) -> ORMap { erase(key) }
@@ -47,7 +55,7 @@ public struct ORMap<Key: WireValue & Comparable & Hashable, Value: CausalCRDT>: 
   }
 }
 
-/// A map that keeps the last value written for each key. A removal is a write too, and leaves a tombstone until `collect` forgets it.
+/// A last-writer-wins map. A removal counts as a write and leaves a tombstone until `collect` discards it.
 public struct LWWMap<Key: WireValue & Comparable & Hashable, Value: WireValue & Hashable>: CausalCRDT {
   public typealias Write = LWWRegister<Value?>.Written
 
@@ -62,7 +70,7 @@ public struct LWWMap<Key: WireValue & Comparable & Hashable, Value: WireValue & 
   /// The timestamp of the last write or removal of the key; nil if there was none, or if it is collected.
   @inlinable public func timestamp(of key: Key) -> HybridTimestamp? { Self.last(store[key])?.at }
 
-  /// The latest of these timestamps.
+  /// The timestamp of the latest write or removal across all keys.
   @inlinable public var latest: HybridTimestamp? {
     store.stores.entries.lazy.compactMap { Self.last($0.value)?.at }.max()
   }
@@ -72,9 +80,12 @@ public struct LWWMap<Key: WireValue & Comparable & Hashable, Value: WireValue & 
     store.stores.entries.filter { Self.last($0.value)?.value != nil }.map { $0.key }
   }
 
+  /// Sets or removes the value for `key`.
+  ///
   /// - Parameters:
-  ///   - value: nil removes the key.
-  ///   - timestamp: from this replica's clock, which must have received the timestamps of all writes that the replica knows.
+  ///   - value: the new value, or nil to remove the key.
+  ///   - timestamp: a timestamp from this replica's clock. The clock must have received the timestamps of all
+  ///     observed writes.
   /// - Returns: the delta.
   @discardableResult
   @inlinable public mutating func write(_ value: Value?, under key: Key, at timestamp: HybridTimestamp) -> LWWMap {

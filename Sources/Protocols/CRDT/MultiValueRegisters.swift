@@ -1,11 +1,12 @@
 /// One of several values that were written concurrently.
 public struct Sibling<Value: Hashable & Sendable>: Hashable, Sendable {
   public let value: Value
-  /// The write, with the replica that made it.
+  /// Identifies the write and the replica that made it.
   public let dot: Dot
 }
 
-/// A register that keeps all concurrent writes. The types that conform differ in what a reader gets.
+/// A register that keeps all concurrent writes. Conforming types differ in how they present those writes to
+/// readers.
 public protocol SiblingRegister: CausalCRDT where Store == DotValues<Value> {
   associatedtype Value: WireValue & Hashable
 }
@@ -14,13 +15,13 @@ extension SiblingRegister {
   /// The writes that no other write has replaced, in ascending order of their dots.
   public var siblings: [Sibling<Value>] { store.values.entries.map { Sibling(value: $0.value, dot: $0.key) } }
 
-  /// The different values of the siblings, in the same order.
+  /// The distinct values of `siblings`, in the same order.
   @inlinable public var values: [Value] {
     var seen: Set<Value> = []
     return store.values.entries.map(\.value).filter { seen.insert($0).inserted }
   }
 
-  /// Replaces all writes that this replica knows.
+  /// Writes a value that supersedes all writes that this replica has observed.
   ///
   /// - Returns: the delta.
   @discardableResult
@@ -28,8 +29,9 @@ extension SiblingRegister {
     write(value, by: replica, replacing: store.dots)
   }
 
-  /// Writes for a client that is no replica itself. Writes that the client has not seen stay as siblings, even if the same replica
-  /// made them (Preguiça et al., "Dotted version vectors: logical clocks for optimistic replication", 2010).
+  /// Writes on behalf of a client that is not a replica. Writes that the client has not seen remain as siblings,
+  /// even if the same replica made them (Preguiça et al., "Dotted version vectors: logical clocks for optimistic
+  /// replication", 2010).
   ///
   /// - Parameter seen: the `store.dots` that the client has read with the value, from any replica.
   /// - Returns: the delta.
@@ -39,7 +41,8 @@ extension SiblingRegister {
     merge(delta)
     let dot = context.next(replica)
     delta.context.insert(dot)
-    (delta.store, store.values[dot]) = (DotValues(dot, value), value)
+    delta.store = DotValues(dot, value)
+    store.values[dot] = value
     return delta
   }
 }
@@ -58,13 +61,14 @@ public struct MVRegister<Value: WireValue & Hashable>: SiblingRegister {
 public protocol MergeRule: SendableMetatype {
   associatedtype Value: WireValue & Hashable
 
-  /// Has to depend on its argument alone. It need not be commutative, because all replicas pass the values in the same order.
+  /// Combines concurrently written values. Must be a pure function, but need not be commutative, because all
+  /// replicas pass the values in the same order.
   ///
-  /// - Parameter values: at least two different ones.
+  /// - Parameter values: at least two distinct values.
   static func merge(_ values: [Value]) -> Value
 }
 
-/// A register whose concurrent writes are combined by a rule of your own.
+/// A register that combines concurrent writes with a custom `MergeRule`.
 public struct CustomRegister<Rule: MergeRule>: SiblingRegister {
   public typealias Value = Rule.Value
 
@@ -73,18 +77,19 @@ public struct CustomRegister<Rule: MergeRule>: SiblingRegister {
 
   public init() {}
 
-  /// nil if the register was never written.
+  /// The current value, with concurrent writes combined by the rule; nil if the register was never written.
   public var value: Rule.Value? { values.count > 1 ? Rule.merge(values) : values.first }
 }
 
-/// A register whose concurrent writes wait in `conflicts` until a person has chosen, and written the choice.
+/// A register with manual conflict resolution. Concurrent writes are listed in `conflicts` until a later write
+/// resolves them.
 public struct ReviewedRegister<Value: WireValue & Hashable>: SiblingRegister {
   public var store = DotValues<Value>()
   public var context = CausalContext()
 
   public init() {}
 
-  /// nil if the register was never written, or has a conflict.
+  /// The current value; nil if the register was never written or has a conflict.
   public var value: Value? { values.count == 1 ? values[0] : nil }
 
   public var conflicts: [Conflict] {

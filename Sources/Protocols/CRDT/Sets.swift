@@ -8,12 +8,15 @@ public struct GSet<Element: WireValue & Comparable & Hashable>: CRDT {
   @inlinable public var elements: [Element] { members.entries.map { $0.key } }
   @inlinable public func contains(_ element: Element) -> Bool { members[element] != nil }
 
+  /// Adds an element.
+  ///
   /// - Returns: the delta; the bottom value if the element is in the set already.
   @discardableResult
   @inlinable public mutating func add(_ element: Element) -> GSet {
     var delta = GSet()
     guard !contains(element) else { return delta }
-    (members[element], delta.members[element]) = (Nothing(), Nothing())
+    members[element] = Nothing()
+    delta.members[element] = Nothing()
     return delta
   }
 
@@ -41,10 +44,14 @@ public struct TwoPhaseSet<Element: WireValue & Comparable & Hashable>: CRDT {
   @inlinable public var elements: [Element] { isRemoved.entries.filter { !$0.value }.map { $0.key } }
   @inlinable public func contains(_ element: Element) -> Bool { isRemoved[element] == false }
 
-  /// - Returns: the delta; the bottom value if the element is in the set, or was.
+  /// Adds an element.
+  ///
+  /// - Returns: the delta; the bottom value if the element was ever added before.
   @discardableResult
   @inlinable public mutating func add(_ element: Element) -> TwoPhaseSet { advance(element, from: nil, to: false) }
 
+  /// Removes an element permanently.
+  ///
   /// - Returns: the delta; the bottom value if the element is not in the set.
   @discardableResult
   @inlinable public mutating func remove(_ element: Element) -> TwoPhaseSet {
@@ -54,7 +61,8 @@ public struct TwoPhaseSet<Element: WireValue & Comparable & Hashable>: CRDT {
   @inlinable mutating func advance(_ element: Element, from former: Bool?, to phase: Bool) -> TwoPhaseSet {
     var delta = TwoPhaseSet()
     guard isRemoved[element] == former else { return delta }
-    (isRemoved[element], delta.isRemoved[element]) = (phase, phase)
+    isRemoved[element] = phase
+    delta.isRemoved[element] = phase
     return delta
   }
 
@@ -84,19 +92,23 @@ public struct ORSet<Element: WireValue & Comparable & Hashable>: CausalCRDT {
   @inlinable public var count: Int { store.stores.count }
   @inlinable public func contains(_ element: Element) -> Bool { store.stores[element] != nil }
 
+  /// Adds an element.
+  ///
   /// - Returns: the delta.
   @discardableResult
   @inlinable public mutating func add(_ element: Element, by replica: ReplicaID) -> ORSet {
     replace(element, with: Nothing(), by: replica)
   }
 
+  /// Removes the observed additions of an element.
+  ///
   /// - Returns: the delta; the bottom value if the element is not in the set.
   @discardableResult
   @inlinable public mutating func remove(_ element: Element) -> ORSet { erase(element) }
 }
 
-/// A set in which a removal wins over a concurrent addition (Almeida et al., section 7.4). A removal leaves a tombstone until `collect`
-/// forgets it.
+/// A set in which a removal wins over a concurrent addition (Almeida et al., section 7.4). A removal leaves a
+/// tombstone until `collect` discards it.
 public struct RemoveWinsSet<Element: WireValue & Comparable & Hashable>: CausalCRDT {
   /// The latest operations on each element: true for an addition.
   public var store = DotMap<Element, DotValues<Bool>>()
@@ -108,13 +120,15 @@ public struct RemoveWinsSet<Element: WireValue & Comparable & Hashable>: CausalC
   @inlinable public var elements: [Element] { store.stores.entries.filter { $0.value.isPresent }.map { $0.key } }
   @inlinable public func contains(_ element: Element) -> Bool { store.stores[element]?.isPresent ?? false }
 
+  /// Adds an element.
+  ///
   /// - Returns: the delta.
   @discardableResult
   @inlinable public mutating func add(_ element: Element, by replica: ReplicaID) -> RemoveWinsSet {
     replace(element, with: true, by: replica)
   }
 
-  /// Removes the element even if this replica does not know it yet.
+  /// Removes an element, even if this replica has not observed it yet.
   ///
   /// - Returns: the delta.
   @discardableResult

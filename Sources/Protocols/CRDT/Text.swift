@@ -1,4 +1,4 @@
-/// A text that replicas edit concurrently. Indices count Unicode scalars, as `String.unicodeScalars` does.
+/// A string that replicas edit concurrently. Indices count Unicode scalars, as in `String.unicodeScalars`.
 ///
 /// Each character has a position that never changes and that sorts between those of its neighbors at the time of its insertion, as in
 /// Logoot (Weiss, Urso and Molli, 2009). A removed character therefore leaves no tombstone, and an edit can be merged however late it
@@ -16,14 +16,16 @@ public struct Text: CausalCRDT, CustomStringConvertible {
   /// The number of Unicode scalars.
   public var count: Int { store.count }
 
-  /// The text.
+  /// The current content as a string.
   public var description: String { store.text }
 
+  /// Inserts a string at `index`.
+  ///
   /// - Returns: the delta; the bottom value if `text` is empty.
   /// - Precondition: `index` is from 0 to `count`.
   @discardableResult
   public mutating func insert(_ text: String, at index: Int, by replica: ReplicaID) -> Text {
-    precondition(index >= 0 && index <= count, "an index within the text")
+    precondition(index >= 0 && index <= count, "text index out of bounds")
     let scalars = ContiguousArray(text.unicodeScalars)
     guard !scalars.isEmpty else { return Text() }
     let run = store.insert(scalars, at: index, from: context.next(replica, count: scalars.count))
@@ -33,11 +35,13 @@ public struct Text: CausalCRDT, CustomStringConvertible {
     return delta
   }
 
+  /// Removes the characters in `range`.
+  ///
   /// - Returns: the delta; the bottom value if `range` is empty.
   /// - Precondition: `range` is within `0..<count`.
   @discardableResult
   public mutating func remove(_ range: Range<Int>) -> Text {
-    precondition(range.lowerBound >= 0 && range.upperBound <= count, "a range within the text")
+    precondition(range.lowerBound >= 0 && range.upperBound <= count, "text range out of bounds")
     return Text(TextRuns(), store.remove(range))
   }
 }

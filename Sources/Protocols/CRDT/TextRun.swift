@@ -1,9 +1,11 @@
-/// One step of a character's position. Positions are compared step by step, and a position comes before those that extend it.
+/// One component of a character's position. Positions are compared lexicographically, so a prefix sorts before its
+/// extensions.
 struct TextStep: Hashable, Comparable, Sendable {
   let replica: ReplicaID
-  /// The number of a dot. It is negative for a character that was put before the replica's earlier ones at this depth.
+  /// The dot's sequence number, negated if the character was inserted before the replica's earlier characters at
+  /// this depth.
   let number: Int64
-  /// Stands for the place just before the character, where there is none.
+  /// Whether the step denotes the gap just before the character instead of the character itself.
   var isGap = false
 
   static func < (left: TextStep, right: TextStep) -> Bool {
@@ -13,7 +15,7 @@ struct TextStep: Hashable, Comparable, Sendable {
 
 /// Neighboring characters whose positions differ only in their last numbers, which are consecutive.
 struct TextRun: Hashable, Sendable {
-  /// All steps but the last.
+  /// The position prefix that all characters of the run share: every step except the last.
   let parent: ContiguousArray<TextStep>
   let replica: ReplicaID
   /// The number of the first character.
@@ -70,26 +72,28 @@ struct TextPosition: RandomAccessCollection {
   var endIndex: Int { parent.count + 1 }
   subscript(depth: Int) -> TextStep { depth < parent.count ? parent[depth] : own }
 
-  /// The number of steps with which both positions begin.
+  /// Returns the length of the common prefix of two positions.
   func sharedSteps(with other: TextPosition) -> Int {
-    let most = Swift.min(count, other.count)
-    return (0..<most).first { self[$0] != other[$0] } ?? most
+    let maxLength = Swift.min(count, other.count)
+    return (0..<maxLength).first { self[$0] != other[$0] } ?? maxLength
   }
 
-  /// Where a replica's new characters go, between two neighbors; nil stands for an end of the text.
+  /// Allocates a position for a replica's new characters between two neighbors. A nil neighbor denotes the start or
+  /// end of the text.
   ///
   /// A replica's new number is higher than all of its earlier ones. If a neighbor's position has a step of the same replica, the new
   /// characters can therefore be its siblings, and positions do not get longer while a user types and corrects (Weidner,
   /// "position-strings", 2023).
   ///
   /// - Returns: the parent, and whether the numbers have to be negative.
-  static func place(between left: TextPosition?, and right: TextPosition?, for replica: ReplicaID)
+  static func allocate(between left: TextPosition?, and right: TextPosition?, for replica: ReplicaID)
     -> (parent: ContiguousArray<TextStep>, isBefore: Bool)
   {
     let shared = right.flatMap { left?.sharedSteps(with: $0) } ?? 0
     for (neighbor, other, isBefore) in [(left, right, false), (right, left, true)] {
       guard let neighbor else { continue }
-      // After the left neighbor, a sibling of a lower replica's step will do too. A restarted replica thus adds no step.
+      // After the left neighbor, a sibling of a lower replica's step also works, so a restarted replica does not
+      // lengthen positions.
       func isSibling(_ step: TextStep) -> Bool { isBefore ? step.replica == replica : step.replica <= replica }
       // If that also holds for the other neighbor, a further sibling would not lie between the two.
       let isInside = other.map { shared < $0.count && isSibling($0[shared]) } ?? false

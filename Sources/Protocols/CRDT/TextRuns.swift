@@ -1,6 +1,6 @@
 /// The characters of a `Text`.
 public struct TextRuns: DotStore {
-  /// In ascending order of positions. No run is empty, and none continues the one before it.
+  /// The runs, sorted by position. No run is empty, and contiguous runs are always coalesced.
   private(set) var runs: ContiguousArray<TextRun> = []
   private(set) var count = 0
   /// The run of the last edit, and the index of its first character. The next edit is usually close to it.
@@ -20,7 +20,7 @@ public struct TextRuns: DotStore {
     return text
   }
 
-  /// - Precondition: the run comes after all others.
+  /// Appends a run, which must sort after all existing runs.
   mutating func append(_ run: TextRun) {
     count += run.count
     guard runs.last?.isContinued(by: run) == true else { return runs.append(run) }
@@ -44,7 +44,7 @@ public struct TextRuns: DotStore {
     return runs[cursor.run].position(offset)
   }
 
-  /// Splits the cursor's run before `offset`, if that is within it.
+  /// Splits the run at the cursor before `offset`. Does nothing if `offset` is past the run's last character.
   private mutating func split(before offset: Int) {
     let length = runs[cursor.run].count
     guard offset < length else { return }
@@ -52,10 +52,12 @@ public struct TextRuns: DotStore {
     runs[cursor.run].scalars.removeLast(length - offset)
   }
 
-  /// - Parameter dot: the first of the dots that the characters get.
+  /// Inserts characters at `index` and returns their run.
+  ///
+  /// - Parameter dot: the first of the consecutive dots assigned to the characters.
   mutating func insert(_ scalars: ContiguousArray<Unicode.Scalar>, at index: Int, from dot: Dot) -> TextRun {
     let right = position(at: index)
-    let (parent, isBefore) = TextPosition.place(between: position(at: index - 1), and: right, for: dot.replica)
+    let (parent, isBefore) = TextPosition.allocate(between: position(at: index - 1), and: right, for: dot.replica)
     let first = isBefore ? -(Int64(dot.number) + Int64(scalars.count) - 1) : Int64(dot.number)
     let run = TextRun(parent: parent, replica: dot.replica, first: first, scalars: scalars)
     count += run.count
@@ -69,36 +71,37 @@ public struct TextRuns: DotStore {
     return run
   }
 
-  /// Returns the dots of the removed characters.
+  /// Removes the characters in `range` and returns their dots.
   mutating func remove(_ range: Range<Int>) -> CausalContext {
     var dots = CausalContext()
     var left = range.count
     while left > 0 {
       let offset = seek(range.lowerBound)
-      let place = cursor.run
+      let runIndex = cursor.run
       let length = min(left, runs[cursor.run].count - offset)
-      dots.insert(runs[place].span(of: offset..<offset + length))
-      (left, count) = (left - length, count - length)
+      dots.insert(runs[runIndex].span(of: offset..<offset + length))
+      left -= length
+      count -= length
       if offset > 0 {
         split(before: offset + length)
-        runs[place].scalars.removeLast(length)
-      } else if length < runs[place].count {
-        runs[place].scalars.removeFirst(length)
-        runs[place].first += Int64(length)
+        runs[runIndex].scalars.removeLast(length)
+      } else if length < runs[runIndex].count {
+        runs[runIndex].scalars.removeFirst(length)
+        runs[runIndex].first += Int64(length)
       } else {
-        runs.remove(at: place)
-        guard place > 0 else { continue }
-        cursor = (place - 1, cursor.start - runs[place - 1].count)
-        joinWithNext(place - 1)
+        runs.remove(at: runIndex)
+        guard runIndex > 0 else { continue }
+        cursor = (runIndex - 1, cursor.start - runs[runIndex - 1].count)
+        joinWithNext(runIndex - 1)
       }
     }
     return dots
   }
 
-  private mutating func joinWithNext(_ place: Int) {
-    guard place + 1 < runs.count, runs[place].isContinued(by: runs[place + 1]) else { return }
-    let next = runs.remove(at: place + 1)
-    runs[place].scalars += next.scalars
+  private mutating func joinWithNext(_ runIndex: Int) {
+    guard runIndex + 1 < runs.count, runs[runIndex].isContinued(by: runs[runIndex + 1]) else { return }
+    let next = runs.remove(at: runIndex + 1)
+    runs[runIndex].scalars += next.scalars
   }
 
   // MARK: Merging
@@ -109,9 +112,9 @@ public struct TextRuns: DotStore {
     return missing
   }
 
-  public mutating func merge(_ other: TextRuns, known: CausalContext, knownThere: CausalContext) -> Bool {
+  public mutating func merge(_ other: TextRuns, known: CausalContext, otherKnown: CausalContext) -> Bool {
     let before = count
-    let removed = knownThere.subtracting(other.dots)
+    let removed = otherKnown.subtracting(other.dots)
     if !removed.isEmpty { self = entries(missingFrom: removed) }
     let new = other.entries(missingFrom: known)
     guard !new.isEmpty else { return count != before }
@@ -137,18 +140,18 @@ public struct TextRuns: DotStore {
   }
 }
 
-/// The encoding has the replicas, then for each run the steps in which it differs from the one before, and then the whole text.
+/// The wire format: a replica table, the prefix-compressed position of each run, and then the full text.
 extension TextRuns {
-  /// The most steps of all positions together. Runs share steps in the encoding but not in memory, so that a few bytes could
-  /// otherwise take any amount of it.
+  /// The maximum total number of steps in all decoded positions. Runs share prefixes in the encoding but not in
+  /// memory, so a small message could otherwise exhaust memory.
   private static let stepLimit = 1 << 26
 
   public func encode(into writer: inout WireWriter) {
     var replicas: Set<ReplicaID> = []
     var added: [(shared: Int, steps: Slice<TextPosition>)] = []
-    for (place, run) in runs.enumerated() {
+    for (runIndex, run) in runs.enumerated() {
       let position = run.position(0)
-      let shared = place > 0 ? runs[place - 1].position(runs[place - 1].count - 1).sharedSteps(with: position) : 0
+      let shared = runIndex > 0 ? runs[runIndex - 1].position(runs[runIndex - 1].count - 1).sharedSteps(with: position) : 0
       added.append((shared, position[shared...]))
       for step in position[shared...] { replicas.insert(step.replica) }
     }
@@ -176,14 +179,14 @@ extension TextRuns {
     for _ in 0..<(try reader.count()) {
       let start = reader.position
       var path = ContiguousArray(
-        previous.prefix(Int(try reader.varint(in: 0...UInt64(previous.count), "steps of the position before"))))
+        previous.prefix(Int(try reader.varint(in: 0...UInt64(previous.count), "a valid prefix length"))))
       for _ in 0..<(try reader.count()) { path.append(try step(of: replicas, &reader)) }
       let length = try reader.count()
       steps += path.count
-      guard steps <= stepLimit else { throw WireError(position: start, expected: "at most 2²⁶ steps in all") }
+      guard steps <= stepLimit else { throw WireError(position: start, expected: "at most 2²⁶ steps in total") }
       guard previous.lexicographicallyPrecedes(path), let own = path.popLast(), !own.isGap, length > 0,
         own.number > 0 || own.number + Int64(length) <= 0
-      else { throw WireError(position: start, expected: "characters after those before") }
+      else { throw WireError(position: start, expected: "nonempty runs in ascending order") }
       shapes.append((TextPosition(parent: path, own: own), length))
       previous = path + [TextStep(replica: own.replica, number: own.number + Int64(length) - 1)]
     }
@@ -205,8 +208,8 @@ extension TextRuns {
 
   private static func step(of replicas: [ReplicaID], _ reader: inout WireReader) throws(WireError) -> TextStep {
     let start = reader.position
-    let index = Int(try reader.varint(in: 0...UInt64(Int32.max), "a listed replica"))
-    guard index < replicas.count else { throw WireError(position: start, expected: "a listed replica") }
+    let index = Int(try reader.varint(in: 0...UInt64(Int32.max), "a valid replica index"))
+    guard index < replicas.count else { throw WireError(position: start, expected: "a valid replica index") }
     let word = try reader.varint(in: 4...(Dot.highest << 2 | 3), "a number from 1 to 2⁶⁰")
     return TextStep(
       replica: replicas[index], number: Int64(word >> 2) * (word & 2 == 0 ? 1 : -1), isGap: word & 1 == 1)

@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 
-/// The number of known changes of each replica, counted from its first one without a gap ("Detection of mutual
-/// inconsistency in distributed systems", Parker et al., 1983).
+/// Maps each replica to the number of its changes observed without gaps ("Detection of mutual inconsistency in
+/// distributed systems", Parker et al., 1983).
 public struct VersionVector: Sendable {
   @usableFromInline var counts = AscendingMap<ReplicaID, UInt64>()
 
@@ -20,7 +20,7 @@ public struct VersionVector: Sendable {
     counts.entries.lazy.map { (replica: $0.key, count: $0.value) }
   }
 
-  /// Counts the next change of a replica, and returns its name.
+  /// Increments the replica's counter and returns the new dot.
   public mutating func next(_ replica: ReplicaID) -> Dot {
     let dot = Dot(replica, self[replica] + 1)
     self[replica] = dot.number
@@ -29,10 +29,10 @@ public struct VersionVector: Sendable {
 
   /// Whether this vector contains all changes that the other one contains.
   public func covers(_ other: VersionVector) -> Bool {
-    var place = 0
+    var index = 0
     for entry in other.counts.entries {
-      while place < counts.count, counts.entries[place].key < entry.key { place += 1 }
-      guard counts.holds(entry.key, at: place), entry.value <= counts.entries[place].value else { return false }
+      while index < counts.count, counts.entries[index].key < entry.key { index += 1 }
+      guard counts.holds(entry.key, at: index), entry.value <= counts.entries[index].value else { return false }
     }
     return true
   }

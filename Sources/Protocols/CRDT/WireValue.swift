@@ -2,20 +2,23 @@ import FaultlinePrimitives
 
 /// A value that can be encoded in messages and folded into digests. Equal values must have equal encodings.
 ///
-/// `Int`, `UInt64`, `Bool`, `String` and optionals of them conform. A type of your own needs only `encode` and `decode`.
+/// `Int`, `UInt64`, `Bool`, `String` and their optionals conform. A custom type only needs to implement `encode`
+/// and `decode`.
 public protocol WireValue: Sendable {
-  /// Exactly the number of bytes that `encode` writes.
+  /// The exact number of bytes that `encode` writes.
   var wireSize: Int { get }
   func encode(into writer: inout WireWriter)
+  /// Decodes a value that `encode` wrote.
+  ///
   /// - Throws: if the bytes are not a valid encoding.
   static func decode(from reader: inout WireReader) throws(WireError) -> Self
   func fold(into digest: inout Digest)
 }
 
 extension WireValue {
-  /// Reads what `bytes` has returned.
+  /// Decodes a value from its `bytes` representation.
   ///
-  /// - Throws: if the bytes are not a valid encoding, or if there are more of them.
+  /// - Throws: if the encoding is invalid or has trailing bytes.
   public init(bytes: [UInt8]) throws(WireError) {
     var reader = WireReader(bytes)
     self = try Self.decode(from: &reader)
@@ -65,7 +68,7 @@ extension String: WireValue {
   }
 }
 
-/// Encoded as one byte, 0 for nil and 1 for a value, followed by the value.
+/// An optional is encoded as a flag byte (0 for nil, otherwise 1), followed by the value if present.
 extension Optional: WireValue where Wrapped: WireValue {
   @inlinable public var wireSize: Int { 1 + (self?.wireSize ?? 0) }
 
@@ -95,7 +98,7 @@ public struct Nothing: WireValue, Hashable {
 }
 
 extension WireWriter {
-  /// Writes seven bits in each byte, the lowest first (LEB128).
+  /// Writes an unsigned LEB128 varint: seven bits per byte, least significant first.
   mutating func write(varint: some BinaryInteger) {
     var rest = UInt64(varint)
     while rest >= 0x80 {
@@ -120,8 +123,8 @@ extension WireReader {
     throw WireError(position: start, expected: expected)
   }
 
-  /// The number of items that follow, each of which takes at least one byte.
+  /// Reads an item count. Each item takes at least one byte, so the count must not exceed the remaining bytes.
   mutating func count() throws(WireError) -> Int {
-    Int(try varint(in: 0...UInt64(remaining), "a count within the message"))
+    Int(try varint(in: 0...UInt64(remaining), "a count that fits in the message"))
   }
 }

@@ -3,13 +3,13 @@ import FaultlineIdentity
 import SwiftASN1
 import X509
 
-/// A root or intermediate CA with its key. It keeps no record of what it issues.
+/// A root or intermediate CA and its private key. Issued certificates are not tracked.
 ///
 ///     let root = try CertificateAuthority(rootOf: domain, name: "root", validity: year)
 ///     let issuer = try root.intermediate(name: "issuer", validity: day)
 ///     let svid = try issuer.issue(id, for: SigningKey().publicKey, validity: hour)
 public struct CertificateAuthority: Sendable {
-  /// The URLs at which the status of certificates is published.
+  /// The URLs of the OCSP responders and CRLs that publish revocation status.
   public struct Publication: Hashable, Sendable {
     public var responders: [String], crls: [String], deltaCRLs: [String]
 
@@ -29,29 +29,30 @@ public struct CertificateAuthority: Sendable {
 
   public let trustDomain: TrustDomain
   public let key: SigningKey
-  /// In DER, from this CA's certificate to the root.
+  /// The DER-encoded chain from this CA's certificate to the root.
   public let chain: [[UInt8]]
-  /// Written into the certificates that are issued from now on.
+  /// The revocation URLs to embed in subsequently issued certificates.
   public var publication = Publication()
-  let own: ParsedCertificate
-  /// The authority key identifier for what it signs.
+  let parsed: ParsedCertificate
+  /// The authority key identifier extension for the certificates and CRLs that this CA signs.
   let keyIdentifier: Certificate.Extension
 
-  /// Restores a CA.
+  /// Restores a CA from its certificate chain and key.
   ///
-  /// - Throws: if the first certificate is not that of a CA with this key.
+  /// - Throws: if the first certificate is not a CA certificate for `key`.
   public init(_ trustDomain: TrustDomain, chain: [[UInt8]], key: SigningKey) throws {
-    (self.trustDomain, self.chain, self.key, own) = (
-      trustDomain, chain, key, try ParsedCertificate(chain.first ?? [])
-    )
-    guard own.isAuthority, own.key == key.publicKey else {
-      throw MalformedData("expected the certificate of a CA with this key")
+    self.trustDomain = trustDomain
+    self.chain = chain
+    self.key = key
+    parsed = try ParsedCertificate(chain.first ?? [])
+    guard parsed.isAuthority, parsed.key == key.publicKey else {
+      throw MalformedData("expected a CA certificate that matches the key")
     }
-    let identifier = try own.certificate.extensions.subjectKeyIdentifier ?? SubjectKeyIdentifier(hash: own.key)
+    let identifier = try parsed.certificate.extensions.subjectKeyIdentifier ?? SubjectKeyIdentifier(hash: parsed.key)
     keyIdentifier = try .init(AuthorityKeyIdentifier(keyIdentifier: identifier.keyIdentifier), critical: false)
   }
 
-  /// Creates a root with a new key.
+  /// Creates a self-signed root CA with a new key.
   public init(rootOf trustDomain: TrustDomain, name: String, validity: Validity) throws {
     let key = SigningKey()
     let name = try DistinguishedName { CommonName(name) }
@@ -61,15 +62,15 @@ public struct CertificateAuthority: Sendable {
       key: key)
   }
 
-  /// A bundle with this CA's root alone.
+  /// A trust bundle that contains only this CA's root.
   public var bundle: TrustBundle { TrustBundle(trustDomain, x509Authorities: chain.suffix(1)) }
 
   /// A random serial number.
   public static func newSerial() -> UInt64 { .random(in: 1 ... .max) }
 
-  /// Creates a CA below this one, with a new key.
+  /// Creates an intermediate CA with a new key, signed by this CA.
   ///
-  /// - Parameter pathLength: how many CAs may follow below the new one; nil for any number.
+  /// - Parameter pathLength: the maximum number of CAs below the new one, or nil for no limit.
   public func intermediate(name: String, serial: UInt64 = newSerial(), validity: Validity, pathLength: Int? = 0)
     throws -> CertificateAuthority
   {
@@ -80,16 +81,16 @@ public struct CertificateAuthority: Sendable {
     return try CertificateAuthority(trustDomain, chain: [certificate] + chain, key: key)
   }
 
-  /// Signs the name and key of the root that replaces this one. With that certificate in a chain, peers that know only this root
-  /// accept SVIDs of the new one (RFC 4210, 4.4).
+  /// Cross-signs the root that replaces this one. With the returned certificate in a chain, peers that trust only
+  /// this root accept SVIDs issued under the new one (RFC 4210, 4.4).
   public func crossSign(_ successor: CertificateAuthority, serial: UInt64 = newSerial(), validity: Validity) throws
     -> [UInt8]
   {
-    let extensions = try Self.authorityExtensions(trustDomain, successor.own.key, pathLength: nil)
-    return try certify(successor.own.key, successor.own.certificate.subject, serial, validity, extensions)
+    let extensions = try Self.authorityExtensions(trustDomain, successor.parsed.key, pathLength: nil)
+    return try certify(successor.parsed.key, successor.parsed.certificate.subject, serial, validity, extensions)
   }
 
-  /// - Throws: if the ID has no path or is in another trust domain, or a DNS name is invalid.
+  /// Issues an X.509-SVID. Throws if the ID has no path or is in another trust domain, or if a DNS name is invalid.
   public func issue(
     _ id: SPIFFEID, for key: Certificate.PublicKey, serial: UInt64 = newSerial(), validity: Validity,
     dnsNames: [String] = []
@@ -102,31 +103,31 @@ public struct CertificateAuthority: Sendable {
     return X509SVID(id: id, validity: validity, chain: [leaf] + chain.dropLast())
   }
 
-  /// Signs a CRL, and returns it in DER.
+  /// Creates a signed, DER-encoded CRL.
   ///
   /// - Parameters:
   ///   - revoked: the time of each revocation, by serial number.
-  ///   - number: has to grow from one CRL to the next, whether full or delta.
-  ///   - base: makes it a delta CRL, with the changes since the full CRL with this number.
-  ///   - point: restricts it to the certificates that have this URL as a distribution point.
+  ///   - number: the CRL number, which must increase with every full or delta CRL.
+  ///   - base: for a delta CRL, the number of the full CRL that it updates.
+  ///   - point: restricts the CRL to certificates with this distribution point URL.
   public func revocationList(
     _ revoked: [UInt64: UnixTime], number: UInt64, validity: Validity, base: UInt64? = nil, point: String? = nil
   ) throws -> [UInt8] {
     let entries = try revoked.sorted(by: <).map {
-      Encoded(of: [try Encoded($0), Encoded(time: $1, isShort: true)])
+      DERValue(of: [try DERValue($0), DERValue(time: $1, isShort: true)])
     }
     let extensions = try [
-      keyIdentifier, Encoded(number).asExtension(.crlNumber),
-      base.map { try Encoded($0).asExtension(.deltaCRLIndicator, critical: true) },
+      keyIdentifier, DERValue(number).asExtension(.crlNumber),
+      base.map { try DERValue($0).asExtension(.deltaCRLIndicator, critical: true) },
       point.map { Self.point($0).asExtension(.issuingDistributionPoint, critical: true) },
     ]
-    let content = try Encoded(of: [
-      Encoded(1), SigningKey.algorithm, Encoded(raw: own.encodedSubject),
-      Encoded(time: validity.notBefore, isShort: true),
-      Encoded(time: validity.notAfter, isShort: true), entries.isEmpty ? nil : Encoded(of: entries),
-      Encoded(of: extensions.map { try $0.map { try Encoded($0) } }).tagged(0),
+    let content = try DERValue(of: [
+      DERValue(1), SigningKey.algorithm, DERValue(raw: parsed.encodedSubject),
+      DERValue(time: validity.notBefore, isShort: true),
+      DERValue(time: validity.notAfter, isShort: true), entries.isEmpty ? nil : DERValue(of: entries),
+      DERValue(of: extensions.map { try $0.map { try DERValue($0) } }).tagged(0),
     ])
-    return Encoded(of: try key.sign(content)).bytes
+    return DERValue(of: try key.sign(content)).bytes
   }
 
   func certify(
@@ -142,13 +143,13 @@ public struct CertificateAuthority: Sendable {
     for (urls, oid) in [
       (publication.crls, ASN1ObjectIdentifier.distributionPoints), (publication.deltaCRLs, .freshestCRL),
     ] where !urls.isEmpty {
-      extensions.append(Encoded(of: urls.map(Self.point)).asExtension(oid))
+      extensions.append(DERValue(of: urls.map(Self.point)).asExtension(oid))
     }
-    return try key.certify(subjectKey, name, issuer: own.certificate.subject, serial, validity, extensions)
+    return try key.certify(subjectKey, name, issuer: parsed.certificate.subject, serial, validity, extensions)
   }
 
-  private static func point(_ url: String) -> Encoded {
-    Encoded(of: [Encoded(.context(6), content: url.utf8).tagged(0).tagged(0)])
+  private static func point(_ url: String) -> DERValue {
+    DERValue(of: [DERValue(.context(6), content: url.utf8).tagged(0).tagged(0)])
   }
 
   private static func authorityExtensions(_ domain: TrustDomain, _ key: Certificate.PublicKey, pathLength: Int?)
@@ -174,7 +175,7 @@ extension SigningKey {
       version: .v3, serialNumber: .init(serial), publicKey: subjectKey, notValidBefore: validity.notBefore.date,
       notValidAfter: validity.notAfter.date, issuer: issuer, subject: subject, signatureAlgorithm: .ecdsaWithSHA256,
       extensions: .init(extensions), issuerPrivateKey: .init(key))
-    return try Encoded(certificate).bytes
+    return try DERValue(certificate).bytes
   }
 }
 #endif

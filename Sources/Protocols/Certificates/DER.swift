@@ -5,15 +5,15 @@ import FaultlineIdentity
 import SwiftASN1
 import X509
 
-/// Bytes that are not what their format demands.
+/// An error thrown for data that does not conform to its format.
 public struct MalformedData: Error, Hashable, Sendable, CustomStringConvertible {
   public let description: String
 
-  static let keySize = MalformedData("the size of a key is not accepted")
+  static let keySize = MalformedData("unsupported key size")
 
   init(_ description: String) { self.description = description }
 
-  /// Words for an error of a library, without the place in its sources.
+  /// Wraps a library error, removing the source location from its description.
   init(_ error: any Error) {
     if let own = error as? MalformedData {
       self = own
@@ -28,7 +28,7 @@ public struct MalformedData: Error, Hashable, Sendable, CustomStringConvertible 
 typealias Bytes = ArraySlice<UInt8>
 
 /// Reads the fields of a constructed ASN.1 value in order.
-struct Fields {
+struct DERFieldReader {
   private var rest: ArraySlice<ASN1Node>
 
   init(_ node: ASN1Node) throws { rest = try node.children(.sequence)[...] }
@@ -42,10 +42,10 @@ struct Fields {
     rest.first?.identifier == tag ? rest.popFirst() : nil
   }
 
-  /// The value inside an optional field with an explicit tag.
+  /// Reads an optional, explicitly tagged field and returns its inner value.
   mutating func explicit(_ number: UInt) throws -> ASN1Node? { try optional(.context(number))?.onlyChild() }
 
-  func end() throws { if !rest.isEmpty { throw MalformedData("there is an unknown field") } }
+  func end() throws { if !rest.isEmpty { throw MalformedData("unexpected trailing field") } }
 }
 
 extension ASN1Identifier {
@@ -69,7 +69,7 @@ extension ASN1Node {
     return bytes
   }
 
-  /// Reads the value whatever its tag.
+  /// Decodes an implicitly tagged value, accepting any tag.
   func implicit<Value: DERImplicitlyTaggable>() throws -> Value {
     try Value(derEncoded: self, withIdentifier: identifier)
   }
@@ -84,10 +84,12 @@ extension ASN1Node {
       let time = try GeneralizedTime(derEncoded: self)
       fields = [time.year, time.month, time.day, time.hours, time.minutes, time.seconds]
     }
-    (parts.tm_year, parts.tm_mon, parts.tm_mday) = (
-      Int32(fields[0] - 1_900), Int32(fields[1] - 1), Int32(fields[2])
-    )
-    (parts.tm_hour, parts.tm_min, parts.tm_sec) = (Int32(fields[3]), Int32(fields[4]), Int32(fields[5]))
+    parts.tm_year = Int32(fields[0] - 1_900)
+    parts.tm_mon = Int32(fields[1] - 1)
+    parts.tm_mday = Int32(fields[2])
+    parts.tm_hour = Int32(fields[3])
+    parts.tm_min = Int32(fields[4])
+    parts.tm_sec = Int32(fields[5])
     return UnixTime(timegm(&parts))
   }
 
@@ -97,7 +99,7 @@ extension ASN1Node {
 }
 
 extension Certificate.Extensions {
-  /// Empty if there is no node.
+  /// Parses a sequence of extensions. The result is empty if `node` is nil.
   init(reading node: ASN1Node?) throws {
     try self.init(node?.children(.sequence).map(Certificate.Extension.init(derEncoded:)) ?? [])
   }
@@ -108,15 +110,15 @@ extension Certificate.Extensions {
     first { $0.critical && !known.contains($0.oid) }?.oid
   }
 
-  func refuseCritical(besides known: ASN1ObjectIdentifier...) throws {
+  func rejectCritical(besides known: ASN1ObjectIdentifier...) throws {
     if let oid = criticalOID(besides: known) {
       throw MalformedData("the critical extension \(oid) is not supported")
     }
   }
 }
 
-/// An ASN.1 value to be written.
-struct Encoded {
+/// A DER-encoded ASN.1 value.
+struct DERValue {
   let bytes: [UInt8]
 
   init(raw bytes: some Sequence<UInt8>) { self.bytes = Array(bytes) }
@@ -133,8 +135,8 @@ struct Encoded {
     bytes = serializer.serializedBytes
   }
 
-  /// Fields that are nil are left out.
-  init(_ tag: ASN1Identifier = .sequence, of fields: [Encoded?]) {
+  /// Encodes a constructed value, omitting nil fields.
+  init(_ tag: ASN1Identifier = .sequence, of fields: [DERValue?]) {
     var serializer = DER.Serializer()
     serializer.appendConstructedNode(identifier: tag) {
       for case let field? in fields { $0.serializeRawBytes(field.bytes) }
@@ -142,6 +144,8 @@ struct Encoded {
     bytes = serializer.serializedBytes
   }
 
+  /// Encodes a time as GeneralizedTime or UTCTime.
+  ///
   /// - Parameter isShort: whether years before 2050 have two digits, as in CRLs (RFC 5280, 5.1.2.4).
   init(time: UnixTime, isShort: Bool = false) {
     let digits = time.text.utf8.filter { !"-:T".utf8.contains($0) }
@@ -149,15 +153,15 @@ struct Encoded {
     self.init(isShort ? .utcTime : .generalizedTime, content: digits.dropFirst(isShort ? 2 : 0))
   }
 
-  func tagged(_ number: UInt) -> Encoded { Encoded(.context(number), of: [self]) }
+  func tagged(_ number: UInt) -> DERValue { DERValue(.context(number), of: [self]) }
 
   func asExtension(_ oid: ASN1ObjectIdentifier, critical: Bool = false) -> Certificate.Extension {
     Certificate.Extension(oid: oid, critical: critical, value: bytes[...])
   }
 }
 
-/// The three fields with which certificates, CRLs and OCSP responses begin.
-struct Signed {
+/// The signed content, algorithm and signature that begin a certificate, CRL or OCSP response.
+struct SignedEnvelope {
   private static let algorithms: [ASN1ObjectIdentifier: Certificate.SignatureAlgorithm] = [
     .ecdsaWithSHA256: .ecdsaWithSHA256, "1.2.840.10045.4.3.3": .ecdsaWithSHA384,
     "1.2.840.10045.4.3.4": .ecdsaWithSHA512,
@@ -170,20 +174,21 @@ struct Signed {
   private let identifier: Bytes
   private let signature: ASN1BitString
 
-  init(_ fields: inout Fields) throws {
+  init(_ fields: inout DERFieldReader) throws {
     content = try fields.next()
     let algorithm = try fields.next()
-    var parts = try Fields(algorithm)
-    (oid, identifier) = (try ASN1ObjectIdentifier(derEncoded: parts.next()), algorithm.encodedBytes)
+    var parts = try DERFieldReader(algorithm)
+    oid = try ASN1ObjectIdentifier(derEncoded: parts.next())
+    identifier = algorithm.encodedBytes
     signature = try ASN1BitString(derEncoded: fields.next())
   }
 
-  /// SHA-1 and MD5 are not.
+  /// True if the signature algorithm is allowed. SHA-1 and MD5 are not allowed.
   var hasAcceptedAlgorithm: Bool { Self.algorithms[oid] != nil }
 
-  /// The signed content repeats the algorithm (RFC 5280, 4.1.1.2).
+  /// Checks that the algorithm inside the signed content matches the outer one (RFC 5280, 4.1.1.2).
   func check(repeated algorithm: ASN1Node) throws {
-    if algorithm.encodedBytes != identifier { throw MalformedData("two different signature algorithms are named") }
+    if algorithm.encodedBytes != identifier { throw MalformedData("the inner and outer signature algorithms differ") }
   }
 
   func isSigned(by key: Certificate.PublicKey) -> Bool {
@@ -206,13 +211,13 @@ extension ASN1ObjectIdentifier {
 
 extension UnixTime {
   var date: Date { Date(timeIntervalSince1970: Double(self)) }
-  /// Such as `2030-01-01T00:00:00Z`.
+  /// The time in ISO 8601 format, such as `2030-01-01T00:00:00Z`.
   package var text: String { date.formatted(.iso8601) }
 }
 
-/// The textual form of certificates, CRLs and keys (RFC 7468).
+/// The PEM text encoding of certificates, CRLs and keys (RFC 7468).
 public enum PEM {
-  /// Returns the DER of each block in a text, or of each value if the bytes are values in DER one after another.
+  /// Parses PEM blocks or concatenated DER values, and returns the DER bytes of each.
   public static func decode(_ bytes: [UInt8]) throws(MalformedData) -> [[UInt8]] {
     guard bytes.first != 0x30 else { return try split(bytes) }
     let blocks = try? PEMDocument.parseMultiple(pemString: String(decoding: bytes, as: UTF8.self))
@@ -226,7 +231,7 @@ public enum PEM {
 
   private static func split(_ bytes: [UInt8]) throws(MalformedData) -> [[UInt8]] {
     do {
-      return try DER.parse(Encoded(of: [Encoded(raw: bytes)]).bytes).children().map { Array($0.encodedBytes) }
+      return try DER.parse(DERValue(of: [DERValue(raw: bytes)]).bytes).children().map { Array($0.encodedBytes) }
     } catch {
       throw MalformedData(error)
     }

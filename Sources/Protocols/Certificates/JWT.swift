@@ -4,7 +4,7 @@ import FaultlineIdentity
 import JWTKit
 
 extension JWTSVID {
-  /// Signs the claims with ES256, and returns the token.
+  /// Signs the claims with ES256 and returns the token.
   public func token(signedBy key: SigningKey, keyID: String) async throws -> String {
     let keys = await JWTKeyCollection().add(
       ecdsa: try ES256PrivateKey(backing: key.key), kid: JWKIdentifier(string: keyID))
@@ -13,9 +13,9 @@ extension JWTSVID {
     return try await keys.sign(claims, kid: JWKIdentifier(string: keyID))
   }
 
-  /// Validates a token (JWT-SVID, section 4). Its key has to be in the bundle of its subject's trust domain.
+  /// Validates a token (JWT-SVID, section 4). The signing key must be in the bundle of the subject's trust domain.
   public init(validating token: String, audience: String, trusting bundles: [TrustBundle], at now: UnixTime)
-    async throws(Refusal)
+    async throws(VerificationError)
   {
     // The library's parser traps on a large number in the header, and takes minutes for deeply nested lists.
     let parts = token.utf8.count <= 65_536 ? token.split(separator: ".", omittingEmptySubsequences: false) : []
@@ -23,24 +23,24 @@ extension JWTSVID {
     guard parts.count == 3, bytes.count == 3, let header = try? JSONDecoder().decode(Header.self, from: bytes[0]),
       let claims = try? JSONDecoder().decode(Claims.self, from: bytes[1]),
       abs(claims.exp) < 1e15, abs(claims.nbf ?? 0) < 1e15
-    else { throw Refusal(.malformed, "expected a JWT with `aud`, `exp`, and a SPIFFE ID as `sub`") }
+    else { throw VerificationError(.malformed, "expected a JWT with `aud`, `exp`, and a SPIFFE ID as `sub`") }
     guard header.crit == nil, header.typ == nil || header.typ == "JWT" || header.typ == "JOSE"
     else {
-      throw Refusal(.malformed, "expected a header without `crit`, whose `typ` is JWT or JOSE")
+      throw VerificationError(.malformed, "expected a header without `crit`, whose `typ` is JWT or JOSE")
     }
     let domain = claims.sub.trustDomain
     guard let bundle = bundles.first(where: { $0.trustDomain == domain }) else {
-      throw Refusal(.trustDomain, "there is no bundle of \(domain)")
+      throw VerificationError(.trustDomain, "no trust bundle for \(domain)")
     }
     guard let key = header.kid.flatMap({ bundle.jwtAuthorities[$0] }) else {
-      throw Refusal(.unknownIssuer, "the bundle of \(domain) has no key with the token's `kid`")
+      throw VerificationError(.unknownIssuer, "the bundle of \(domain) has no key with the token's `kid`")
     }
     guard let keys = try? await Self.keys(PEM.encode([key], label: "PUBLIC KEY"), algorithm: header.alg ?? "")
     else {
-      throw Refusal(.algorithm, "expected an algorithm ES, RS or PS that fits the key")
+      throw VerificationError(.algorithm, "expected an ES, RS or PS algorithm that matches the key")
     }
     guard (try? await keys.getKey().verify(bytes[2], signs: Array("\(parts[0]).\(parts[1])".utf8))) == true else {
-      throw Refusal(.signature, "the signature is wrong")
+      throw VerificationError(.signature, "the signature is invalid")
     }
     let validity = Validity(
       from: UnixTime((claims.nbf ?? 0).rounded(.up)), through: UnixTime(claims.exp.rounded(.up)) - 1)
@@ -48,7 +48,7 @@ extension JWTSVID {
     try check(audience: audience, at: now)
   }
 
-  /// All claims of a token, as JSON.
+  /// Returns a token's claims as JSON, without validating the token.
   package static func payload(of token: String) -> Data? {
     token.split(separator: ".").dropFirst().first.flatMap(Data.init(base64URL:))
   }
@@ -79,11 +79,12 @@ private struct Claims: JWTPayload {
   var exp: Double
   var iat, nbf: Double?
 
-  /// `JWTSVID.check` does this, with a time that is given.
+  /// Does nothing. `JWTSVID.check` verifies the claims against a caller-supplied time.
   func verify(using algorithm: some JWTAlgorithm) {}
 }
 
-/// One name or a list. The library's `AudienceClaim` traps on an empty list.
+/// The `aud` claim, either a string or a list. Replaces the library's `AudienceClaim`, which traps on an empty
+/// list.
 private struct Audience: Codable {
   let names: [String]
 

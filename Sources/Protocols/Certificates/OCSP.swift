@@ -4,17 +4,19 @@ import FaultlineIdentity
 import SwiftASN1
 import X509
 
-/// Names a certificate in OCSP (RFC 6960, 4.1.1).
+/// Identifies a certificate in OCSP (RFC 6960, 4.1.1).
 struct CertID: Sendable {
   let encoded, serial: Bytes
   private let algorithm: ASN1ObjectIdentifier
   private let nameHash, keyHash: Bytes
 
   init(_ node: ASN1Node) throws {
-    var fields = try Fields(node)
-    var identifier = try Fields(fields.next())
-    (encoded, algorithm) = (node.encodedBytes, try ASN1ObjectIdentifier(derEncoded: identifier.next()))
-    (nameHash, keyHash) = try (fields.next().bytes(.octetString), fields.next().bytes(.octetString))
+    var fields = try DERFieldReader(node)
+    var identifier = try DERFieldReader(fields.next())
+    encoded = node.encodedBytes
+    algorithm = try ASN1ObjectIdentifier(derEncoded: identifier.next())
+    nameHash = try fields.next().bytes(.octetString)
+    keyHash = try fields.next().bytes(.octetString)
     serial = try fields.next().bytes(.integer)
   }
 
@@ -32,40 +34,41 @@ struct OCSPRequest {
   let nonce: Certificate.Extension?
 
   init(_ der: [UInt8]) throws {
-    var fields = try Fields(DER.parse(der))
-    fields = try Fields(fields.next())
+    var fields = try DERFieldReader(DER.parse(der))
+    fields = try DERFieldReader(fields.next())
     _ = try (fields.explicit(0), fields.explicit(1))
     certificates = try fields.next().children(.sequence).map { request in
-      var fields = try Fields(request)
+      var fields = try DERFieldReader(request)
       return try CertID(fields.next())
     }
     let extensions = try Certificate.Extensions(reading: fields.explicit(2))
-    try extensions.refuseCritical(besides: .ocspNonce)
+    try extensions.rejectCritical(besides: .ocspNonce)
     nonce = extensions[oid: .ocspNonce]
-    // RFC 9654, 2.1 limits a nonce to 128 bytes, which follow a header of 3.
+    // RFC 9654, 2.1 limits a nonce to 128 bytes. The DER header adds 3 bytes.
     guard (1...16).contains(certificates.count), nonce?.value.count ?? 0 <= 131 else {
-      throw MalformedData("it is too large")
+      throw MalformedData("the request is too large")
     }
   }
 
-  /// SHA-1 only names the issuer here, and is what all responders understand (RFC 5019, 2.1.1).
+  /// Encodes a request for one certificate. SHA-1 is used only to identify the issuer, because all responders
+  /// support it (RFC 5019, 2.1.1).
   static func encode(for certificate: ParsedCertificate, issuer: ParsedCertificate, nonce: [UInt8]?) throws
     -> [UInt8]
   {
-    let id = Encoded(of: [
-      Encoded(of: [try Encoded(ASN1ObjectIdentifier.sha1), Encoded(.null, content: [])]),
-      Encoded(.octetString, content: Insecure.SHA1.hash(data: certificate.encodedIssuer)),
-      Encoded(.octetString, content: Insecure.SHA1.hash(data: issuer.keyBits)),
-      Encoded(.integer, content: certificate.serial),
+    let id = DERValue(of: [
+      DERValue(of: [try DERValue(ASN1ObjectIdentifier.sha1), DERValue(.null, content: [])]),
+      DERValue(.octetString, content: Insecure.SHA1.hash(data: certificate.encodedIssuer)),
+      DERValue(.octetString, content: Insecure.SHA1.hash(data: issuer.keyBits)),
+      DERValue(.integer, content: certificate.serial),
     ])
     let extensions = try nonce.map {
-      Encoded(of: [try Encoded(Encoded(.octetString, content: $0).asExtension(.ocspNonce))])
+      DERValue(of: [try DERValue(DERValue(.octetString, content: $0).asExtension(.ocspNonce))])
     }
-    return Encoded(of: [Encoded(of: [Encoded(of: [Encoded(of: [id])]), extensions?.tagged(2)])]).bytes
+    return DERValue(of: [DERValue(of: [DERValue(of: [DERValue(of: [id])]), extensions?.tagged(2)])]).bytes
   }
 }
 
-/// A successful OCSP response (RFC 6960, 4.2) that has been read. Nothing about it is verified.
+/// A parsed but unverified OCSP response with a successful status (RFC 6960, 4.2).
 struct OCSPResponse: Sendable {
   struct Single: Sendable {
     let id: CertID
@@ -74,7 +77,7 @@ struct OCSPResponse: Sendable {
     let validity: Validity
 
     fileprivate init(_ node: ASN1Node) throws {
-      var fields = try Fields(node)
+      var fields = try DERFieldReader(node)
       id = try CertID(fields.next())
       let status = try fields.next()
       isGood = status.encodedBytes == [0x80, 0]
@@ -83,10 +86,10 @@ struct OCSPResponse: Sendable {
         try RevocationEntry(time: $0.time(), reason: details.dropFirst().first?.onlyChild().bytes(.enumerated))
       }
       let thisUpdate = try fields.next().time()
-      // Without nextUpdate, newer information is available all the time (RFC 6960, 4.2.2.1).
+      // A missing nextUpdate means that newer information is always available (RFC 6960, 4.2.2.1).
       validity = Validity(
         from: thisUpdate, through: try fields.explicit(0)?.time() ?? thisUpdate + Validity.statementTolerance)
-      try Certificate.Extensions(reading: fields.explicit(1)).refuseCritical()
+      try Certificate.Extensions(reading: fields.explicit(1)).rejectCritical()
       try fields.end()
     }
   }
@@ -95,40 +98,40 @@ struct OCSPResponse: Sendable {
     [1]: "malformedRequest", [2]: "internalError", [3]: "tryLater", [5]: "sigRequired", [6]: "unauthorized",
   ]
 
-  private let signed: Signed
+  private let signed: SignedEnvelope
   private let responder: ASN1Node
   private let certificates: [ParsedCertificate]
   private let singles: [Single]
-  /// Whether it has the nonce of its request, or the request had none.
+  /// True if the response echoes the request's nonce, or if the request had none.
   let hasNonce: Bool
 
   init(_ der: [UInt8], nonce: [UInt8]?) throws {
-    var fields = try Fields(DER.parse(der))
+    var fields = try DERFieldReader(DER.parse(der))
     let status = try fields.next().bytes(.enumerated)
     guard status == [0], let content = try fields.explicit(0) else {
-      throw MalformedData("its status is \(Self.errors[status] ?? "unknown")")
+      throw MalformedData("the response status is \(Self.errors[status] ?? "unknown")")
     }
-    fields = try Fields(content)
+    fields = try DERFieldReader(content)
     guard try ASN1ObjectIdentifier(derEncoded: fields.next()) == .ocspBasic else {
-      throw MalformedData("it is no basic response")
+      throw MalformedData("not a basic OCSP response")
     }
-    fields = try Fields(DER.parse(fields.next().bytes(.octetString)))
-    signed = try Signed(&fields)
+    fields = try DERFieldReader(DER.parse(fields.next().bytes(.octetString)))
+    signed = try SignedEnvelope(&fields)
     let attached = try fields.explicit(0)?.children(.sequence) ?? []
     certificates = attached.prefix(Validator.chainLimit).compactMap {
       try? ParsedCertificate(Array($0.encodedBytes))
     }
 
-    fields = try Fields(signed.content)
+    fields = try DERFieldReader(signed.content)
     guard try fields.explicit(0)?.bytes(.integer) ?? [0] == [0] else { throw MalformedData("expected version 1") }
     responder = try fields.next().onlyChild()
     _ = try fields.next().time()
     singles = try fields.next().children(.sequence).map(Single.init)
     let extensions = try Certificate.Extensions(reading: fields.explicit(1))
     try fields.end()
-    try extensions.refuseCritical(besides: .ocspNonce)
+    try extensions.rejectCritical(besides: .ocspNonce)
     hasNonce =
-      nonce.map { extensions[oid: .ocspNonce]?.value == Encoded(.octetString, content: $0).bytes[...] } ?? true
+      nonce.map { extensions[oid: .ocspNonce]?.value == DERValue(.octetString, content: $0).bytes[...] } ?? true
   }
 
   func singles(about certificate: ParsedCertificate, issuer: ParsedCertificate) -> [Single] {
@@ -137,14 +140,14 @@ struct OCSPResponse: Sendable {
     }
   }
 
-  /// The CA, if it has signed the response; or else a responder that the CA has authorized (RFC 6960, 4.2.2.2). nil if there
-  /// is none.
+  /// Returns the response's signer if it is the CA or a responder authorized by the CA (RFC 6960, 4.2.2.2), and nil
+  /// otherwise.
   func signer(for issuer: ParsedCertificate, at now: UnixTime) -> ParsedCertificate? {
     if isSigned(by: issuer) { return issuer }
     return certificates.first {
       $0.issuer == issuer.subject && $0.extendedKeyUsage?.contains(.ocspSigning) == true
         && $0.keyUsage?.digitalSignature != false
-        && $0.validity.brokenRule(at: now) == nil && $0.unknownCriticalExtension == nil
+        && $0.validity.violatedRule(at: now) == nil && $0.unknownCriticalExtension == nil
         && $0.unacceptedKeySize == nil
         && $0.signed.isSigned(by: issuer.key) && isSigned(by: $0)
     }

@@ -1,76 +1,77 @@
 #if Certificates
 import FaultlineIdentity
 
-/// A depth-first search for paths from a leaf to a root (RFC 4158). It checks names, keys and signatures, and leaves all other
-/// rules to `judge`.
+/// A depth-first search for certification paths from a leaf to a root (RFC 4158). Checks names, keys and
+/// signatures, and delegates all other rules to `validatePath`.
 ///
-/// The verifier of swift-certificates is not used, because it is asynchronous, which a simulation cannot be, and gives its
-/// reasons as text.
+/// The swift-certificates verifier is unsuitable because it is asynchronous, which simulations do not support, and
+/// reports failures only as strings.
 struct PathSearch {
-  typealias Judge = ([ParsedCertificate], TrustDomain) throws(Refusal) -> ValidatedChain
+  typealias PathValidator = ([ParsedCertificate], TrustDomain) throws(VerificationError) -> ValidatedChain
 
   private let anchors: [Validator.Anchor]
   private let intermediates: ArraySlice<ParsedCertificate>
-  private let judge: Judge
-  /// Certificates that all sign each other have factorially many paths.
+  private let validatePath: PathValidator
+  /// The remaining budget of signature checks. Mutually signed certificates would otherwise yield factorially many
+  /// paths.
   private var signaturesLeft = 64
-  /// The first refusal of a complete path, and the dead end that is closest to a root.
-  private var refusal, deadEnd: Refusal?
+  /// The first rejection of a complete path, and the error from the incomplete path that got closest to a root.
+  private var rejection, deadEnd: VerificationError?
 
-  init(anchors: [Validator.Anchor], intermediates: ArraySlice<ParsedCertificate>, judge: @escaping Judge) {
+  init(anchors: [Validator.Anchor], intermediates: ArraySlice<ParsedCertificate>, validatePath: @escaping PathValidator) {
     self.anchors = anchors
     self.intermediates = intermediates
-    self.judge = judge
+    self.validatePath = validatePath
   }
 
-  mutating func run(from leaf: ParsedCertificate) throws(Refusal) -> ValidatedChain {
+  mutating func run(from leaf: ParsedCertificate) throws(VerificationError) -> ValidatedChain {
     if hasAcceptedKey(leaf, 0), let chain = try extend([leaf]) { return chain }
-    throw refusal ?? deadEnd ?? leaf.refusal(.unknownIssuer, 0, "there is no path to a root")
+    throw rejection ?? deadEnd ?? leaf.rejection(.unknownIssuer, 0, "no path to a trusted root")
   }
 
-  private mutating func extend(_ path: [ParsedCertificate]) throws(Refusal) -> ValidatedChain? {
+  private mutating func extend(_ path: [ParsedCertificate]) throws(VerificationError) -> ValidatedChain? {
     let last = path[path.count - 1]
     let depth = path.count - 1
     guard last.signed.hasAcceptedAlgorithm else {
-      note(last.refusal(.algorithm, depth, "the signature algorithm \(last.signed.oid) is not accepted"))
+      recordDeadEnd(last.rejection(.algorithm, depth, "the signature algorithm \(last.signed.oid) is not accepted"))
       return nil
     }
     for (root, domain) in anchors where try isIssuer(root, of: last, depth) {
-      do { return try judge(path + [root], domain) } catch {
-        // No other path makes a revoked leaf good.
+      do { return try validatePath(path + [root], domain) } catch {
+        // A revoked leaf is invalid on every path.
         if error.rule == .revoked, error.depth == 0 { throw error }
-        if refusal == nil || refusal?.rule == .trustDomain { refusal = error }
+        if rejection == nil || rejection?.rule == .trustDomain { rejection = error }
       }
     }
     for issuer in intermediates
     where !path.contains(where: { $0.subject == issuer.subject && $0.keyBits == issuer.keyBits }) {
       if try isIssuer(issuer, of: last, depth), let chain = try extend(path + [issuer]) { return chain }
     }
-    if refusal == nil { note(last.refusal(.unknownIssuer, depth, "neither a bundle nor the chain has its issuer")) }
+    if rejection == nil { recordDeadEnd(last.rejection(.unknownIssuer, depth, "the issuer is in neither a bundle nor the chain")) }
     return nil
   }
 
   private mutating func isIssuer(_ issuer: ParsedCertificate, of certificate: ParsedCertificate, _ depth: Int)
-    throws(Refusal) -> Bool
+    throws(VerificationError) -> Bool
   {
     guard issuer.subject == certificate.issuer, hasAcceptedKey(issuer, depth + 1) else { return false }
     guard signaturesLeft > 0 else {
-      throw certificate.refusal(.searchLimit, depth, "64 signatures have led to no valid path")
+      throw certificate.rejection(.searchLimit, depth, "no valid path found after 64 signature checks")
     }
     signaturesLeft -= 1
     if certificate.signed.isSigned(by: issuer.key) { return true }
-    note(
-      certificate.refusal(
-        .signature, depth, "it is not signed by the key of the certificate that has its issuer's name"))
+    recordDeadEnd(
+      certificate.rejection(
+        .signature, depth, "the signature does not match the key of the named issuer"))
     return false
   }
 
   private mutating func hasAcceptedKey(_ certificate: ParsedCertificate, _ depth: Int) -> Bool {
     guard let bits = certificate.unacceptedKeySize else { return true }
-    note(certificate.refusal(.algorithm, depth, "found an RSA key of \(bits) bits; expected 2,048 to 8,192"))
+    recordDeadEnd(certificate.rejection(.algorithm, depth, "found an RSA key of \(bits) bits; expected 2,048 to 8,192"))
     return false
   }
 
-  private mutating func note(_ new: Refusal) { if new.depth ?? 0 > deadEnd?.depth ?? -1 { deadEnd = new } }
+  private mutating func recordDeadEnd(_ new: VerificationError) { if new.depth ?? 0 > deadEnd?.depth ?? -1 { deadEnd = new } }
 }
 #endif

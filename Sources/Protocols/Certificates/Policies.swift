@@ -2,16 +2,16 @@
 import SwiftASN1
 import X509
 
-/// What a certificate says about certificate policies.
+/// The policy-related extensions of a certificate.
 struct PolicyExtensions: Sendable {
   var policies: Set<ASN1ObjectIdentifier> = []
   var mappings: [ASN1ObjectIdentifier: Set<ASN1ObjectIdentifier>] = [:]
-  /// Each is the number of certificates after which the restriction begins.
+  /// The number of further certificates allowed before each constraint takes effect.
   var requireExplicit = UInt.max, inhibitMapping = UInt.max, inhibitAny = UInt.max
 
   init(_ extensions: Certificate.Extensions) throws {
     for policy in try extensions.node(.policies)?.children(.sequence) ?? [] {
-      var fields = try Fields(policy)
+      var fields = try DERFieldReader(policy)
       policies.insert(try ASN1ObjectIdentifier(derEncoded: fields.next()))
     }
     for mapping in try extensions.node(.policyMappings)?.children(.sequence) ?? [] {
@@ -21,7 +21,7 @@ struct PolicyExtensions: Sendable {
       }
       mappings[pair[0], default: []].insert(pair[1])
     }
-    if var fields = try extensions.node(.policyConstraints).map(Fields.init) {
+    if var fields = try extensions.node(.policyConstraints).map(DERFieldReader.init) {
       requireExplicit = try fields.optional(.context(0))?.implicit() ?? .max
       inhibitMapping = try fields.optional(.context(1))?.implicit() ?? .max
       try fields.end()
@@ -30,17 +30,18 @@ struct PolicyExtensions: Sendable {
   }
 }
 
-/// The processing of certificate policies (RFC 5280, 6.1.3 to 6.1.5) for a user who accepts any policy.
+/// Certificate policy processing (RFC 5280, 6.1.3 to 6.1.5) for a relying party that accepts any policy.
 ///
-/// Such a user only needs to know whether the policy tree is empty, so its deepest level is enough. The whole tree can grow
-/// exponentially (RFC 9618).
+/// Only the deepest level of the policy tree is stored, because it suffices to know whether the tree is empty. The
+/// full tree can grow exponentially (RFC 9618).
 struct PolicyState {
-  /// The policies with which the next certificate continues the tree.
+  /// The expected policy set for the next certificate.
   private var expected: Set<ASN1ObjectIdentifier> = [.anyPolicy]
   private var explicit = UInt.max, mapping = UInt.max, any = UInt.max
 
-  /// Takes the next certificate below the root. Returns false if a policy is required, and the path has none.
-  mutating func take(_ own: PolicyExtensions, isSelfIssued: Bool, isLeaf: Bool) -> Bool {
+  /// Processes the next certificate, from the root down. Returns false if an explicit policy is required and the
+  /// path has none.
+  mutating func process(_ own: PolicyExtensions, isSelfIssued: Bool, isLeaf: Bool) -> Bool {
     var valid = own.policies.filter { $0 != .anyPolicy && (expected.contains($0) || expected.contains(.anyPolicy)) }
     if own.policies.contains(.anyPolicy), any > 0 || isSelfIssued && !isLeaf { valid.formUnion(expected) }
     guard !isLeaf else { return !valid.isEmpty || explicit > 1 && own.requireExplicit > 0 }
@@ -54,9 +55,9 @@ struct PolicyState {
     func next(_ counter: UInt, _ limit: UInt) -> UInt {
       min(isSelfIssued || counter == 0 ? counter : counter - 1, limit)
     }
-    (explicit, mapping, any) = (
-      next(explicit, own.requireExplicit), next(mapping, own.inhibitMapping), next(any, own.inhibitAny)
-    )
+    explicit = next(explicit, own.requireExplicit)
+    mapping = next(mapping, own.inhibitMapping)
+    any = next(any, own.inhibitAny)
     return true
   }
 }

@@ -1,16 +1,17 @@
 #if Certificates
 import FaultlineIdentity
 
-/// Fetches OCSP responses and CRLs from the addresses in certificates, and keeps each until its own `nextUpdate`. It keeps only
-/// what the CA has signed, and never a failure.
+/// Fetches OCSP responses and CRLs from the URLs in certificates and caches each until its `nextUpdate`. Failures
+/// and data without a valid signature are not cached.
 public actor RevocationCache {
-  /// Sends `request` to an OCSP responder with POST, or gets a CRL if it is nil. It has to limit time and size.
+  /// A function that POSTs `request` to an OCSP responder, or downloads a CRL if `request` is nil. Must enforce a
+  /// timeout and a size limit.
   public typealias Fetch = @Sendable (_ url: String, _ request: [UInt8]?) async throws -> [UInt8]
 
   private struct Key: Hashable {
     let url: String
     let issuerKey: Bytes
-    /// nil for a CRL.
+    /// The certificate's serial number for an OCSP response, or nil for a CRL.
     let serial: Bytes?
   }
 
@@ -19,20 +20,24 @@ public actor RevocationCache {
   private let capacity: Int
   private var entries: [Key: (evidence: RevocationEvidence, validity: Validity)] = [:]
 
+  /// Creates an empty cache that downloads with `fetch`.
+  ///
   /// - Parameters:
-  ///   - sendsNonce: whether OCSP requests have a nonce, which the response must then repeat. Many public responders do not.
-  ///   - capacity: the most statements that are kept. Those that end first are dropped first.
+  ///   - sendsNonce: whether OCSP requests include a nonce that the response must echo. Many public responders do
+  ///     not support nonces.
+  ///   - capacity: the maximum number of cached CRLs and responses. The entry that expires first is evicted first.
   public init(sendsNonce: Bool, capacity: Int = 10_000, fetch: @escaping Fetch) {
     self.sendsNonce = sendsNonce
     self.capacity = capacity
     self.fetch = fetch
   }
 
-  /// Asks the responders in turn. If none knows the certificate, it gets the CRLs of all distribution points.
+  /// Queries a certificate's OCSP responders in order. If none knows its status, fetches the CRLs of all
+  /// distribution points.
   ///
   /// - Parameters:
-  ///   - given: what is known already, such as a stapled response whose responder has to be checked.
-  ///   - isResponder: whether the certificate is that of a responder, whose own responders are not checked in turn.
+  ///   - given: existing evidence, such as a stapled response whose responder must be checked.
+  ///   - isResponder: true for a responder's certificate, whose own responders are not checked recursively.
   func evidence(
     about certificate: ParsedCertificate, issuer: ParsedCertificate,
     given: RevocationEvidence = RevocationEvidence(),
@@ -51,7 +56,7 @@ public actor RevocationCache {
       all.add(await statement(from: url, isOCSP: false, certificate, issuer, now))
     }
     let deltas =
-      certificate.deltaPoints + all.lists.filter { $0.flaw(asFrom: issuer) == nil }.flatMap(\.deltaPoints)
+      certificate.deltaPoints + all.lists.filter { $0.signatureProblem(signer: issuer) == nil }.flatMap(\.deltaPoints)
     for url in Set(deltas.flatMap(\.urls)).sorted() {
       all.add(await statement(from: url, isOCSP: false, certificate, issuer, now))
     }
@@ -62,7 +67,7 @@ public actor RevocationCache {
     from url: String, isOCSP: Bool, _ certificate: ParsedCertificate, _ issuer: ParsedCertificate, _ now: UnixTime
   ) async -> RevocationEvidence {
     let key = Key(url: url, issuerKey: issuer.keyBits, serial: isOCSP ? certificate.serial : nil)
-    // An outdated statement still proves a revocation, so it is used together with whatever comes now.
+    // An expired CRL or response still proves a revocation, so combine it with the newly fetched one.
     var evidence = entries[key]?.evidence ?? RevocationEvidence()
     var validity = entries[key]?.validity
     if validity?.isCurrentStatement(at: now) == true { return evidence }
@@ -73,7 +78,7 @@ public actor RevocationCache {
         new = RevocationEvidence(
           ocsp: [try await fetch(url, OCSPRequest.encode(for: certificate, issuer: issuer, nonce: nonce))],
           nonce: nonce)
-        // The status of a delegated responder is checked each time that the response is used.
+        // A delegated responder's status is checked every time the response is used.
         let isKnown =
           !new.status(of: certificate, issuer: issuer, at: now).isUnknown
           || new.responses.allSatisfy(\.hasNonce)
@@ -81,16 +86,16 @@ public actor RevocationCache {
         validity = isKnown ? new.responses.first?.singles(about: certificate, issuer: issuer).first?.validity : nil
       } else {
         new = RevocationEvidence(crls: [try await fetch(url, nil)])
-        validity = new.lists.first { $0.reasons(for: certificate) != 0 && $0.flaw(asFrom: issuer) == nil }?.validity
+        validity = new.lists.first { $0.reasons(for: certificate) != 0 && $0.signatureProblem(signer: issuer) == nil }?.validity
       }
-      if let validity { keep(new, validity, as: key) }
+      if let validity { store(new, validity, as: key) }
       evidence.add(new)
     } catch { evidence.problems.append("\(url.debugDescription): \(error)") }
     return evidence
   }
 
-  private func keep(_ evidence: RevocationEvidence, _ validity: Validity, as key: Key) {
-    // A replayed older statement must not displace one that has a revocation.
+  private func store(_ evidence: RevocationEvidence, _ validity: Validity, as key: Key) {
+    // A replayed older CRL or response must not replace one that contains a revocation.
     guard validity.notBefore > entries[key]?.validity.notBefore ?? .min else { return }
     entries[key] = (evidence, validity)
     if entries.count > capacity,
@@ -102,24 +107,24 @@ public actor RevocationCache {
 }
 
 extension Validator {
-  /// Validates a chain, and fetches the status of those certificates about which `evidence` says nothing. Only addresses in a
-  /// path that is valid in all other respects are used, so that a stranger cannot make the validator send requests.
+  /// Validates a chain, fetching the revocation status of any certificate that `evidence` does not cover. Only URLs
+  /// from an otherwise valid path are used, so that an attacker cannot trigger requests.
   public func validate(
     _ chain: [[UInt8]], expecting ids: [SPIFFEID]? = nil, evidence: RevocationEvidence = RevocationEvidence(),
     fetchingWith cache: RevocationCache?, at now: UnixTime
-  ) async throws(Refusal) -> ValidatedChain {
+  ) async throws(VerificationError) -> ValidatedChain {
     let chain = try Self.parse(chain)
     guard let cache else { return try validate(chain, expecting: ids, evidence: evidence, at: now) }
     var lenient = self
     var evidence = evidence
-    var asked = Set<[UInt8]>()
+    var queried = Set<[UInt8]>()
     if revocation == .hardFail { lenient.revocation = .softFail }
-    // A revoked intermediate certificate may lead to another path, which needs statements of its own.
+    // A revoked intermediate may lead to another path, which needs its own revocation data.
     while true {
       let found = try lenient.validate(chain, expecting: ids, evidence: evidence, at: now)
       let path = found.certificates
       let open = found.revocation.indices.filter {
-        found.revocation[$0].isUnknown && asked.insert(path[$0].der).inserted
+        found.revocation[$0].isUnknown && queried.insert(path[$0].der).inserted
       }
       if open.isEmpty {
         return revocation == .hardFail ? try validate(chain, expecting: ids, evidence: evidence, at: now) : found

@@ -1,7 +1,7 @@
 #if Certificates
 import FaultlineIdentity
 
-/// What is known about the revocation of one certificate.
+/// The revocation status of one certificate.
 public enum RevocationStatus: Hashable, Sendable, CustomStringConvertible {
   public enum Source: String, Sendable {
     case crl = "CRL", ocsp = "OCSP"
@@ -15,8 +15,8 @@ public enum RevocationStatus: Hashable, Sendable, CustomStringConvertible {
   public var description: String {
     switch self {
     case .notChecked: "not checked"
-    case .good(let source, let end): "good until \(end.text), by \(source.rawValue)"
-    case .revoked(let source, let time): "revoked at \(time.text), by \(source.rawValue)"
+    case .good(let source, let end): "good until \(end.text), according to \(source.rawValue)"
+    case .revoked(let source, let time): "revoked at \(time.text), according to \(source.rawValue)"
     case .unknown(let reason): "unknown: \(reason)"
     }
   }
@@ -26,17 +26,20 @@ public enum RevocationStatus: Hashable, Sendable, CustomStringConvertible {
 
 /// CRLs and OCSP responses from any source, such as a peer. The validator checks their signatures, scopes and times.
 ///
-/// One statement that a certificate is revoked outweighs all others, and counts even if it is outdated, unless it is a hold.
+/// A single revocation overrides all other evidence. Unless it is a certificate hold, it applies even after the CRL
+/// or response expires.
 public struct RevocationEvidence: Sendable {
   var lists: [RevocationList] = []
   var responses: [OCSPResponse] = []
-  /// Why statements could not be fetched or read.
+  /// The errors that occurred while fetching or parsing CRLs and responses.
   var problems: [String] = []
 
+  /// Parses CRLs and OCSP responses. Parse errors are reported later as reasons for an unknown status.
+  ///
   /// - Parameters:
-  ///   - crls: full and delta CRLs in DER.
-  ///   - ocsp: responses in DER.
-  ///   - nonce: the nonce that the responses must repeat; nil for stapled responses.
+  ///   - crls: DER-encoded full and delta CRLs.
+  ///   - ocsp: DER-encoded OCSP responses.
+  ///   - nonce: the nonce that the responses must echo, or nil for stapled responses.
   public init(crls: [[UInt8]] = [], ocsp: [[UInt8]] = [], nonce: [UInt8]? = nil) {
     for der in crls {
       do { lists.append(try RevocationList(der)) } catch {
@@ -56,7 +59,10 @@ public struct RevocationEvidence: Sendable {
     problems += other.problems
   }
 
-  /// - Parameter above: the rest of the validated path. After a rollover it has other keys of the issuer, which may sign CRLs.
+  /// Determines a certificate's revocation status from all OCSP responses and CRLs.
+  ///
+  /// - Parameter above: the rest of the validated path. After a key rollover, it contains other issuer keys that
+  ///   may sign CRLs.
   func status(
     of certificate: ParsedCertificate, issuer: ParsedCertificate, above: ArraySlice<ParsedCertificate> = [],
     at now: UnixTime
@@ -65,7 +71,8 @@ public struct RevocationEvidence: Sendable {
     return status(from: ocspStatuses(certificate, signers, now) + crlStatuses(certificate, signers, now))
   }
 
-  /// The delegated responders that have answered about a certificate, and whose own revocation has to be checked.
+  /// Returns the delegated responders that signed a response for a certificate and need a revocation check
+  /// themselves.
   func respondersToCheck(about certificate: ParsedCertificate, issuer: ParsedCertificate, at now: UnixTime)
     -> [ParsedCertificate]
   {
@@ -73,7 +80,7 @@ public struct RevocationEvidence: Sendable {
       .compactMap { $0.signer(for: issuer, at: now) }.filter { Self.needsCheck($0, issuer) }
   }
 
-  /// RFC 6960, 4.2.2.2.1
+  /// Returns true if `signer` is a delegated responder without id-pkix-ocsp-nocheck (RFC 6960, 4.2.2.2.1).
   private static func needsCheck(_ signer: ParsedCertificate, _ issuer: ParsedCertificate) -> Bool {
     signer !== issuer && signer.certificate.extensions[oid: .ocspNoCheck] == nil
   }
@@ -86,16 +93,19 @@ public struct RevocationEvidence: Sendable {
     }
     let reasons = all.compactMap { if case .unknown(let reason) = $0 { reason } else { nil } } + problems
     return .unknown(
-      reason: reasons.isEmpty ? "no CRL or OCSP response is about it" : reasons.prefix(4).joined(separator: "; "))
+      reason: reasons.isEmpty ? "no CRL or OCSP response covers the certificate" : reasons.prefix(4).joined(separator: "; "))
   }
 
-  private func outdated(_ what: String, _ validity: Validity) -> RevocationStatus {
+  private func notCurrent(_ what: String, _ validity: Validity) -> RevocationStatus {
     .unknown(reason: "\(what) is only valid from \(validity.notBefore.text) through \(validity.notAfter.text)")
   }
 
+  /// Returns the status given by each OCSP response that covers a certificate.
+  ///
   /// - Parameters:
   ///   - signers: the issuer, followed by its other keys.
-  ///   - isResponder: whether the certificate is that of a responder. No responder that needs a check itself can vouch for it.
+  ///   - isResponder: true for a responder's certificate. Responses from responders that need a check themselves
+  ///     are then ignored.
   private func ocspStatuses(
     _ certificate: ParsedCertificate, _ signers: [ParsedCertificate], _ now: UnixTime, isResponder: Bool = false
   ) -> [RevocationStatus] {
@@ -106,86 +116,92 @@ public struct RevocationEvidence: Sendable {
       guard let signer = response.signer(for: issuer, at: now) else {
         return [.unknown(reason: "an OCSP response is not signed by the issuer or a valid responder")]
       }
-      var doubt: String?
+      var responderProblem: String?
       if Self.needsCheck(signer, issuer) {
         guard !isResponder else { return [] }
         switch status(
           from: ocspStatuses(signer, signers, now, isResponder: true) + crlStatuses(signer, signers, now))
         {
         case .good: break
-        case .revoked: return [.unknown(reason: "an OCSP response is signed by a responder that is revoked")]
+        case .revoked: return [.unknown(reason: "an OCSP response is signed by a revoked responder")]
         case .unknown, .notChecked:
-          doubt =
+          responderProblem =
             "an OCSP response is signed by a responder that has no id-pkix-ocsp-nocheck, and whose status is unknown"
         }
       }
       return singles.map { single in
         let isCurrent = single.validity.isCurrentStatement(at: now)
         if let entry = single.revocation, isCurrent || entry.isFinal { return .revoked(.ocsp, at: entry.time) }
-        guard isCurrent else { return outdated("an OCSP response", single.validity) }
-        if let doubt { return .unknown(reason: doubt) }
+        guard isCurrent else { return notCurrent("an OCSP response", single.validity) }
+        if let responderProblem { return .unknown(reason: responderProblem) }
         guard response.hasNonce else {
-          return .unknown(reason: "an OCSP response does not have the nonce of its request")
+          return .unknown(reason: "an OCSP response does not echo the request's nonce")
         }
         return single.isGood
-          ? .good(.ocsp, until: single.validity.notAfter) : .unknown(reason: "the OCSP responder does not know it")
+          ? .good(.ocsp, until: single.validity.notAfter) : .unknown(reason: "the OCSP responder does not know the certificate")
       }
     }
   }
 
-  /// RFC 5280, 6.3.3. The CRLs together have to cover all reasons.
+  /// Evaluates the CRLs for a certificate (RFC 5280, 6.3.3). A good status requires that together they cover all
+  /// revocation reasons.
   private func crlStatuses(_ certificate: ParsedCertificate, _ signers: [ParsedCertificate], _ now: UnixTime)
     -> [RevocationStatus]
   {
-    var (statuses, genuine): ([RevocationStatus], [RevocationList]) = ([], [])
+    var statuses: [RevocationStatus] = []
+    var verified: [RevocationList] = []
     for list in lists where list.reasons(for: certificate) != 0 {
-      if let flaw = list.flaw(asFrom: signers[0]), signers.dropFirst().allSatisfy({ list.flaw(asFrom: $0) != nil })
+      if let signatureProblem = list.signatureProblem(signer: signers[0]), signers.dropFirst().allSatisfy({ list.signatureProblem(signer: $0) != nil })
       {
-        statuses.append(.unknown(reason: flaw))
+        statuses.append(.unknown(reason: signatureProblem))
       } else {
-        genuine.append(list)
+        verified.append(list)
       }
     }
-    genuine.sort { ($0.number, $0.validity.notBefore) > ($1.number, $1.validity.notBefore) }
-    if let entry = genuine.compactMap({ $0.entries[certificate.serial] }).first(where: \.isFinal) {
+    verified.sort { ($0.number, $0.validity.notBefore) > ($1.number, $1.validity.notBefore) }
+    if let entry = verified.compactMap({ $0.entries[certificate.serial] }).first(where: \.isFinal) {
       return [.revoked(.crl, at: entry.time)]
     }
 
-    var (covered, until, scopes): (UInt16, UnixTime, [RevocationList.Scope]) = (0, .max, [])
-    for full in genuine where full.base == nil && !scopes.contains(full.scope) {
-      let delta = genuine.first { delta in
+    var covered: UInt16 = 0
+    var until = UnixTime.max
+    var scopes: [RevocationList.Scope] = []
+    for full in verified where full.base == nil && !scopes.contains(full.scope) {
+      let delta = verified.first { delta in
         delta.scope == full.scope && delta.base.map { $0 <= full.number && full.number < delta.number } == true
           && delta.validity.isCurrentStatement(at: now)
       }
       let validity = (delta ?? full).validity
       guard validity.isCurrentStatement(at: now) else {
-        statuses.append(outdated("a CRL", validity))
+        statuses.append(notCurrent("a CRL", validity))
         continue
       }
-      // A newer delta CRL that needs another full CRL cannot end a hold, but it can report one.
-      let newest = genuine.first { $0.scope == full.scope && $0.validity.isCurrentStatement(at: now) }
+      // A newer delta CRL based on a different full CRL can report a hold but cannot release one.
+      let newest = verified.first { $0.scope == full.scope && $0.validity.isCurrentStatement(at: now) }
       if let hold = newest?.entries[certificate.serial], !hold.isRemoval { return [.revoked(.crl, at: hold.time)] }
       if let hold = delta?.entries[certificate.serial] ?? full.entries[certificate.serial], !hold.isRemoval {
         return [.revoked(.crl, at: hold.time)]
       }
-      // RFC 5280, 6.3.3 (a): the delta CRL may list the certificate. A current one that is no newer has nothing to add.
+      // RFC 5280, 6.3.3 (a): an announced delta CRL is required, because it may list the certificate. A current
+      // delta with the same number as the full CRL satisfies this.
       let isAnnounced = !certificate.deltaPoints.isEmpty || !full.deltaPoints.isEmpty
       let hasDelta =
         delta != nil
-        || genuine.contains {
+        || verified.contains {
           $0.scope == full.scope && $0.base != nil && $0.number == full.number
             && $0.validity.isCurrentStatement(at: now)
         }
       guard hasDelta || !isAnnounced else {
-        statuses.append(.unknown(reason: "a delta CRL is announced, and no current one is known"))
+        statuses.append(.unknown(reason: "a delta CRL is announced, but no current one is available"))
         continue
       }
       scopes.append(full.scope)
-      (covered, until) = (covered | full.reasons(for: certificate), min(until, validity.notAfter))
+      covered |= full.reasons(for: certificate)
+      until = min(until, validity.notAfter)
     }
     if covered == DistributionPoint.allReasons { return [.good(.crl, until: until)] }
-    return statuses.isEmpty && !genuine.isEmpty
-      ? [.unknown(reason: "the full CRLs do not cover all reasons")] : statuses
+    return statuses.isEmpty && !verified.isEmpty
+      ? [.unknown(reason: "the full CRLs do not cover all revocation reasons")] : statuses
   }
 }
 #endif

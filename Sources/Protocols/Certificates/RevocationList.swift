@@ -3,19 +3,20 @@ import FaultlineIdentity
 import SwiftASN1
 import X509
 
-/// Where a CRL is published, and what it covers (RFC 5280, 4.2.1.13).
+/// A CRL distribution point: its location and the revocation reasons it covers (RFC 5280, 4.2.1.13).
 struct DistributionPoint: Hashable, Sendable {
-  /// One bit for each reason of a revocation, as in ReasonFlags without the bit `unused`.
+  /// A mask of all revocation reasons, laid out as ReasonFlags without the `unused` bit.
   static let allReasons: UInt16 = 0x7F80
 
-  /// nil if the point has no name.
+  /// The names of the distribution point, or nil if it is unnamed.
   var names: [Name]?
   var reasons = allReasons
 
-  /// Reads an extension. Points with another issuer are left out, since indirect CRLs are not supported.
+  /// Parses a distribution points extension. Skips points with a different CRL issuer, because indirect CRLs are
+  /// not supported.
   static func list(_ node: ASN1Node?, issuer: DirectoryName) throws -> [DistributionPoint] {
     try node?.children(.sequence).compactMap { point in
-      var fields = try Fields(point)
+      var fields = try DERFieldReader(point)
       let point = try DistributionPoint(
         name: fields.explicit(0), reasons: fields.optional(.context(1)), issuer: issuer)
       let issuers = try fields.optional(.context(2))?.children().map(Name.init)
@@ -47,21 +48,21 @@ struct RevocationEntry: Sendable {
   /// A CRLReason (RFC 5280, 5.3.1).
   let reason: Bytes?
 
-  /// Whether the entry takes back a hold, which only a delta CRL can do.
+  /// True if the entry releases a certificate hold (removeFromCRL), which only a delta CRL can do.
   var isRemoval: Bool { reason == [8] }
-  /// Whether no later statement can make the certificate good again.
+  /// True if the revocation is permanent, as opposed to a hold or its release.
   var isFinal: Bool { reason != [6] && !isRemoval }
 }
 
-/// A full or delta CRL (RFC 5280, section 5) that has been read. Nothing about it is verified.
+/// A parsed but unverified full or delta CRL (RFC 5280, section 5).
 struct RevocationList: Sendable {
-  /// What an issuing distribution point says (RFC 5280, 5.2.5).
+  /// The scope of a CRL, from its issuing distribution point extension (RFC 5280, 5.2.5).
   struct Scope: Hashable {
     var point = DistributionPoint()
     var hasOnlyLeaves = false, hasOnlyAuthorities = false
   }
 
-  /// A CRL number, which has up to 20 bytes.
+  /// A CRL number of up to 20 bytes.
   struct Number: Comparable {
     let digits: Bytes
 
@@ -73,10 +74,10 @@ struct RevocationList: Sendable {
     }
   }
 
-  let signed: Signed
+  let signed: SignedEnvelope
   let issuer: DirectoryName
   let validity: Validity
-  /// By serial number.
+  /// The revocation entries, keyed by serial number.
   private(set) var entries: [Bytes: RevocationEntry] = [:]
   private(set) var scope = Scope()
   let number: Number
@@ -85,10 +86,10 @@ struct RevocationList: Sendable {
   let deltaPoints: [DistributionPoint]
 
   init(_ der: [UInt8]) throws {
-    var fields = try Fields(DER.parse(der))
-    signed = try Signed(&fields)
+    var fields = try DERFieldReader(DER.parse(der))
+    signed = try SignedEnvelope(&fields)
     try fields.end()
-    fields = try Fields(signed.content)
+    fields = try DERFieldReader(signed.content)
     guard try fields.optional(.integer)?.bytes() ?? [1] == [1] else {
       throw MalformedData("expected version 1 or 2")
     }
@@ -96,39 +97,43 @@ struct RevocationList: Sendable {
     issuer = try DirectoryName(fields.next())
     let thisUpdate = try fields.next().time()
     guard let nextUpdate = fields.optional(.utcTime) ?? fields.optional(.generalizedTime) else {
-      throw MalformedData("it has no nextUpdate")
+      throw MalformedData("nextUpdate is missing")
     }
     validity = Validity(from: thisUpdate, through: try nextUpdate.time())
     for entry in try fields.optional(.sequence)?.children() ?? [] {
-      var fields = try Fields(entry)
-      let (serial, time) = try (fields.next().bytes(.integer), fields.next().time())
+      var fields = try DERFieldReader(entry)
+      let serial = try fields.next().bytes(.integer)
+      let time = try fields.next().time()
       let extensions = try Certificate.Extensions(reading: fields.optional(.sequence))
-      try extensions.refuseCritical(besides: .reasonCode)
+      try extensions.rejectCritical(besides: .reasonCode)
       if entries[serial]?.isFinal == true { continue }
       entries[serial] = RevocationEntry(time: time, reason: try extensions.node(.reasonCode)?.bytes(.enumerated))
     }
     let extensions = try Certificate.Extensions(reading: fields.explicit(0))
     try fields.end()
-    try extensions.refuseCritical(besides: .issuingDistributionPoint, .deltaCRLIndicator)
-    (number, base) = try (Number(extensions.node(.crlNumber)), extensions.node(.deltaCRLIndicator).map(Number.init))
+    try extensions.rejectCritical(besides: .issuingDistributionPoint, .deltaCRLIndicator)
+    number = try Number(extensions.node(.crlNumber))
+    base = try extensions.node(.deltaCRLIndicator).map(Number.init)
     deltaPoints = try DistributionPoint.list(extensions.node(.freshestCRL), issuer: issuer)
     if let point = try extensions.node(.issuingDistributionPoint) { try readScope(point) }
   }
 
   private mutating func readScope(_ node: ASN1Node) throws {
-    var fields = try Fields(node)
+    var fields = try DERFieldReader(node)
     func flag(_ number: UInt) throws -> Bool { try fields.optional(.context(number))?.implicit() ?? false }
     let name = try fields.explicit(0)
-    (scope.hasOnlyLeaves, scope.hasOnlyAuthorities) = try (flag(1), flag(2))
+    scope.hasOnlyLeaves = try flag(1)
+    scope.hasOnlyAuthorities = try flag(2)
     scope.point = try DistributionPoint(name: name, reasons: fields.optional(.context(3)), issuer: issuer)
     if try flag(4) { throw MalformedData("indirect CRLs are not supported") }
-    if try flag(5) { throw MalformedData("it is about attribute certificates") }
+    if try flag(5) { throw MalformedData("CRLs for attribute certificates are not supported") }
     try fields.end()
   }
 
-  /// The reasons for which the CRL would list the certificate; 0 if it is about others (RFC 5280, 6.3.3 (b) and (d)).
+  /// Returns the revocation reasons that this CRL covers for a certificate, or 0 if the certificate is out of scope
+  /// (RFC 5280, 6.3.3 (b) and (d)).
   ///
-  /// Each distribution point of the certificate counts. Looking at the first one only was RUSTSEC-2026-0049.
+  /// All of the certificate's distribution points are considered. Checking only the first caused RUSTSEC-2026-0049.
   func reasons(for certificate: ParsedCertificate) -> UInt16 {
     guard issuer == certificate.issuer, !(certificate.isAuthority ? scope.hasOnlyLeaves : scope.hasOnlyAuthorities)
     else { return 0 }
@@ -139,8 +144,8 @@ struct RevocationList: Sendable {
     }
   }
 
-  /// Why the CRL is not one of this CA; nil if it is.
-  func flaw(asFrom authority: ParsedCertificate) -> String? {
+  /// Returns the reason this CRL is not validly signed by `authority`, or nil if it is.
+  func signatureProblem(signer authority: ParsedCertificate) -> String? {
     guard authority.keyUsage?.cRLSign ?? true else { return "the issuer's key usage does not include cRLSign" }
     return signed.isSigned(by: authority.key) ? nil : "a CRL is not signed by the issuer's key"
   }

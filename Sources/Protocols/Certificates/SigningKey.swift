@@ -5,50 +5,53 @@ import FaultlineIdentity
 import SwiftASN1
 import X509
 
-/// A private key on the curve P-256. Printing or dumping it shows nothing of it.
+/// A P-256 private key. The key material is redacted when printed or dumped.
 public struct SigningKey: Sendable, CustomStringConvertible, CustomReflectable {
   package let key: P256.Signing.PrivateKey
 
   /// Generates a key.
   public init() { key = P256.Signing.PrivateKey() }
 
-  /// - Parameter der: PKCS #8 or SEC 1.
+  /// Parses a DER-encoded key in PKCS #8 or SEC 1 format.
   public init(der: [UInt8]) throws(MalformedData) {
     guard let key = try? P256.Signing.PrivateKey(derRepresentation: der) else {
-      throw MalformedData("expected an unencrypted key on P-256")
+      throw MalformedData("expected an unencrypted P-256 key")
     }
     self.key = key
   }
 
-  /// The secret, in PKCS #8.
+  /// The private key in PKCS #8 format.
   public var der: [UInt8] { Array(key.derRepresentation) }
   public var publicKey: Certificate.PublicKey { Certificate.PublicKey(key.publicKey) }
   public var description: String { "(private key)" }
   public var customMirror: Mirror { Mirror(self, children: []) }
 
-  /// The content, the algorithm and the signature, with which a certificate, a CRL and an OCSP response begin.
-  func sign(_ content: Encoded) throws -> [Encoded] {
+  /// Signs `content` and returns the content, algorithm and signature fields that begin a certificate, CRL or OCSP
+  /// response.
+  func sign(_ content: DERValue) throws -> [DERValue] {
     [
       content, Self.algorithm,
-      Encoded(.bitString, content: try [0] + key.signature(for: content.bytes).derRepresentation),
+      DERValue(.bitString, content: try [0] + key.signature(for: content.bytes).derRepresentation),
     ]
   }
 
-  static let algorithm = Encoded(of: [try! Encoded(ASN1ObjectIdentifier.ecdsaWithSHA256)])
+  static let algorithm = DERValue(of: [try! DERValue(ASN1ObjectIdentifier.ecdsaWithSHA256)])
 }
 
-/// A request for a certificate (RFC 2986).
+/// A certificate signing request (RFC 2986).
 package struct SigningRequest {
   package let key: Certificate.PublicKey
   package let ids: [SPIFFEID]
   package let dnsNames: [String]
 
-  /// - Throws: if the request cannot be read, or is not signed by its own key.
+  /// Parses and verifies a DER-encoded signing request.
+  ///
+  /// - Throws: if the request cannot be parsed or is not signed by its own key.
   package init(_ der: [UInt8]) throws(MalformedData) {
     do {
       let request = try CertificateSigningRequest(derEncoded: der)
       guard request.publicKey.isValidSignature(request.signature, for: request) else {
-        throw MalformedData("its signature is wrong")
+        throw MalformedData("the signature is invalid")
       }
       let names =
         try request.attributes.extensionRequest?.extensions.subjectAlternativeNames ?? SubjectAlternativeNames()
@@ -67,7 +70,7 @@ package struct SigningRequest {
     let request = try CertificateSigningRequest(
       version: .v1, subject: DistinguishedName(), privateKey: .init(key.key), attributes: .init(attributes),
       signatureAlgorithm: .ecdsaWithSHA256)
-    return try Encoded(request).bytes
+    return try DERValue(request).bytes
   }
 
   package static func check(dnsNames: [String]) throws(MalformedData) {

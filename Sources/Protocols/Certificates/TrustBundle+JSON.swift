@@ -6,9 +6,9 @@ import X509
 import _CryptoExtras
 
 extension TrustBundle {
-  /// Reads a JWK set (SPIFFE Trust Domain and Bundle, section 4). Keys of an unknown type or use are ignored.
+  /// Parses a JWK set (SPIFFE Trust Domain and Bundle, section 4). Keys with an unknown type or use are ignored.
   ///
-  /// - Parameter assumedUse: the `use` of keys without one. The Workload API may leave out `jwt-svid`.
+  /// - Parameter assumedUse: the default for keys without a `use` field. The Workload API may omit `jwt-svid`.
   public init(_ trustDomain: TrustDomain, json: [UInt8], assumedUse: String? = nil) throws(MalformedData) {
     guard let set = try? JSONDecoder().decode(KeySet.self, from: Data(json)) else {
       throw MalformedData("expected a JWK set")
@@ -27,9 +27,9 @@ extension TrustBundle {
     }
   }
 
-  /// The bundle as a JWK set.
+  /// Serializes the bundle as a JWK set.
   ///
-  /// - Throws: if an authority cannot be read, or its key is neither EC nor RSA.
+  /// - Throws: if an authority cannot be parsed or its key is neither EC nor RSA.
   public func json() throws(MalformedData) -> [UInt8] {
     do {
       let keys =
@@ -57,7 +57,7 @@ private struct KeySet: Codable {
   let refreshHint: Int64?
 }
 
-/// A public key as in RFC 7517. The library's `JWK` has neither `use` nor `x5c`.
+/// A public JSON Web Key (RFC 7517). Replaces the library's `JWK`, which lacks `use` and `x5c`.
 private struct WebKey: Codable {
   var kty, use, kid, crv, x, y, n, e: String?
   var x5c: [Data]?
@@ -67,16 +67,19 @@ private struct WebKey: Codable {
     self.kid = kid
     self.x5c = x5c
     if let numbers = try _RSA.Signing.PublicKey(key)?.getKeyPrimitives() {
-      (kty, n, e) = ("RSA", numbers.modulus.base64URL, numbers.publicExponent.base64URL)
+      kty = "RSA"
+      n = numbers.modulus.base64URL
+      e = numbers.publicExponent.base64URL
       return
     }
     let point = Data(key.subjectPublicKeyInfoBytes.dropFirst())
     guard let curve = [64: "P-256", 96: "P-384", 132: "P-521"][point.count] else {
       throw MalformedData("a key is neither EC nor RSA")
     }
-    (kty, crv, x, y) = (
-      "EC", curve, point.prefix(point.count / 2).base64URL, point.suffix(point.count / 2).base64URL
-    )
+    kty = "EC"
+    crv = curve
+    x = point.prefix(point.count / 2).base64URL
+    y = point.suffix(point.count / 2).base64URL
   }
 
   var der: Data? {

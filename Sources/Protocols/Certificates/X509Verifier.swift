@@ -2,9 +2,10 @@
 import FaultlineIdentity
 import Synchronization
 
-/// Turns the SVIDs, roots, CRLs and OCSP responses of a simulation into real ones, and lets `Validator` judge their bytes.
+/// Converts a simulation's SVIDs, roots, CRLs and OCSP responses into real DER objects and verifies them with
+/// `Validator`.
 ///
-/// Keys and signatures are random, but nothing leaves this type except the broken rule, so the run stays deterministic.
+/// Keys and signatures are random, but only the violated rule is returned, so the run stays deterministic.
 package final class X509Verifier: SVIDVerifier {
   private struct Issuer: Hashable {
     let root: Root
@@ -16,7 +17,7 @@ package final class X509Verifier: SVIDVerifier {
     let root: Root
   }
 
-  /// What has been made so far, so that each SVID is issued once.
+  /// A cache of the generated objects, so that each SVID is issued only once.
   private struct Store {
     let domain = try! TrustDomain("faultline.test")
     var issuers: [Issuer: CertificateAuthority] = [:]
@@ -30,14 +31,14 @@ package final class X509Verifier: SVIDVerifier {
       if let known = issuers[issuer] { return known }
       let root = try CertificateAuthority(
         rootOf: domain, name: "root \(issuer.root.number)", validity: issuer.root.validity)
-      return issuers.keep(
+      return issuers.cache(
         try root.intermediate(name: "issuer \(issuer.root.number)", validity: issuer.root.validity), issuer)
     }
 
     mutating func chain(_ svid: SymbolicSVID) throws -> [[UInt8]] {
       if let known = chains[svid] { return known }
       let issuer = try authority(Issuer(root: svid.root, isForeign: svid.isForged))
-      return chains.keep(
+      return chains.cache(
         try issuer.issue(
           id(svid.subject), for: SigningKey().publicKey, serial: svid.serial, validity: svid.validity
         ).chain, svid)
@@ -46,7 +47,7 @@ package final class X509Verifier: SVIDVerifier {
     mutating func validator(_ roots: [Root]) throws -> Validator {
       if let known = validators[roots] { return known }
       let bundles = try roots.map { try authority(Issuer(root: $0)).bundle }
-      return validators.keep(try Validator(trusting: bundles, revocation: .off), roots)
+      return validators.cache(try Validator(trusting: bundles, revocation: .off), roots)
     }
 
     mutating func evidence(_ content: RevocationStatement, for svid: SymbolicSVID) throws -> RevocationEvidence {
@@ -58,13 +59,13 @@ package final class X509Verifier: SVIDVerifier {
       guard let serial = content.serial else {
         let revoked = Dictionary(uniqueKeysWithValues: content.revoked.map { ($0, time) })
         let list = try issuer.revocationList(revoked, number: UInt64(time), validity: content.validity)
-        return statements.keep(RevocationEvidence(crls: [list]), statement)
+        return statements.cache(RevocationEvidence(crls: [list]), statement)
       }
       let subject = try chain(
         SymbolicSVID(serial: serial, subject: svid.subject, validity: svid.validity, root: svid.root))[0]
       let response = try OCSPResponder(issuer).response(
         about: subject, content.revoked.isEmpty ? .good : .revoked(at: time), validity: content.validity)
-      return statements.keep(RevocationEvidence(ocsp: [response]), statement)
+      return statements.cache(RevocationEvidence(ocsp: [response]), statement)
     }
   }
 
@@ -72,11 +73,11 @@ package final class X509Verifier: SVIDVerifier {
 
   package init() {}
 
-  package func brokenRule(
+  package func violatedRule(
     of svid: SymbolicSVID, expecting subject: UInt32, roots: [Root], _ statement: RevocationStatement?,
     _ mode: RevocationMode,
     at now: UnixTime
-  ) -> Refusal.Rule? {
+  ) -> VerificationError.Rule? {
     store.withLock { store in
       do {
         var validator = try store.validator(roots)
@@ -87,14 +88,14 @@ package final class X509Verifier: SVIDVerifier {
         return nil
       } catch {
         // A server whose clock shows 1970 cannot backdate a real certificate.
-        return (error as? Refusal)?.rule ?? .malformed
+        return (error as? VerificationError)?.rule ?? .malformed
       }
     }
   }
 }
 
 extension Dictionary {
-  fileprivate mutating func keep(_ value: Value, _ key: Key) -> Value {
+  fileprivate mutating func cache(_ value: Value, _ key: Key) -> Value {
     self[key] = value
     return value
   }

@@ -1,21 +1,22 @@
 import FaultlinePrimitives
 
-/// Where the loops run (Weyns et al., "On patterns for decentralized control in self-adaptive systems", 2013).
+/// Where the control loops run (Weyns et al., "On patterns for decentralized control in self-adaptive systems",
+/// 2013).
 public enum Arrangement: String, Hashable, Sendable, CaseIterable {
   /// Each node has its own loop.
   case node
-  /// One node of each region is the `Supervisor` of all of it.
+  /// One node in each region is the `Supervisor` for that region.
   case region
-  /// Each node has its own loop, which asks its region before a disruptive remedy. The central node takes over if the region does not
-  /// answer, or sees a storm.
+  /// Each node has its own loop, which consults the regional advisor before a disruptive remediation. The central
+  /// node takes over if the regional advisor does not respond or detects a storm.
   case hierarchy
-  /// One node is the `Supervisor` of all.
+  /// One node is the `Supervisor` for all nodes.
   case central
 
   public var hasSupervisors: Bool { self == .region || self == .central }
 }
 
-/// A loop applies at most `remedies` disruptive remedies to one node within `window`.
+/// A rate limit: a loop applies at most `remedies` disruptive remediations to one node within `window`.
 public struct RemedyLimit: Hashable, Sendable {
   public package(set) var remedies = 3
   public package(set) var window = Nanoseconds.seconds(6 * 3_600)
@@ -23,8 +24,9 @@ public struct RemedyLimit: Hashable, Sendable {
   package init() {}
 }
 
-/// If `nodes` nodes need a disruptive remedy within `window`, they probably have one cause that such remedies do not remove. An operator
-/// is told, and has `pause` to act before the loops do. Each disruptive remedy waits for `window`, so that a storm is seen in time.
+/// Detects incident storms. If `nodes` nodes need a disruptive remediation within `window`, they probably share a
+/// root cause that the remediations cannot fix. The loops then alert an operator and wait for `pause` before they
+/// act. Every disruptive remediation is delayed by `window`, so that a storm is detected in time.
 public struct StormRule: Hashable, Sendable {
   public package(set) var nodes = 3
   public package(set) var window = Nanoseconds.seconds(5)
@@ -33,26 +35,27 @@ public struct StormRule: Hashable, Sendable {
   package init() {}
 }
 
-/// Asks which remedy to apply.
+/// A request to an `Advisor` to choose a remediation for an incident.
 public struct Question: Hashable, Sendable {
-  /// How often one advisor is asked before the next one. The next one does not know of a storm, so a lost message must not be enough.
+  /// The number of requests sent to one advisor before falling back to the next. The next advisor is unaware of an
+  /// ongoing storm, so a single lost message must not trigger the fallback.
   public static let attempts: UInt8 = 3
 
   public let asker: NodeID
   public let incident: Incident.ID
-  /// The number of earlier questions about this choice that were not answered.
+  /// The number of earlier unanswered requests for this decision.
   public let number: UInt8
   public let cause: Cause
   public let subject: NodeID
-  /// At least one, in the order of the rules.
+  /// The candidate remediations, in the order of the `RulePlanner` rules. Never empty.
   public let remedies: [Remedy]
-  /// The host fills this in.
+  /// The measurements of the requesting node, set by the program that runs the loop.
   public var situation = Situation()
 
   public init(
     asker: NodeID, incident: Incident.ID, number: UInt8, cause: Cause, subject: NodeID, remedies: [Remedy]
   ) {
-    precondition(!remedies.isEmpty, "there is something to choose")
+    precondition(!remedies.isEmpty, "a question must offer at least one remediation")
     self.asker = asker
     self.incident = incident
     self.number = number
@@ -62,14 +65,14 @@ public struct Question: Hashable, Sendable {
   }
 }
 
-/// The answer to a `Question`.
+/// An advisor's response to a `Question`.
 public enum Advice: Hashable, Sendable {
   case act(Remedy)
   /// Ask the next advisor.
   case escalate
-  /// Each remedy would do harm. Ask again after this time.
+  /// Every candidate remediation would be harmful. Retry after the given delay.
   case wait(Nanoseconds)
-  /// The same, because of a storm on this many nodes.
+  /// Remediation is paused because a storm affects `nodes` nodes. Retry after the given delay.
   case pause(Nanoseconds, nodes: Int)
 }
 
@@ -78,42 +81,44 @@ extension LoopSettings {
     arrangement == .hierarchy || mayCauseStorm(remedies) || policy != .rules && cause.isFault
   }
 
-  /// The time that an advisor takes for a question.
+  /// Returns how long an advisor takes to respond to `question`.
   func time(toAnswer question: Question) -> Nanoseconds {
     let thinking = thinkingTime + policy.planner.time(toAnswer: question, self)
     return max(thinking, mayCauseStorm(question.remedies) ? storm?.window ?? .zero : .zero)
   }
 
-  /// The rules choose the first remedy, and other policies any.
+  /// Returns whether storm detection is enabled and the policy could choose a disruptive remediation. The `rules`
+  /// policy always chooses the first candidate; other policies may choose any.
   func mayCauseStorm(_ remedies: [Remedy]) -> Bool {
     storm != nil && remedies.prefix(policy == .rules ? 1 : .max).contains(where: \.isDisruptive)
   }
 }
 
-/// Runs the policy of the settings for one loop or for many. A state machine: the host calls `answer` and `decide` at `nextWake`.
+/// A state machine that runs the configured policy for one or more loops. The caller must call `answer` and
+/// `decide` at `nextWake`.
 public struct Advisor: Sendable {
   private struct Pending: Hashable, Sendable {
     let question: Question
     let due: Instant
   }
 
-  /// A node that needs a disruptive remedy.
-  private struct Patient: Hashable, Sendable {
+  /// A node that needs a disruptive remediation.
+  private struct AffectedNode: Hashable, Sendable {
     let node: NodeID
     var until: Instant
-    /// Whether it belongs to a storm of which an operator was told.
+    /// Whether the node is part of a storm that was reported to an operator.
     var isReported = false
   }
 
   private var pending: ContiguousArray<Pending> = []
-  private var patients: ContiguousArray<Patient> = []
+  private var affectedNodes: ContiguousArray<AffectedNode> = []
   private var pausedUntil = Instant(nanoseconds: .min)
 
-  /// In the order in which they are due.
+  /// The pending observations, sorted by due time.
   private var observations: ContiguousArray<(observation: NodeObservation, due: Instant)> = []
-  /// With its state; nil until it is first asked.
+  /// The policy instance, including its state; nil until the first call.
   private var policy: Policy?
-  /// The first error of the policy, which is not asked again after it.
+  /// The first error that the policy threw. The policy is not called again after an error.
   public private(set) var failure: String?
 
   public init() {}
@@ -127,18 +132,19 @@ public struct Advisor: Sendable {
   public mutating func take(_ question: Question, _ settings: LoopSettings, at now: Instant) {
     pending.append(Pending(question: question, due: now + settings.time(toAnswer: question)))
     guard let storm = settings.storm, settings.mayCauseStorm(question.remedies) else { return }
-    patients.removeAll { $0.until < now }
-    guard !patients.contains(where: { $0.node == question.subject }) else { return }
-    patients.append(Patient(node: question.subject, until: now + storm.window))
-    guard now < pausedUntil || patients.count(where: { !$0.isReported }) >= storm.nodes else { return }
+    affectedNodes.removeAll { $0.until < now }
+    guard !affectedNodes.contains(where: { $0.node == question.subject }) else { return }
+    affectedNodes.append(AffectedNode(node: question.subject, until: now + storm.window))
+    guard now < pausedUntil || affectedNodes.count(where: { !$0.isReported }) >= storm.nodes else { return }
     if now >= pausedUntil { pausedUntil = now + storm.window + storm.pause }
-    // These nodes ask again when the pause is over, which is not a new storm.
-    for place in patients.indices {
-      (patients[place].until, patients[place].isReported) = (pausedUntil + storm.pause, true)
+    // These nodes retry when the pause ends, which must not count as a new storm.
+    for index in affectedNodes.indices {
+      affectedNodes[index].until = pausedUntil + storm.pause
+      affectedNodes[index].isReported = true
     }
   }
 
-  /// Answers the questions that are due.
+  /// Returns the advice for each pending question that is due.
   ///
   /// - Parameter draw: returns a random number below its argument.
   public mutating func answer(
@@ -147,7 +153,7 @@ public struct Advisor: Sendable {
     let due = pending.filter { $0.due <= now }.map(\.question)
     pending.removeAll { $0.due <= now }
     return due.compactMap { question in
-      // A node that has recovered returns under every policy.
+      // A recovered node returns to service regardless of the policy.
       let advice =
         question.cause.isFault
         ? ask(at: now, experience, settings, draw) { try $0.plan(question, &$1) } : .act(question.remedies[0])
@@ -156,11 +162,11 @@ public struct Advisor: Sendable {
         return (question, advice)
       }
       if settings.arrangement == .hierarchy, question.number < Question.attempts { return (question, .escalate) }
-      return (question, .pause(pausedUntil - now, nodes: patients.count))
+      return (question, .pause(pausedUntil - now, nodes: affectedNodes.count))
     }
   }
 
-  /// Answers the observations that are due.
+  /// Returns the policy's decision for each pending observation that is due.
   public mutating func decide(
     at now: Instant, _ experience: Experience, _ settings: LoopSettings, draw: (UInt64) -> UInt64
   ) -> [(node: NodeID, decision: Decision)] {
@@ -171,7 +177,7 @@ public struct Advisor: Sendable {
     }
   }
 
-  /// nil if the policy has failed.
+  /// Calls the policy. Returns nil if this or an earlier call threw an error.
   private mutating func ask<Answer>(
     at now: Instant, _ experience: Experience, _ settings: LoopSettings, _ draw: (UInt64) -> UInt64,
     _ call: (inout Policy, inout PolicyContext) throws -> Answer

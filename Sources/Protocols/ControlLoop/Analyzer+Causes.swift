@@ -1,119 +1,121 @@
 import FaultlinePrimitives
 
 extension Analyzer {
-  /// The present causes, the most severe first.
+  /// Returns the current diagnoses, most severe first.
   mutating func analyze(
-    _ readings: ContiguousArray<Reading>, _ context: LoopContext, _ settings: LoopSettings, _ outlook: Outlook
+    _ readings: ContiguousArray<Reading>, _ context: LoopContext, _ settings: LoopSettings, _ analysisContext: AnalysisContext
   ) -> [Diagnosis] {
-    var findings = Findings(readings: readings, settings: settings, outlook: outlook)
+    var analysis = AnalysisState(readings: readings, settings: settings, analysisContext: analysisContext)
     if !symptoms.isEmpty {
-      findings.take(symptoms)
-      explainLoad(&findings)
+      analysis.take(symptoms)
+      explainLoad(&analysis)
     } else {
       isExplained = nil
     }
-    diagnoseLinks(&findings)
-    diagnoseNode(&findings)
-    diagnosePeers(&findings, context)
-    diagnoseRecovery(&findings, context)
-    var diagnoses = findings.diagnoses
+    diagnoseLinks(&analysis)
+    diagnoseNode(&analysis)
+    diagnosePeers(&analysis, context)
+    diagnoseRecovery(&analysis, context)
+    var diagnoses = analysis.diagnoses
     if diagnoses.count > 1 { diagnoses.sort(by: Diagnosis.ranks) }
     return diagnoses
   }
 
-  /// Decides whether the node's own work explains the processor load. Once it does, the share of the own work must fall
-  /// 10 % of the load below `ownShare` to change that. A missing reading does not change an earlier decision.
-  private mutating func explainLoad(_ findings: inout Findings) {
-    let id = findings.outlook.id
-    guard findings.own(.cpu) else {
+  /// Decides whether the node's own work explains the CPU load. The decision has hysteresis: it is reversed only
+  /// when the node's own fraction of the load falls 10 percentage points below `ownShare`. A missing reading keeps
+  /// the previous decision.
+  private mutating func explainLoad(_ analysis: inout AnalysisState) {
+    let id = analysis.analysisContext.id
+    guard analysis.own(.cpu) else {
       isExplained = nil
       return
     }
-    // The load can be below its limit while the symptom lasts. It then says nothing about what has caused the symptom.
-    guard let cpu = findings.fresh(.cpu, id), let own = findings.fresh(.ownCPU, id),
-      cpu.value > findings.settings.limit(of: cpu, findings.outlook.thresholds) ?? 0
+    // The load can drop below its limit before the symptom clears. Such a reading does not indicate the cause.
+    guard let cpu = analysis.fresh(.cpu, id), let own = analysis.fresh(.ownCPU, id),
+      cpu.value > analysis.settings.limit(of: cpu, analysis.analysisContext.thresholds) ?? 0
     else {
       if isExplained == nil { isExplained = false }
       return
     }
-    let share = isExplained == true ? max(findings.settings.ownShare - 100_000, 1) : findings.settings.ownShare
+    let share = isExplained == true ? max(analysis.settings.ownShare - 100_000, 1) : analysis.settings.ownShare
     isExplained = own.value * 1_000_000 >= cpu.value * share
   }
 
-  private func diagnoseLinks(_ findings: inout Findings) {
-    guard !findings.links.isEmpty else { return }
+  private func diagnoseLinks(_ analysis: inout AnalysisState) {
+    guard !analysis.links.isEmpty else { return }
     var all = 0
-    var ill = 0
-    for reading in findings.readings where findings.counts(reading) {
+    var faulty = 0
+    for reading in analysis.readings where analysis.counts(reading) {
       let peer = reading.series.subject
       // A link with both a latency and a loss reading is counted once, for its latency.
-      if reading.series.metric == .loss, let other = findings.reading(Series(.latency, peer)),
-        findings.counts(other)
+      if reading.series.metric == .loss, let other = analysis.reading(Series(.latency, peer)),
+        analysis.counts(other)
       {
         continue
       }
       // A link to a dead neighbor says nothing about this node.
-      if findings.isDead(peer) { continue }
+      if analysis.isDead(peer) { continue }
       all += 1
-      if findings.hasSymptom(peer) { ill += 1 }
+      if analysis.hasSymptom(peer) { faulty += 1 }
     }
-    if ill >= 2, ill * 2 >= all {
-      let series = findings.links.filter { !findings.isDead($0.subject) }
-      let severity = max(Int64(ill) * 1_000_000 / Int64(all), findings.severity(series))
-      findings.add(.nodeDegraded, findings.outlook.id, severity, series)
-      for link in findings.links where findings.isDead(link.subject) { findings.addLink(link) }
+    if faulty >= 2, faulty * 2 >= all {
+      let series = analysis.links.filter { !analysis.isDead($0.subject) }
+      let severity = max(Int64(faulty) * 1_000_000 / Int64(all), analysis.severity(series))
+      analysis.add(.nodeDegraded, analysis.analysisContext.id, severity, series)
+      for link in analysis.links where analysis.isDead(link.subject) { analysis.addLink(link) }
     } else {
-      for link in findings.links { findings.addLink(link) }
+      for link in analysis.links { analysis.addLink(link) }
     }
   }
 
-  private func diagnoseNode(_ findings: inout Findings) {
+  private func diagnoseNode(_ analysis: inout AnalysisState) {
     guard !symptoms.isEmpty else { return }
-    let id = findings.outlook.id
-    if findings.own(.memory) { findings.add(.memoryPressure, id, [Series(.memory, id)]) }
+    let id = analysis.analysisContext.id
+    if analysis.own(.memory) { analysis.add(.memoryPressure, id, [Series(.memory, id)]) }
     var demand: [Series] = []
-    if findings.own(.cpu) { demand.append(Series(.cpu, id)) }
-    if findings.own(.queue) { demand.append(Series(.queue, id)) }
-    // High latency alone counts as a sign of too much demand only if no other cause was found.
-    if findings.own(.latency), !demand.isEmpty || findings.diagnoses.isEmpty { demand.append(Series(.latency, id)) }
+    if analysis.own(.cpu) { demand.append(Series(.cpu, id)) }
+    if analysis.own(.queue) { demand.append(Series(.queue, id)) }
+    // High latency alone indicates overload only if no other cause was found.
+    if analysis.own(.latency), !demand.isEmpty || analysis.diagnoses.isEmpty { demand.append(Series(.latency, id)) }
     guard !demand.isEmpty else { return }
-    findings.add(isExplained == false ? .runaway : .cpuSaturation, id, demand)
+    analysis.add(isExplained == false ? .runaway : .cpuSaturation, id, demand)
   }
 
-  private func diagnosePeers(_ findings: inout Findings, _ context: LoopContext) {
+  private func diagnosePeers(_ analysis: inout AnalysisState, _ context: LoopContext) {
     guard context.isDecider else { return }
-    for peer in findings.dead where !context.outOfService.contains(peer) {
-      findings.add(.nodeDown, peer, 1_000_000, [Series(.liveness, peer)])
+    for peer in analysis.dead where !context.outOfService.contains(peer) {
+      analysis.add(.nodeDown, peer, 1_000_000, [Series(.liveness, peer)])
     }
   }
 
-  private mutating func diagnoseRecovery(_ findings: inout Findings, _ context: LoopContext) {
-    let id = findings.outlook.id
+  private mutating func diagnoseRecovery(_ analysis: inout AnalysisState, _ context: LoopContext) {
+    let id = analysis.analysisContext.id
     var isHealthy = false
     if context.isOutOfService {
-      // Faults of peers do not make this node unhealthy. Without any fresh reading of its own, the node cannot be considered
-      // healthy. Its lossy links cost less than an overload of the others.
+      // Peer faults do not make this node unhealthy, but it needs at least one fresh reading of its own to count as
+      // healthy. Lossy links are tolerated if the other nodes are overloaded, because the overload loses more
+      // requests.
       let harmless: [Metric] = [.liveness, .upstream, .nameService] + (context.isNeeded ? [.loss] : [])
       isHealthy =
         symptoms.allSatisfy { harmless.contains($0.series.metric) }
-        && findings.readings.contains { $0.series.subject == id && findings.outlook.isFresh($0) }
-        && findings.hasSpareCPU
+        && analysis.readings.contains { $0.series.subject == id && analysis.analysisContext.isFresh($0) }
+        && analysis.hasSpareCPU
     }
-    let now = findings.outlook.at
-    if recovery.update(context, isHealthy: isHealthy, at: now, findings.settings) {
-      findings.add(.recovered, id, 1, [])
+    let now = analysis.analysisContext.at
+    if recovery.update(context, isHealthy: isHealthy, at: now, analysis.settings) {
+      analysis.add(.recovered, id, 1, [])
     }
   }
 }
 
-/// The results of one analysis so far.
-private struct Findings {
+/// The inputs and intermediate results of one analysis.
+private struct AnalysisState {
   let readings: ContiguousArray<Reading>
   let settings: LoopSettings
-  let outlook: Outlook
+  let analysisContext: AnalysisContext
   var diagnoses: [Diagnosis] = []
-  /// The confirmed symptoms: the metrics of this node, as one bit each, the links, and the dead peers. The lists are in
-  /// ascending order.
+  /// The confirmed symptoms: a bit set of this node's metrics, the affected links, and the dead peers. Both lists
+  /// are sorted.
   private(set) var ownMetrics: UInt8 = 0
   private(set) var links: [Series] = []
   private(set) var dead: [NodeID] = []
@@ -127,7 +129,7 @@ private struct Findings {
           [series])
       } else if series.metric == .liveness {
         dead.append(series.subject)
-      } else if series.subject == outlook.id {
+      } else if series.subject == analysisContext.id {
         ownMetrics |= 1 << series.metric.rawValue
       } else {
         links.append(series)
@@ -137,10 +139,10 @@ private struct Findings {
 
   func own(_ metric: Metric) -> Bool { ownMetrics & 1 << metric.rawValue != 0 }
 
-  /// Whether at least half of the processor is available to this node's own work, or this is unknown. An idle node
-  /// looks healthy even if something else uses most of its processor.
+  /// Whether at least half of the CPU is available for this node's own work; true if unknown. Without this check,
+  /// an idle node would look healthy even if another process used most of its CPU.
   var hasSpareCPU: Bool {
-    guard let busy = fresh(.cpu, outlook.id), let own = fresh(.ownCPU, outlook.id) else { return true }
+    guard let busy = fresh(.cpu, analysisContext.id), let own = fresh(.ownCPU, analysisContext.id) else { return true }
     return busy.value - own.value <= 500_000
   }
 
@@ -148,13 +150,13 @@ private struct Findings {
 
   private func isLink(_ reading: Reading) -> Bool {
     let series = reading.series
-    return (series.metric == .latency || series.metric == .loss) && series.subject != outlook.id
+    return (series.metric == .latency || series.metric == .loss) && series.subject != analysisContext.id
   }
 
   func reading(_ series: Series) -> Reading? { readings.first { $0.series == series } }
 
   func fresh(_ metric: Metric, _ subject: NodeID) -> Reading? {
-    guard let reading = reading(Series(metric, subject)), outlook.isFresh(reading) else { return nil }
+    guard let reading = reading(Series(metric, subject)), analysisContext.isFresh(reading) else { return nil }
     return reading
   }
 
@@ -163,7 +165,7 @@ private struct Findings {
 
   /// Whether the reading is about a link in a known state: the reading is fresh, or the link has a symptom.
   func counts(_ reading: Reading) -> Bool {
-    isLink(reading) && (outlook.isFresh(reading) || hasSymptom(reading.series.subject))
+    isLink(reading) && (analysisContext.isFresh(reading) || hasSymptom(reading.series.subject))
   }
 
   // MARK: Diagnoses
@@ -184,13 +186,13 @@ private struct Findings {
   func severity(_ series: [Series]) -> Int64 {
     var worst: Int64 = 1
     for one in series {
-      guard let reading = reading(one), let limit = settings.limit(of: reading, outlook.thresholds),
+      guard let reading = reading(one), let limit = settings.limit(of: reading, analysisContext.thresholds),
         reading.value > limit
       else { continue }
       let excess = reading.value - limit
       // Latency has no upper bound: twice the limit counts as half of the highest severity.
-      let room = one.metric == .latency ? reading.value : 1_000_000 - limit
-      worst = max(worst, min(excess * 1_000_000 / max(room, 1), 1_000_000))
+      let headroom = one.metric == .latency ? reading.value : 1_000_000 - limit
+      worst = max(worst, min(excess * 1_000_000 / max(headroom, 1), 1_000_000))
     }
     return worst
   }

@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 
-/// What an analysis needs besides the readings.
-struct Outlook {
+/// The inputs of an analysis other than the readings.
+struct AnalysisContext {
   let id: NodeID
   /// The time of the analysis, or of the sample.
   let at: Instant
@@ -9,12 +9,12 @@ struct Outlook {
   let staleAfter: Nanoseconds
   let thresholds: Thresholds
 
-  /// Whether the reading describes the present state. A reading that is not fresh counts as missing: it neither
+  /// Whether the reading describes the current state. A reading that is not fresh counts as missing: it neither
   /// confirms nor excludes a fault.
   func isFresh(_ reading: Reading) -> Bool { reading.series.metric.isCondition || at - reading.at < staleAfter }
 }
 
-/// The Analyze phase: finds out which series are symptoms, and which causes explain them.
+/// The Analyze phase: detects abnormal series (symptoms) and diagnoses their causes.
 public struct Analyzer: Hashable, Sendable {
   /// A series with an abnormal value.
   struct Symptom: Hashable, Sendable {
@@ -25,9 +25,9 @@ public struct Analyzer: Hashable, Sendable {
     var run: UInt8 = 0
   }
 
-  /// In ascending order of series.
+  /// The confirmed and unconfirmed symptoms, sorted by series.
   var symptoms: ContiguousArray<Symptom> = []
-  /// Whether the node's own work explains the processor load; nil if the load is not a symptom.
+  /// Whether the node's own work explains the CPU load; nil if the load is not a symptom.
   var isExplained: Bool?
   var recovery = Recovery()
 
@@ -43,10 +43,10 @@ public struct Analyzer: Hashable, Sendable {
   // MARK: Symptoms
 
   /// Evaluates a new sample. Returns whether it is normal.
-  mutating func check(_ reading: Reading, _ settings: LoopSettings, _ outlook: Outlook) -> Bool {
+  mutating func check(_ reading: Reading, _ settings: LoopSettings, _ analysisContext: AnalysisContext) -> Bool {
     let series = reading.series
     switch series.metric {
-    case .liveness where series.subject == outlook.id: return true
+    case .liveness where series.subject == analysisContext.id: return true
     case .liveness, .validity, .attestation, .trust, .demand:
       if reading.value > 0 {
         forget(series)
@@ -54,31 +54,31 @@ public struct Analyzer: Hashable, Sendable {
       }
       if !isSymptom(series) { insert(Symptom(series: series, isConfirmed: true)) }
       return false
-    case .cpu, .memory, .queue: guard series.subject == outlook.id else { return true }
-    case .loss: guard series.subject != outlook.id else { return true }
+    case .cpu, .memory, .queue: guard series.subject == analysisContext.id else { return true }
+    case .loss: guard series.subject != analysisContext.id else { return true }
     case .latency, .upstream, .nameService, .disk: break
     case .ownCPU, .service: return true
     }
-    guard let limit = settings.limit(of: reading, outlook.thresholds) else { return true }
+    guard let limit = settings.limit(of: reading, analysisContext.thresholds) else { return true }
     let isBreach = reading.value > limit
-    guard let place = symptoms.firstIndex(where: { $0.series == series }) else {
+    guard let index = symptoms.firstIndex(where: { $0.series == series }) else {
       if isBreach { insert(Symptom(series: series, run: 1)) }
       return !isBreach
     }
     // Samples with a gap between them are not consecutive.
-    if reading.gap >= outlook.staleAfter { symptoms[place].run = 0 }
-    if symptoms[place].isConfirmed {
+    if reading.gap >= analysisContext.staleAfter { symptoms[index].run = 0 }
+    if symptoms[index].isConfirmed {
       let isEnd = reading.value < limit * settings.endShare / 1_000_000
-      symptoms[place].run = isEnd ? symptoms[place].run + 1 : 0
-      if symptoms[place].run >= settings.confirmations { symptoms.remove(at: place) }
+      symptoms[index].run = isEnd ? symptoms[index].run + 1 : 0
+      if symptoms[index].run >= settings.confirmations { symptoms.remove(at: index) }
     } else if isBreach {
-      symptoms[place].run += 1
-      if symptoms[place].run >= settings.confirmations {
-        symptoms[place].isConfirmed = true
-        symptoms[place].run = 0
+      symptoms[index].run += 1
+      if symptoms[index].run >= settings.confirmations {
+        symptoms[index].isConfirmed = true
+        symptoms[index].run = 0
       }
     } else {
-      symptoms.remove(at: place)
+      symptoms.remove(at: index)
       return true
     }
     return false
@@ -87,27 +87,27 @@ public struct Analyzer: Hashable, Sendable {
   mutating func forget(_ series: Series) { symptoms.removeAll { $0.series == series } }
 
   private mutating func insert(_ symptom: Symptom) {
-    let place = symptoms.firstIndex { $0.series > symptom.series } ?? symptoms.count
-    symptoms.insert(symptom, at: place)
+    let index = symptoms.firstIndex { $0.series > symptom.series } ?? symptoms.count
+    symptoms.insert(symptom, at: index)
   }
 }
 
 /// Decides when a node that is out of service has recovered.
 struct Recovery: Hashable, Sendable {
-  /// The number of relapses that count. Each doubles the time for which the node must be healthy, so that it grows up
-  /// to 2³ times.
-  static let maximalRelapses: UInt8 = 3
+  /// The maximum number of relapses counted. Each relapse doubles the required healthy period, up to a factor of
+  /// 2³.
+  static let maxRelapses: UInt8 = 3
 
   private(set) var isOut = false
   private var relapses: UInt8 = 0
-  private var backAt: Instant?
+  private var returnedAt: Instant?
   private var healthySince: Instant?
   /// The next time at which the node may have recovered even without new samples.
-  private(set) var nextLook: Instant?
+  private(set) var nextCheck: Instant?
 
   /// Updates the state after an analysis. Returns whether the node has recovered.
   mutating func update(_ context: LoopContext, isHealthy: Bool, at now: Instant, _ settings: LoopSettings) -> Bool {
-    nextLook = nil
+    nextCheck = nil
     if context.isOutOfService != isOut { serviceChanged(at: now, settings) }
     guard isOut, isHealthy else {
       healthySince = nil
@@ -115,19 +115,20 @@ struct Recovery: Hashable, Sendable {
     }
     let since = healthySince ?? now
     healthySince = since
-    // An overload of the others is certain to cost requests, and a relapse is not.
-    let end = since + settings.wellFor / (context.isNeeded ? 10 : 1) * Int64(1 << relapses)
-    if end > now { nextLook = end }
+    // Returns sooner if the other nodes are overloaded: overload always loses requests, while a relapse is only a
+    // risk.
+    let end = since + settings.healthyPeriod / (context.isNeeded ? 10 : 1) * Int64(1 << relapses)
+    if end > now { nextCheck = end }
     return end <= now
   }
 
   private mutating func serviceChanged(at now: Instant, _ settings: LoopSettings) {
     isOut.toggle()
     if isOut {
-      let isRelapse = backAt.map { now - $0 < settings.relapseWindow } ?? false
-      relapses = isRelapse ? min(relapses + 1, Self.maximalRelapses) : 0
+      let isRelapse = returnedAt.map { now - $0 < settings.relapseWindow } ?? false
+      relapses = isRelapse ? min(relapses + 1, Self.maxRelapses) : 0
     } else {
-      backAt = now
+      returnedAt = now
     }
   }
 }

@@ -1,11 +1,11 @@
 import FaultlinePrimitives
 
-/// A circuit breaker, which stops a remedy that keeps failing (Nygard, "Release It!", 2007, section 5.2).
+/// A circuit breaker, which stops a remediation that keeps failing (Nygard, "Release It!", 2007, section 5.2).
 struct Breaker: Hashable, Sendable {
   enum State: Hashable, Sendable {
     case closed(failures: UInt8)
     case open(until: Instant)
-    /// Admits one action at a time, to test whether the remedy works again.
+    /// Admits one action at a time, to test whether the remediation works again.
     case halfOpen(successes: UInt8)
   }
 
@@ -18,7 +18,7 @@ struct Breaker: Hashable, Sendable {
 
   /// Whether an action may begin.
   ///
-  /// - Parameter isRunning: whether another action with this remedy is running.
+  /// - Parameter isRunning: whether another action with this remediation is running.
   mutating func admits(isRunning: Bool, at now: Instant) -> Bool {
     if case .open(let until) = state, until <= now { state = .halfOpen(successes: 0) }
     switch state {
@@ -30,8 +30,8 @@ struct Breaker: Hashable, Sendable {
 
   mutating func ended(_ outcome: ActionOutcome, at now: Instant, _ settings: LoopSettings) {
     switch (state, outcome) {
-    // A refusal means that the remedy is impossible for this subject, not that it fails. While the breaker is open,
-    // only actions that began earlier can end.
+    // A rejection means that the remediation does not apply to this subject, so it is not a failure. While the
+    // breaker is open, only actions that started earlier can end.
     case (_, .refused), (.open, _): break
     case (.closed, .done): state = .closed(failures: 0)
     case (.closed(let failures), .failed):

@@ -1,76 +1,79 @@
-/// The loop under a policy that replaces its analysis, or all of its decisions.
+/// Support for policies that replace the Analyze phase or the entire loop.
 extension ControlLoop {
-  /// Passes new readings on to the policy.
-  mutating func consult(at now: Instant, _ context: LoopContext, _ orders: inout Outbox<Order>) {
+  /// Forwards new readings to the policy.
+  mutating func consult(at now: Instant, _ context: LoopContext, _ effects: inout Outbox<LoopEffect>) {
     guard exchange(&hasNewReadings, with: false) else { return }
     let active = incidents.flatMap { incident in
       Remedy.allCases.filter(incident.isActive).map { Command($0, incident.subject) }
     }
-    // Nothing remains to be done about a dead peer that is out of service.
-    let readings = monitor.readings.filter(outlook(at: now).isFresh).filter {
+    // A dead peer that is already out of service needs no further action.
+    let readings = monitor.readings.filter(analysisContext(at: now).isFresh).filter {
       $0.series.metric != .liveness || !context.outOfService.contains($0.series.subject)
     }
-    orders.append(
+    effects.append(
       .consult(
         NodeObservation(node: id, readings: readings, isOutOfService: context.isOutOfService, active: active)))
   }
 
-  /// Handles the answer to `consult`.
+  /// Handles the policy's response to a `consult` effect.
   public mutating func decided(
-    _ decision: Decision, at now: Instant, _ context: LoopContext, _ orders: inout Outbox<Order>
+    _ decision: Decision, at now: Instant, _ context: LoopContext, _ effects: inout Outbox<LoopEffect>
   ) {
     switch decision {
-    case .diagnoses(let diagnoses): givenDiagnoses = diagnoses
+    case .diagnoses(let diagnoses): policyDiagnoses = diagnoses
     case .commands(let commands):
-      settleCommands(at: now, &orders)
-      for command in commands { obey(command, at: now, context, &orders) }
+      closeFinishedCommands(at: now, &effects)
+      for command in commands { execute(command, at: now, context, &effects) }
     }
-    runPhases(at: now, context, &orders)
+    runPhases(at: now, context, &effects)
   }
 
-  /// The policy's faults in the place of the analyzer's. The analyzer still finds that a node has recovered or is idle.
+  /// Replaces the built-in analyzer's fault diagnoses with the policy's, if the policy provides them. The
+  /// `recovered` and `idle` diagnoses always come from the built-in analyzer.
   func diagnoses(besides own: [Diagnosis], _ context: LoopContext) -> [Diagnosis] {
     guard shared.value.policy.observes else { return own }
-    let given = givenDiagnoses.filter {
+    let given = policyDiagnoses.filter {
       $0.cause != .nodeDown || context.isDecider && !context.outOfService.contains($0.subject)
     }
     return given + own.filter { !$0.cause.isFault }
   }
 
-  /// Each command becomes an incident, so that it is carried out, reported and traced like any other remedy.
-  private mutating func obey(
-    _ command: Command, at now: Instant, _ context: LoopContext, _ orders: inout Outbox<Order>
+  /// Executes a policy command. The command opens an incident, so that it is run, reported and traced like any
+  /// other remediation.
+  private mutating func execute(
+    _ command: Command, at now: Instant, _ context: LoopContext, _ effects: inout Outbox<LoopEffect>
   ) {
     let remedy = command.remedy
     let subject = command.subject
-    let place = incidents.firstIndex { $0.subject == subject && $0.isActive(remedy) }
+    let index = incidents.firstIndex { $0.subject == subject && $0.isActive(remedy) }
     if command.revokes {
-      if let place, incidents[place].isContained { end(place, isHealed: true, at: now, &orders) }
+      if let index, incidents[index].isContained { end(index, isHealed: true, at: now, &effects) }
       return
     }
     let isOut = subject == id ? context.isOutOfService : context.outOfService.contains(subject)
     let isDone =
       remedy == .release ? subject == id && !isOut : (remedy == .failover || remedy == .quarantine) && isOut
-    guard place == nil, !isDone else { return }
+    guard index == nil, !isDone else { return }
     let cause: Cause = remedy == .release ? .recovered : remedy == .scaleDown ? .idle : .policyDecision
-    act(open(Diagnosis(cause, subject), at: now, &orders), remedy, at: now)
+    act(open(Diagnosis(cause, subject), at: now, &effects), remedy, at: now)
   }
 
-  /// Ends the incidents of commands that are over. Those of revocable remedies stay until the policy revokes them.
-  mutating func settleCommands(at now: Instant, _ orders: inout Outbox<Order>) {
-    for place in incidents.indices.reversed() {
-      switch incidents[place].state {
+  /// Ends the incidents of finished commands. An incident with a revocable remediation stays open until the policy
+  /// revokes it.
+  mutating func closeFinishedCommands(at now: Instant, _ effects: inout Outbox<LoopEffect>) {
+    for index in incidents.indices.reversed() {
+      switch incidents[index].state {
       case .acting, .contained: break
-      case .verifying where !incidents[place].inForce.isEmpty: contain(place, at: now, &orders)
-      case .verifying: end(place, isHealed: true, at: now, &orders)
-      case .open, .exhausted: end(place, isHealed: false, at: now, &orders)
+      case .verifying where !incidents[index].inForce.isEmpty: contain(index, at: now, &effects)
+      case .verifying: end(index, isHealed: true, at: now, &effects)
+      case .open, .exhausted: end(index, isHealed: false, at: now, &effects)
       }
     }
   }
 }
 
 extension Incident {
-  /// Whether the remedy is running or in force for this incident.
+  /// Whether the remediation is running or in effect for this incident.
   fileprivate func isActive(_ remedy: Remedy) -> Bool {
     if case .acting = state, self.remedy == remedy { return true }
     return inForce.contains(remedy)

@@ -1,42 +1,45 @@
 import FaultlinePrimitives
 
 extension ControlLoop {
-  /// Analyzes, verifies, plans and executes with the present readings. Changes nothing if there is nothing new.
-  mutating func runPhases(at now: Instant, _ context: LoopContext, _ orders: inout Outbox<Order>) {
-    advance(at: now, &orders)
+  /// Runs the Analyze, Verify, Plan and Execute phases on the current readings. Has no effect if nothing changed.
+  mutating func runPhases(at now: Instant, _ context: LoopContext, _ effects: inout Outbox<LoopEffect>) {
+    advance(at: now, &effects)
     if shared.value.policy.controls {
-      settleCommands(at: now, &orders)
+      closeFinishedCommands(at: now, &effects)
     } else {
-      let found = analyzer.analyze(monitor.readings, context, shared.value, outlook(at: now))
-      track(diagnoses(besides: found, context), at: now, &orders)
-      let unresolved = verify(at: now, context, &orders)
-      plan(unresolved, at: now, context, &orders)
+      let found = analyzer.analyze(monitor.readings, context, shared.value, analysisContext(at: now))
+      track(diagnoses(besides: found, context), at: now, &effects)
+      let unresolved = verify(at: now, context, &effects)
+      plan(unresolved, at: now, context, &effects)
     }
-    advance(at: now, &orders)
-    updateMode(&orders)
-    setTimer(at: now, &orders)
+    advance(at: now, &effects)
+    updateMode(&effects)
+    setTimer(at: now, &effects)
   }
 
-  /// Lets the executor do what is due.
-  mutating func advance(at now: Instant, _ orders: inout Outbox<Order>) {
-    for ending in executor.advance(at: now, shared.value, &orders) { record(ending, at: now, &orders) }
+  /// Advances the executor and records the results of finished actions.
+  mutating func advance(at now: Instant, _ effects: inout Outbox<LoopEffect>) {
+    for result in executor.advance(at: now, shared.value, &effects) { record(result, at: now, &effects) }
   }
 
-  /// Gives up all actions and incidents, and forgets the readings, because no more of them arrive. The planner keeps the earlier
-  /// remedies, so its limits still hold if the node returns.
-  mutating func withdraw(at now: Instant, _ orders: inout Outbox<Order>) {
-    executor.cancelAll(&orders)
-    while !incidents.isEmpty { end(0, isHealed: false, at: now, &orders) }
-    (monitor, analyzer, planAt, nextWake) = (Monitor(), Analyzer(), nil, nil)
-    givenDiagnoses = []
-    updateMode(&orders)
+  /// Cancels all actions, withdraws all incidents and discards the readings, because the node stopped reporting.
+  /// The planner keeps its remediation history, so its limits still apply if the node returns.
+  mutating func withdraw(at now: Instant, _ effects: inout Outbox<LoopEffect>) {
+    executor.cancelAll(&effects)
+    while !incidents.isEmpty { end(0, isHealed: false, at: now, &effects) }
+    monitor = Monitor()
+    analyzer = Analyzer()
+    planAt = nil
+    nextWake = nil
+    policyDiagnoses = []
+    updateMode(&effects)
   }
 
   // MARK: Incidents
 
   /// Opens an incident for each new cause, and updates the incidents that are already open.
-  private mutating func track(_ diagnoses: [Diagnosis], at now: Instant, _ orders: inout Outbox<Order>) {
-    for place in incidents.indices { incidents[place].isDiagnosed = false }
+  private mutating func track(_ diagnoses: [Diagnosis], at now: Instant, _ effects: inout Outbox<LoopEffect>) {
+    for index in incidents.indices { incidents[index].isDiagnosed = false }
     for diagnosis in diagnoses {
       let known = incidents.firstIndex { $0.cause == diagnosis.cause && $0.subject == diagnosis.subject }
       if let known {
@@ -44,17 +47,17 @@ extension ControlLoop {
         incidents[known].severity = diagnosis.severity
         incidents[known].symptoms = diagnosis.symptoms
       } else {
-        open(diagnosis, at: now, &orders)
+        open(diagnosis, at: now, &effects)
       }
     }
   }
 
   @discardableResult
-  mutating func open(_ diagnosis: Diagnosis, at now: Instant, _ orders: inout Outbox<Order>) -> Incident.ID {
+  mutating func open(_ diagnosis: Diagnosis, at now: Instant, _ effects: inout Outbox<LoopEffect>) -> Incident.ID {
     let id = exchange(&nextIncident, with: Incident.ID(nextIncident.rawValue + 1))
     incidents.append(Incident(id, diagnosis, at: now))
-    orders.append(.report(.diagnosed(id, diagnosis.cause, diagnosis.subject)))
-    observe(id, diagnosis.symptoms, &orders)
+    effects.append(.report(.diagnosed(id, diagnosis.cause, diagnosis.subject)))
+    observe(id, diagnosis.symptoms, &effects)
     return id
   }
 
@@ -62,89 +65,89 @@ extension ControlLoop {
   ///
   /// - Parameter isOver: whether the incident is being closed.
   private func observe(
-    _ id: Incident.ID, _ symptoms: [Series], isOver: Bool = false, _ orders: inout Outbox<Order>
+    _ id: Incident.ID, _ symptoms: [Series], isOver: Bool = false, _ effects: inout Outbox<LoopEffect>
   ) {
-    let observations = symptoms.compactMap { series -> Observation? in
+    let observations = symptoms.compactMap { series -> SymptomObservation? in
       guard let reading = monitor.reading(of: series), let limit = shared.value.limit(of: reading, thresholds)
       else { return nil }
       // A symptom ends below `endShare` of its limit, but a later sample may lie between that and the limit.
       let end = limit * shared.value.endShare / 1_000_000
-      return Observation(series, reading.value, limit: isOver && reading.value < end ? end : limit)
+      return SymptomObservation(series, reading.value, limit: isOver && reading.value < end ? end : limit)
     }
-    if !observations.isEmpty { orders.append(.report(.observed(id, observations))) }
+    if !observations.isEmpty { effects.append(.report(.observed(id, observations))) }
   }
 
   /// Applies the result of a finished action to its incidents.
-  mutating func record(_ ending: Ending, at now: Instant, _ orders: inout Outbox<Order>) {
-    planner.ended(ending.remedy, ending.subject, ending.outcome, shared.value, at: now)
-    for place in incidents.indices where incidents[place].state == .acting(ending.ticket) {
-      incidents[place].began = ending.began
-      switch ending.outcome {
-      case .done: verify(place, ending.remedy, at: now)
-      case .failed: escalate(place, at: now, &orders)
+  mutating func record(_ result: ActionResult, at now: Instant, _ effects: inout Outbox<LoopEffect>) {
+    planner.ended(result.remedy, result.subject, result.outcome, shared.value, at: now)
+    for index in incidents.indices where incidents[index].state == .acting(result.ticket) {
+      incidents[index].began = result.began
+      switch result.outcome {
+      case .done: verify(index, result.remedy, at: now)
+      case .failed: escalate(index, at: now, &effects)
       case .refused:
-        incidents[place].began = nil
-        incidents[place].refused.insert(RemedySet(ending.remedy))
-        incidents[place].state = .open
-        incidents[place].due = now
+        incidents[index].began = nil
+        incidents[index].refused.insert(RemedySet(result.remedy))
+        incidents[index].state = .open
+        incidents[index].due = now
       }
     }
   }
 
-  private mutating func verify(_ place: Int, _ remedy: Remedy, at now: Instant) {
-    if remedy.isRevocable { incidents[place].inForce.insert(RemedySet(remedy)) }
-    incidents[place].hasActed = true
-    incidents[place].state = .verifying(since: now)
-    incidents[place].due = now + shared.value.remedyTimeout
+  private mutating func verify(_ index: Int, _ remedy: Remedy, at now: Instant) {
+    if remedy.isRevocable { incidents[index].inForce.insert(RemedySet(remedy)) }
+    incidents[index].hasActed = true
+    incidents[index].state = .verifying(since: now)
+    incidents[index].due = now + shared.value.remedyTimeout
   }
 
-  private mutating func escalate(_ place: Int, at now: Instant, _ orders: inout Outbox<Order>) {
-    check(place, success: false, at: now, &orders)
-    incidents[place].level += 1
-    incidents[place].state = .open
-    incidents[place].due = now
-    orders.append(.report(.escalated(incidents[place].id, level: incidents[place].level)))
+  private mutating func escalate(_ index: Int, at now: Instant, _ effects: inout Outbox<LoopEffect>) {
+    check(index, success: false, at: now, &effects)
+    incidents[index].level += 1
+    incidents[index].state = .open
+    incidents[index].due = now
+    effects.append(.report(.escalated(incidents[index].id, level: incidents[index].level)))
   }
 
-  /// Reports whether the latest action has helped, once for each action.
-  private mutating func check(_ place: Int, success: Bool, at now: Instant, _ orders: inout Outbox<Order>) {
-    guard let began = incidents[place].began, let remedy = incidents[place].remedy else { return }
-    incidents[place].began = nil
-    orders.append(.report(.checked(incidents[place].cause, remedy, success: success, took: now - began)))
+  /// Reports whether the latest action was effective, at most once per action.
+  private mutating func check(_ index: Int, success: Bool, at now: Instant, _ effects: inout Outbox<LoopEffect>) {
+    guard let began = incidents[index].began, let remedy = incidents[index].remedy else { return }
+    incidents[index].began = nil
+    effects.append(.report(.checked(incidents[index].cause, remedy, success: success, took: now - began)))
   }
 
   // MARK: Verify
 
-  /// Verifies all incidents. Returns those that need a remedy, the most severe first.
+  /// Verifies all incidents. Returns those that need a remediation, the most severe first.
   private mutating func verify(
-    at now: Instant, _ context: LoopContext, _ orders: inout Outbox<Order>
+    at now: Instant, _ context: LoopContext, _ effects: inout Outbox<LoopEffect>
   ) -> [Incident] {
     var unresolved: [Incident] = []
-    var place = 0
-    while place < incidents.count {
-      if case .acting(let ticket) = incidents[place].state, !cancelIfUnneeded(ticket, &orders) {
-        place += 1
+    var index = 0
+    while index < incidents.count {
+      if case .acting(let ticket) = incidents[index].state, !cancelIfUnneeded(ticket, &effects) {
+        index += 1
         continue
       }
-      if let due = incidents[place].due, due <= now { incidents[place].due = nil }
-      switch incidents[place].verdict(evidence(on: incidents[place], at: now), context, shared.value, at: now) {
+      if let due = incidents[index].due, due <= now { incidents[index].due = nil }
+      switch incidents[index].verdict(evidence(on: incidents[index], at: now), context, shared.value, at: now) {
       case .wait: break
       case .act:
-        reopen(place)
-        unresolved.append(incidents[place])
+        reopen(index)
+        unresolved.append(incidents[index])
       case .escalate:
-        escalate(place, at: now, &orders)
-        incidents[place].due = nil
-        unresolved.append(incidents[place])
-      case .contain: contain(place, at: now, &orders)
+        escalate(index, at: now, &effects)
+        incidents[index].due = nil
+        unresolved.append(incidents[index])
+      case .contain: contain(index, at: now, &effects)
       case .close:
-        end(place, isHealed: true, at: now, &orders)
+        end(index, isHealed: true, at: now, &effects)
         continue
       case .withdraw:
-        end(place, isHealed: false, at: now, &orders)
+        end(index, isHealed: false, at: now, &effects)
         continue
       }
-      place += 1
+      index += 1
     }
     if unresolved.count > 1 {
       unresolved.sort { $0.severity != $1.severity ? $0.severity > $1.severity : $0.id < $1.id }
@@ -152,75 +155,75 @@ extension ControlLoop {
     return unresolved
   }
 
-  /// Cancels the action if none of its incidents is diagnosed any more and no attempt is in progress. Returns whether
+  /// Cancels the action if none of its incidents is diagnosed anymore and no attempt is in progress. Returns whether
   /// it was canceled.
-  private mutating func cancelIfUnneeded(_ ticket: Ticket, _ orders: inout Outbox<Order>) -> Bool {
+  private mutating func cancelIfUnneeded(_ ticket: Ticket, _ effects: inout Outbox<LoopEffect>) -> Bool {
     guard !incidents.contains(where: { $0.state == .acting(ticket) && $0.isDiagnosed }),
-      executor.cancel(ticket, &orders)
+      executor.cancel(ticket, &effects)
     else { return false }
-    for place in incidents.indices where incidents[place].state == .acting(ticket) {
-      incidents[place].state = .open
+    for index in incidents.indices where incidents[index].state == .acting(ticket) {
+      incidents[index].state = .open
     }
     return true
   }
 
-  /// An exhausted incident gets one more pass through the remedies.
-  private mutating func reopen(_ place: Int) {
-    guard case .exhausted = incidents[place].state else { return }
-    incidents[place].state = .open
-    incidents[place].tried = []
-    incidents[place].refused = []
-    incidents[place].round = max(shared.value.rounds - 1, 0)
+  /// Reopens an exhausted incident for one more pass through its remediations.
+  private mutating func reopen(_ index: Int) {
+    guard case .exhausted = incidents[index].state else { return }
+    incidents[index].state = .open
+    incidents[index].tried = []
+    incidents[index].refused = []
+    incidents[index].round = max(shared.value.rounds - 1, 0)
   }
 
-  mutating func contain(_ place: Int, at now: Instant, _ orders: inout Outbox<Order>) {
-    check(place, success: true, at: now, &orders)
-    incidents[place].state = .contained(since: now)
-    incidents[place].due = nil
-    let incident = incidents[place]
-    orders.append(
+  mutating func contain(_ index: Int, at now: Instant, _ effects: inout Outbox<LoopEffect>) {
+    check(index, success: true, at: now, &effects)
+    incidents[index].state = .contained(since: now)
+    incidents[index].due = nil
+    let incident = incidents[index]
+    effects.append(
       .report(.contained(incident.id, incident.cause, incident.subject, after: now - incident.openedAt)))
   }
 
-  mutating func end(_ place: Int, isHealed: Bool, at now: Instant, _ orders: inout Outbox<Order>) {
-    if isHealed { check(place, success: true, at: now, &orders) }
-    let incident = incidents.remove(at: place)
+  mutating func end(_ index: Int, isHealed: Bool, at now: Instant, _ effects: inout Outbox<LoopEffect>) {
+    if isHealed { check(index, success: true, at: now, &effects) }
+    let incident = incidents.remove(at: index)
     for remedy in Remedy.allCases where incident.inForce.contains(remedy) {
       let isShared = incidents.contains { $0.subject == incident.subject && $0.inForce.contains(remedy) }
-      if !isShared { orders.append(.revoke(remedy, incident.subject)) }
+      if !isShared { effects.append(.revoke(remedy, incident.subject)) }
     }
     if isHealed {
-      observe(incident.id, incident.symptoms, isOver: true, &orders)
-      orders.append(
+      observe(incident.id, incident.symptoms, isOver: true, &effects)
+      effects.append(
         .report(.closed(incident.id, incident.cause, incident.subject, after: now - incident.openedAt)))
-      countQuietClosing(&orders)
+      countClosedIncident(&effects)
     } else {
-      orders.append(.report(.withdrawn(incident.id, incident.cause, incident.subject)))
+      effects.append(.report(.withdrawn(incident.id, incident.cause, incident.subject)))
     }
   }
 
-  private func evidence(on incident: Incident, at now: Instant) -> Evidence {
-    let outlook = outlook(at: now)
+  private func evidence(on incident: Incident, at now: Instant) -> IncidentEvidence {
+    let analysisContext = analysisContext(at: now)
     var since = Instant(nanoseconds: .min)
     switch incident.state {
     case .verifying(let moment), .contained(let moment): since = moment
     case .open, .acting, .exhausted: break
     }
-    var evidence = Evidence()
-    // A policy's diagnosis names no series, and is its own evidence.
+    var evidence = IncidentEvidence()
+    // A diagnosis from a policy has no symptom series, so the diagnosis itself counts as evidence.
     if incident.symptoms.isEmpty, incident.cause.isFault, incident.isDiagnosed {
-      evidence = Evidence(hasSymptom: true, isBreaching: true, isClear: false)
+      evidence = IncidentEvidence(hasSymptom: true, isBreaching: true, isClear: false)
     }
     for series in incident.symptoms {
       let isSymptom = analyzer.isSymptom(series)
       // A series that is no longer measured does not keep the incident open.
       let reading = monitor.reading(of: series)
-      let isCurrent = reading.map { outlook.isFresh($0) && $0.at >= since } ?? true
+      let isCurrent = reading.map { analysisContext.isFresh($0) && $0.at >= since } ?? true
       if isSymptom { evidence.hasSymptom = true }
       if isSymptom, isCurrent || series.metric.isCondition { evidence.isBreaching = true }
       if isSymptom || !isCurrent { evidence.isClear = false }
     }
-    if let service = monitor.reading(of: Series(.service, id)), outlook.isFresh(service) {
+    if let service = monitor.reading(of: Series(.service, id)), analysisContext.isFresh(service) {
       let isPending = service.at < since
       evidence.service = isPending ? .pending : service.value >= shared.value.serviceTarget ? .good : .bad
     }
@@ -234,73 +237,76 @@ extension ControlLoop {
   // MARK: Plan
 
   private mutating func plan(
-    _ unresolved: [Incident], at now: Instant, _ context: LoopContext, _ orders: inout Outbox<Order>
+    _ unresolved: [Incident], at now: Instant, _ context: LoopContext, _ effects: inout Outbox<LoopEffect>
   ) {
     planAt = nil
     guard !unresolved.isEmpty else { return }
     var plan = Plan()
     planner.plan(unresolved, context, shared.value, at: now, &plan)
-    // At least 1 ms later. A planner that always asks for the present time would otherwise cause an endless loop.
+    // Waits at least 1 ms. A planner that always requests the current time would otherwise cause an infinite loop.
     planAt = plan.nextCall.map { max($0, now + .milliseconds(1)) }
     for decision in plan.decisions {
       switch decision {
       case .act(let id, let remedy): act(id, remedy, at: now)
-      case .ask(let id, let remedies): ask(about: id, remedies, at: now, &orders)
-      case .giveUp(let id, let reason): giveUp(id, reason, at: now, &orders)
+      case .ask(let id, let remedies): ask(about: id, remedies, at: now, &effects)
+      case .giveUp(let id, let reason): giveUp(id, reason, at: now, &effects)
       }
     }
   }
 
   mutating func act(_ id: Incident.ID, _ remedy: Remedy, at now: Instant) {
-    guard shared.value.remedies.contains(remedy), let place = openIncident(id) else { return }
-    let subject = incidents[place].subject
-    if incidents[place].tried.contains(remedy) {
-      incidents[place].round += 1
-      incidents[place].tried = []
+    guard shared.value.remedies.contains(remedy), let index = openIncident(id) else { return }
+    let subject = incidents[index].subject
+    if incidents[index].tried.contains(remedy) {
+      incidents[index].round += 1
+      incidents[index].tried = []
     }
-    incidents[place].tried.insert(RemedySet(remedy))
-    incidents[place].remedy = remedy
-    (incidents[place].advice, incidents[place].questions, incidents[place].nextQuestion) = (nil, 0, nil)
+    incidents[index].tried.insert(RemedySet(remedy))
+    incidents[index].remedy = remedy
+    incidents[index].advice = nil
+    incidents[index].questions = 0
+    incidents[index].nextQuestion = nil
     if let running = executor.ticket(remedy, subject) {
-      incidents[place].state = .acting(running)
+      incidents[index].state = .acting(running)
     } else if incidents.contains(where: { $0.id != id && $0.subject == subject && $0.inForce.contains(remedy) }) {
-      // The remedy was applied for another incident and is still in force.
-      verify(place, remedy, at: now)
+      // The remediation was applied for another incident and is still in effect.
+      verify(index, remedy, at: now)
     } else {
       executor.take(nextTicket, remedy, subject, for: id)
-      incidents[place].state = .acting(nextTicket)
+      incidents[index].state = .acting(nextTicket)
       nextTicket = Ticket(nextTicket.rawValue + 1)
     }
   }
 
   private mutating func ask(
-    about id: Incident.ID, _ remedies: [Remedy], at now: Instant, _ orders: inout Outbox<Order>
+    about id: Incident.ID, _ remedies: [Remedy], at now: Instant, _ effects: inout Outbox<LoopEffect>
   ) {
-    guard let place = openIncident(id) else { return }
+    guard let index = openIncident(id) else { return }
     let question = Question(
-      asker: self.id, incident: id, number: incidents[place].questions, cause: incidents[place].cause,
-      subject: incidents[place].subject, remedies: remedies)
-    // Without its situation, the question takes the longest time that it can.
+      asker: self.id, incident: id, number: incidents[index].questions, cause: incidents[index].cause,
+      subject: incidents[index].subject, remedies: remedies)
+    // The situation is not filled in yet, so this is the worst-case response time.
     let retry = now + shared.value.time(toAnswer: question) + shared.value.adviceTimeout
-    (incidents[place].questions, incidents[place].nextQuestion) = (question.number &+ 1, retry)
+    incidents[index].questions = question.number &+ 1
+    incidents[index].nextQuestion = retry
     planAt = min(planAt ?? retry, retry)
-    orders.append(.ask(question))
-    if question.number >= 3 * Question.attempts { handOver(place, .unanswered, &orders) }
+    effects.append(.ask(question))
+    if question.number >= 3 * Question.attempts { handOver(index, .unanswered, &effects) }
   }
 
   private mutating func giveUp(
-    _ id: Incident.ID, _ reason: HandOver, at now: Instant, _ orders: inout Outbox<Order>
+    _ id: Incident.ID, _ reason: HandOver, at now: Instant, _ effects: inout Outbox<LoopEffect>
   ) {
-    guard let place = openIncident(id) else { return }
-    incidents[place].state = .exhausted(since: now)
-    incidents[place].due = now + shared.value.retryExhausted
-    handOver(place, reason, &orders)
+    guard let index = openIncident(id) else { return }
+    incidents[index].state = .exhausted(since: now)
+    incidents[index].due = now + shared.value.retryExhausted
+    handOver(index, reason, &effects)
   }
 
-  mutating func handOver(_ place: Int, _ reason: HandOver, _ orders: inout Outbox<Order>) {
-    guard !incidents[place].isReported else { return }
-    incidents[place].isReported = true
-    orders.append(.report(.handedOver(incidents[place].id, reason)))
+  mutating func handOver(_ index: Int, _ reason: HandOver, _ effects: inout Outbox<LoopEffect>) {
+    guard !incidents[index].isReported else { return }
+    incidents[index].isReported = true
+    effects.append(.report(.handedOver(incidents[index].id, reason)))
   }
 
   /// The index of the incident; nil if it is not in the state `open`. The planner's decision is ignored in that case.
@@ -308,11 +314,11 @@ extension ControlLoop {
 
   // MARK: Mode and timer
 
-  mutating func updateMode(_ orders: inout Outbox<Order>) {
+  mutating func updateMode(_ effects: inout Outbox<LoopEffect>) {
     let next = currentMode
     guard next != mode else { return }
     mode = next
-    orders.append(.report(.changedMode(mode)))
+    effects.append(.report(.changedMode(mode)))
   }
 
   private var currentMode: Mode {
@@ -321,15 +327,15 @@ extension ControlLoop {
     return incidents.contains { $0.isCritical } ? .critical : .degraded
   }
 
-  /// Sets the timer if the next due time has changed.
-  mutating func setTimer(at now: Instant, _ orders: inout Outbox<Order>) {
+  /// Sets the timer if the next due time changed.
+  mutating func setTimer(at now: Instant, _ effects: inout Outbox<LoopEffect>) {
     var next = executor.nextWake
-    for moment in [planAt, analyzer.recovery.nextLook] { next = earlier(next, moment) }
+    for moment in [planAt, analyzer.recovery.nextCheck] { next = earlier(next, moment) }
     for incident in incidents { next = earlier(next, incident.due) }
     guard next != nextWake else { return }
     nextWake = next
     // If nothing is due, a running timer is not canceled. It fires without effect.
-    if let next { orders.append(.setTimer(after: max(next - now, .zero))) }
+    if let next { effects.append(.setTimer(after: max(next - now, .zero))) }
   }
 
   private func earlier(_ left: Instant?, _ right: Instant?) -> Instant? {
@@ -344,8 +350,8 @@ extension Incident {
     return cause == .recovered
   }
 
-  /// Whether an action is still to be taken, or an earlier one still has time to help. This time is limited, so two
-  /// incidents cannot wait for each other forever.
+  /// Whether an action is pending or an earlier action may still take effect. The wait is bounded, so two incidents
+  /// cannot deadlock.
   func isBeingHandled(at now: Instant) -> Bool {
     switch state {
     case .open: nextQuestion == nil || !isReported

@@ -4,9 +4,9 @@ import FaultlinePrimitives
 /// (Kephart and Chess, "The Vision of Autonomic Computing", IEEE Computer 36(1), 2003). A further phase, Verify, checks
 /// whether the service has recovered, which a completed action does not guarantee.
 ///
-/// A pure state machine: each method handles one event at the given time of the node's monotonic clock, and appends
-/// orders. The host carries out the orders in order, fires the only timer, and calls `cycle` when `interval` has passed
-/// and the new readings are in.
+/// A pure state machine: each method handles one event at the given time on the node's monotonic clock, and appends
+/// effects. The caller performs the effects in order, fires the single timer, and calls `cycle` once `interval` has
+/// elapsed and the new samples are recorded.
 public struct ControlLoop<Planner: Planning>: Sendable {
   public let id: NodeID
   let shared: Boxed<LoopSettings>
@@ -17,140 +17,144 @@ public struct ControlLoop<Planner: Planning>: Sendable {
   public internal(set) var analyzer = Analyzer()
   public internal(set) var planner = Planner()
   var executor = Executor()
-  /// The learned thresholds: the last ones from the host, with the changes made since.
+  /// The learned thresholds: the latest values from the caller, plus local changes since then.
   public internal(set) var thresholds = Thresholds()
 
-  /// The last diagnoses of a policy that replaces the analysis, and whether it lacks the latest readings.
-  var givenDiagnoses: [Diagnosis] = []
+  /// The latest diagnoses from a policy that replaces the Analyze phase.
+  var policyDiagnoses: [Diagnosis] = []
   var hasNewReadings = false
 
   var nextIncident = Incident.ID(0)
   var nextTicket = Ticket(0)
-  /// The number of incidents closed in a row without a missed fault.
-  var quietClosings = 0
+  /// The number of consecutive incidents closed without an undetected fault.
+  var closedWithoutMiss = 0
   /// When the planner asked to be called again.
   var planAt: Instant?
   /// When the timer is set to fire; nil if it is not set.
   public internal(set) var nextWake: Instant?
 
-  /// - Parameter settings: the settings, shared by all loops that are given the same box.
+  /// Creates the control loop for a node.
+  ///
+  /// - Parameter settings: the settings, boxed so that many loops can share one copy.
   public init(id: NodeID, settings: Boxed<LoopSettings>) {
     self.id = id
     shared = settings
   }
 
-  /// The time until the next cycle. While a breach waits to be confirmed, it is at most the interval of the critical
-  /// mode.
+  /// The time until the next cycle. At most `criticalInterval` while a threshold breach awaits confirmation.
   public var interval: Nanoseconds {
-    let usual = shared.value.interval(mode)
-    return analyzer.isSuspicious ? min(usual, shared.value.criticalInterval) : usual
+    let base = shared.value.interval(mode)
+    return analyzer.isSuspicious ? min(base, shared.value.criticalInterval) : base
   }
 
   // MARK: Events
 
-  /// The node has started.
-  public mutating func start(at now: Instant, _ orders: inout Outbox<Order>) {
-    orders.append(.report(.changedMode(mode)))
+  /// Reports the initial mode. Must be called when the node starts.
+  public mutating func start(at now: Instant, _ effects: inout Outbox<LoopEffect>) {
+    effects.append(.report(.changedMode(mode)))
   }
 
   /// Records a sample. Samples can be recorded at any time, but those of one series must be in chronological order.
   public mutating func observe(_ sample: Sample) {
     guard let reading = monitor.observe(sample, shared.value.detector) else { return }
     hasNewReadings = true
-    let outlook = outlook(at: sample.at)
-    if analyzer.check(reading, shared.value, outlook) { monitor.learn(sample.series) }
+    let analysisContext = analysisContext(at: sample.at)
+    if analyzer.check(reading, shared.value, analysisContext) { monitor.learn(sample.series) }
   }
 
-  /// The series is no longer measured, because its link or peer is gone.
+  /// Removes a series that is no longer measured because its link or peer is gone.
   public mutating func forget(_ series: Series) {
     monitor.forget(series)
     analyzer.forget(series)
   }
 
-  /// Runs a cycle, once its readings are in.
-  public mutating func cycle(at now: Instant, _ context: LoopContext, _ orders: inout Outbox<Order>) {
+  /// Runs one cycle of the loop. The cycle's samples must be recorded first.
+  public mutating func cycle(at now: Instant, _ context: LoopContext, _ effects: inout Outbox<LoopEffect>) {
     thresholds = context.experience.thresholds
-    if shared.value.policy.observes { consult(at: now, context, &orders) }
+    if shared.value.policy.observes { consult(at: now, context, &effects) }
     if isQuiet, !context.isOutOfService { return }
-    runPhases(at: now, context, &orders)
+    runPhases(at: now, context, &effects)
   }
 
-  /// The timer has fired. A call at any other time is harmless.
-  public mutating func wake(at now: Instant, _ context: LoopContext, _ orders: inout Outbox<Order>) {
+  /// Handles the expiry of the timer. Spurious calls are harmless.
+  public mutating func wake(at now: Instant, _ context: LoopContext, _ effects: inout Outbox<LoopEffect>) {
     nextWake = nil
-    cycle(at: now, context, &orders)
+    cycle(at: now, context, &effects)
   }
 
-  /// Handles the host's answer to `perform`. Late and duplicate answers are ignored.
+  /// Handles the result of a `perform` effect. Late and duplicate results are ignored.
   public mutating func completed(
-    _ ticket: Ticket, attempt: Int, _ outcome: ActionOutcome, at now: Instant, _ orders: inout Outbox<Order>
+    _ ticket: Ticket, attempt: Int, _ outcome: ActionOutcome, at now: Instant, _ effects: inout Outbox<LoopEffect>
   ) {
-    if let ending = executor.completed(ticket, attempt: attempt, outcome, at: now, shared.value, &orders) {
-      record(ending, at: now, &orders)
+    if let result = executor.completed(ticket, attempt: attempt, outcome, at: now, shared.value, &effects) {
+      record(result, at: now, &effects)
     }
-    advance(at: now, &orders)
-    updateMode(&orders)
-    setTimer(at: now, &orders)
+    advance(at: now, &effects)
+    updateMode(&effects)
+    setTimer(at: now, &effects)
   }
 
-  /// Handles the answer to `ask`. It is ignored unless the incident waits for one.
+  /// Handles an advisor's response to an `ask` effect. Ignored unless the incident is waiting for advice.
   public mutating func advised(
     _ advice: Advice, on incident: Incident.ID, question: UInt8, at now: Instant, _ context: LoopContext,
-    _ orders: inout Outbox<Order>
+    _ effects: inout Outbox<LoopEffect>
   ) {
-    guard let place = openIncident(incident), incidents[place].questions > 0 else { return }
+    guard let index = openIncident(incident), incidents[index].questions > 0 else { return }
     switch advice {
-    case .act(let remedy): incidents[place].advice = remedy
+    case .act(let remedy): incidents[index].advice = remedy
     case .escalate:
-      guard incidents[place].questions <= Question.attempts else { return }
-      (incidents[place].questions, incidents[place].nextQuestion) = (Question.attempts, nil)
+      guard incidents[index].questions <= Question.attempts else { return }
+      incidents[index].questions = Question.attempts
+      incidents[index].nextQuestion = nil
     case .wait(let time):
-      (incidents[place].questions, incidents[place].nextQuestion) = (question, now + time)
-      handOver(place, .harmful, &orders)
+      incidents[index].questions = question
+      incidents[index].nextQuestion = now + time
+      handOver(index, .harmful, &effects)
     case .pause(let time, let nodes):
-      (incidents[place].questions, incidents[place].nextQuestion) = (question, now + time)
-      handOver(place, .storm(nodes: nodes), &orders)
+      incidents[index].questions = question
+      incidents[index].nextQuestion = now + time
+      handOver(index, .storm(nodes: nodes), &effects)
     }
-    runPhases(at: now, context, &orders)
+    runPhases(at: now, context, &effects)
   }
 
-  /// Tells the planner of a remedy that an earlier incarnation of this node has applied to itself.
+  /// Adds a remediation that an earlier incarnation of this node applied to itself to the planner's history.
   public mutating func remember(_ remedy: Remedy, at moment: Instant) {
     planner.ended(remedy, id, .done, shared.value, at: moment)
   }
 
-  /// A fault that this metric should have shown was noticed only by the damage that it did. Lowers the metric's
-  /// threshold by 5 %, but not below 90 % of its default.
-  public mutating func missed(_ metric: Metric, _ orders: inout Outbox<Order>) {
-    quietClosings = 0
+  /// Records a false negative: a fault caused damage without `metric` detecting it. Lowers the metric's threshold
+  /// by 5 %, but not below 90 % of its default.
+  public mutating func missed(_ metric: Metric, _ effects: inout Outbox<LoopEffect>) {
+    closedWithoutMiss = 0
     guard metric.hasThreshold else { return }
-    learn(metric, thresholds[metric] * 95 / 100, &orders)
+    learn(metric, thresholds[metric] * 95 / 100, &effects)
   }
 
   // MARK: Knowledge
 
-  /// Raises lowered thresholds again: by 2 % of their defaults for every 20 incidents that were closed without a missed
-  /// fault, but never above their defaults.
-  mutating func countQuietClosing(_ orders: inout Outbox<Order>) {
-    quietClosings += 1
-    guard quietClosings >= 20 else { return }
-    quietClosings = 0
-    for metric in Metric.allCases where metric.hasThreshold { learn(metric, thresholds[metric] + 20_000, &orders) }
+  /// Counts a closed incident. After every 20 incidents without an undetected fault, raises lowered thresholds by 2
+  /// % of their defaults, up to the defaults.
+  mutating func countClosedIncident(_ effects: inout Outbox<LoopEffect>) {
+    closedWithoutMiss += 1
+    guard closedWithoutMiss >= 20 else { return }
+    closedWithoutMiss = 0
+    for metric in Metric.allCases where metric.hasThreshold { learn(metric, thresholds[metric] + 20_000, &effects) }
   }
 
-  private mutating func learn(_ metric: Metric, _ share: Int64, _ orders: inout Outbox<Order>) {
+  private mutating func learn(_ metric: Metric, _ share: Int64, _ effects: inout Outbox<LoopEffect>) {
     let former = thresholds[metric]
     thresholds[metric] = share
     let new = thresholds[metric]
-    if new != former { orders.append(.report(.threshold(metric, ppmOfDefault: new))) }
+    if new != former { effects.append(.report(.threshold(metric, ppmOfDefault: new))) }
   }
 
   // MARK: State
 
-  /// The cause against which an action is in progress; nil if it has ended.
+  /// Returns the cause that a running action addresses, or nil if the action has ended.
   public func cause(of ticket: Ticket) -> Cause? { incidents.first { $0.state == .acting(ticket) }?.cause }
 
-  /// A question of this loop with the node's situation, to which it adds the failures of the subject.
+  /// Returns `question` with the node's situation filled in, including the failure rate of the question's subject.
   public func question(_ question: Question, in situation: Situation) -> Question {
     var question = question
     question.situation = situation
@@ -163,8 +167,8 @@ public struct ControlLoop<Planner: Planning>: Sendable {
   /// Whether a cycle has nothing to do.
   var isQuiet: Bool { incidents.isEmpty && analyzer.isQuiet && executor.isIdle && nextWake == nil }
 
-  func outlook(at now: Instant) -> Outlook {
-    Outlook(id: id, at: now, staleAfter: shared.value.staleAfter(mode), thresholds: thresholds)
+  func analysisContext(at now: Instant) -> AnalysisContext {
+    AnalysisContext(id: id, at: now, staleAfter: shared.value.staleAfter(mode), thresholds: thresholds)
   }
 }
 

@@ -1,10 +1,10 @@
 import FaultlinePrimitives
 
-/// What is wrong with a node or a link. The exceptions are `recovered` and `idle`.
+/// The cause of an incident. Every cause except `recovered` and `idle` is a fault.
 public enum Cause: UInt8, Hashable, Sendable, CaseIterable {
-  /// This node's processor or queue is full of its own work: there is more demand than it can serve.
+  /// This node's own work saturates its CPU or queue: demand exceeds capacity.
   case cpuSaturation
-  /// This node's processor is busy, and its own work does not explain that.
+  /// This node's CPU is busy with something other than the node's own work.
   case runaway
   case memoryPressure
   /// A link loses messages from a neighbor, which is the subject.
@@ -14,34 +14,34 @@ public enum Cause: UInt8, Hashable, Sendable, CaseIterable {
   /// At least half of this node's links, and at least two, are lossy or slow. The fault is therefore in the node and
   /// not in the links.
   case nodeDegraded
-  /// A peer is dead, and this node is responsible for acting on that.
+  /// A peer is dead, and this node is responsible for the remediation.
   case nodeDown
   /// This node is out of service, and has been healthy for long enough to return.
   case recovered
-  /// This node's SVID should have been renewed long ago.
+  /// The renewal of this node's SVID is long overdue.
   case expiryNear
   /// This node's identity is revoked.
   case revocation
-  /// A peer, which is the subject, has shown an identity that is forged or not its own.
+  /// A peer (the subject) presented a forged identity or another node's identity.
   case trustViolation
-  /// Calls to an upstream node, which is the subject, fail or are late.
+  /// Calls to an upstream node (the subject) fail or are too slow.
   case upstreamFailure
-  /// The same for lookups at the name service.
+  /// Name service lookups fail or are too slow.
   case nameServiceFailure
   /// This node's disk is too slow.
   case diskPressure
-  /// This node was added to share a load that is gone.
+  /// This node was added by a scale-up and is no longer needed.
   case idle
-  /// A `LoopController` has ordered a remedy, and names no cause.
+  /// A `LoopController` requested a remediation without giving a cause.
   case policyDecision
 
-  /// The faults that the nodes of a mesh can have.
-  public static let faultsOfMesh: [Cause] = [
+  /// The faults that can occur in a mesh node.
+  public static let meshFaults: [Cause] = [
     .cpuSaturation, .runaway, .memoryPressure, .linkLoss, .linkLatency, .nodeDegraded, .nodeDown, .upstreamFailure,
     .nameServiceFailure, .diskPressure,
   ]
 
-  /// The name of the cause in files.
+  /// The snake_case name of the cause, as used in files.
   public var word: String {
     switch self {
     case .nodeDegraded: "node_degraded"
@@ -52,7 +52,7 @@ public enum Cause: UInt8, Hashable, Sendable, CaseIterable {
 
   public var isFault: Bool { self != .recovered && self != .idle }
 
-  /// The cause as readable text.
+  /// A human-readable description of the cause.
   public var summary: String {
     switch self {
     case .cpuSaturation: "cpu saturation"
@@ -82,17 +82,17 @@ public enum Remedy: UInt8, Hashable, Sendable, CaseIterable {
   case failover
   case quarantine
   case release
-  /// The remedies for identities: this node renews its SVID or attests again, or has the SVID revoked that a peer showed.
+  /// Identity remediations: renew this node's SVID, re-attest this node, or revoke the SVID that a peer presented.
   case renew, reattest, revoke
-  /// A spare node is taken into service, or this node becomes a spare again.
+  /// Puts a spare node into service, or turns this node back into a spare.
   case scaleUp, scaleDown
   case clearCache
-  /// This node no longer waits for the subject, on which it depends.
+  /// Degrades gracefully: this node stops waiting for the failing dependency (the subject).
   case degrade
-  /// This node's calls go to the other upstream nodes.
+  /// Redirects this node's calls to the other upstream nodes.
   case reweight
 
-  /// The name in scenarios and reports.
+  /// The name of the remediation in scenarios and reports.
   public var word: String {
     switch self {
     case .scaleUp: "scale_up"
@@ -102,13 +102,13 @@ public enum Remedy: UInt8, Hashable, Sendable, CaseIterable {
     }
   }
 
-  /// Whether the remedy stays in force until it is revoked, which happens when its incident closes.
+  /// Whether the remediation stays in effect until it is revoked, which happens when its incident closes.
   public var isRevocable: Bool { isWorkaround || self == .throttle }
 
-  /// Whether the remedy leaves the fault as it is, and keeps requests away from it.
+  /// Whether the remediation steers requests around the fault without fixing it.
   public var isWorkaround: Bool { self == .reroute || self == .degrade || self == .reweight }
 
-  /// Whether the remedy takes a node away from the mesh.
+  /// Whether the remediation takes a node out of service.
   public var isDisruptive: Bool { self == .restart || self == .failover || self == .quarantine }
 }
 
@@ -127,27 +127,27 @@ public struct RemedySet: OptionSet, Hashable, Sendable {
   public static let identity: RemedySet = [
     RemedySet(.renew), RemedySet(.reattest), RemedySet(.revoke), .quarantine,
   ]
-  /// All remedies of a mesh.
+  /// All remediations available in a mesh.
   public static let all = RemedySet(Remedy.allCases.filter { !identity.contains($0) }.map(RemedySet.init)).union(
     .quarantine)
-  /// The remedies that need something which a mesh may not have: a spare node, or a cache.
+  /// The remediations that require an optional resource: a spare node or a cache.
   static let optional: RemedySet = [RemedySet(.scaleUp), RemedySet(.clearCache)]
 
   public func contains(_ remedy: Remedy) -> Bool { contains(RemedySet(remedy)) }
 }
 
-/// A cause that the analysis has found.
+/// A cause found by the Analyze phase, and the node that it concerns.
 public struct Diagnosis: Hashable, Sendable {
   public let cause: Cause
   /// The observed node, a peer, the other end of a link, or a dependency.
   public let subject: NodeID
-  /// From 1 to 1,000,000 ppm: how far the worst symptom is between its limit and the worst possible value. For
-  /// `nodeDegraded`, at least the share of links that are affected.
+  /// The severity, from 1 to 1,000,000 ppm: the position of the worst symptom between its limit and the worst
+  /// possible value. For `nodeDegraded`, at least the fraction of affected links.
   let severity: Int64
   /// The series that led to the diagnosis, in ascending order; empty for `recovered`.
   let symptoms: [Series]
 
-  /// The more severe diagnosis first. Those of equal severity are in ascending order of causes, then of subjects.
+  /// Orders diagnoses by descending severity. Ties are broken by cause, then by subject.
   static func ranks(_ left: Diagnosis, before right: Diagnosis) -> Bool {
     if left.severity != right.severity { return left.severity > right.severity }
     if left.cause != right.cause { return left.cause.rawValue < right.cause.rawValue }
@@ -156,13 +156,13 @@ public struct Diagnosis: Hashable, Sendable {
 }
 
 extension Diagnosis {
-  /// The diagnosis of a `FaultAnalyzer`.
+  /// Creates a diagnosis for a `FaultAnalyzer` to return.
   public init(_ cause: Cause, _ subject: NodeID) {
     self.init(cause: cause, subject: subject, severity: 1, symptoms: [])
   }
 }
 
-/// The condition of a node, which follows from its incidents.
+/// The health of a node, derived from its incidents.
 public enum Mode: UInt8, Hashable, Sendable, CaseIterable {
   /// There is no incident.
   case healthy
@@ -170,6 +170,6 @@ public enum Mode: UInt8, Hashable, Sendable, CaseIterable {
   /// An incident that is not contained has a severity of 500,000 ppm or more, or has the cause `nodeDown`,
   /// `nodeDegraded` or `memoryPressure`.
   case critical
-  /// All that remains is to verify whether the remedies have helped.
+  /// The remediations are applied, and only their verification remains.
   case recovering
 }

@@ -13,7 +13,8 @@ public struct Thresholds: Hashable, Sendable {
 
   public init() {}
 
-  /// In ppm of the default. Values out of range are clamped. Setting a metric that has no threshold has no effect.
+  /// The threshold for `metric`, in ppm of its default. Out-of-range values are clamped. Setting a metric that has
+  /// no threshold has no effect.
   public subscript(metric: Metric) -> Int64 {
     get {
       switch metric {
@@ -39,14 +40,14 @@ public struct Thresholds: Hashable, Sendable {
   }
 }
 
-/// What the group has learned from earlier incidents. The host stores it, and adds what the loop reports as `checked`
-/// and as `threshold`.
+/// Remediation statistics and thresholds that the group learned from earlier incidents. The caller stores this
+/// value and updates it from the loop's `checked` and `threshold` reports.
 public struct Experience: Hashable, Sendable {
-  /// The results of one remedy against one cause.
+  /// The statistics of one remediation for one cause.
   public struct Record: Hashable, Sendable {
     public var tries: Int64
     public var successes: Int64
-    /// The total time from the first attempt to the verdict, over all successes; in ms.
+    /// The time from the first attempt to verification, in ms, summed over all successes.
     public var milliseconds: Int64
 
     public init(tries: Int64 = 0, successes: Int64 = 0, milliseconds: Int64 = 0) {
@@ -55,17 +56,18 @@ public struct Experience: Hashable, Sendable {
       self.milliseconds = milliseconds
     }
 
-    /// The chance that the next try helps, by Laplace's rule of succession. It is at least `floor`, so that a series of failures
-    /// does not make the group unlearn a remedy for good.
+    /// Estimates the probability that the next attempt succeeds, using Laplace's rule of succession. The result is
+    /// at least `floor`, so that a series of failures never rules out a remediation permanently.
     ///
-    /// - Parameter floor: in ppm.
+    /// - Parameter floor: the minimum probability, in ppm.
     public func chance(floor: Int64) -> Double {
       max((Double(min(successes, tries)) + 1) / (Double(tries) + 2), Double(floor) / 1e6)
     }
 
-    /// The chance of success divided by the mean time of a success, which counts as at least 0.1 s.
+    /// Returns the success probability divided by the mean time to success (at least 0.1 s).
     ///
-    /// - Parameter expected: counts as the time of one more success, so that a remedy without any has a score too.
+    /// - Parameter expected: a prior for the time to success. Counts as one extra sample, so that a remediation
+    ///   that never succeeded still has a score.
     public func score(floor: Int64, expected: Nanoseconds) -> Double {
       chance(floor: floor) / max((Double(milliseconds) / 1e3 + expected.seconds) / (Double(successes) + 1), 0.1)
     }
@@ -87,7 +89,7 @@ public struct Experience: Hashable, Sendable {
   }
 }
 
-/// What the host knows at the time of a cycle.
+/// The cluster state that the caller passes to each cycle of the loop.
 public struct LoopContext: Hashable, Sendable {
   public var experience: Experience
   /// Whether this node is responsible for acting on dead peers.
@@ -98,7 +100,7 @@ public struct LoopContext: Hashable, Sendable {
   public var outOfService: [NodeID]
   /// Which of `scaleUp` and `clearCache` are possible now.
   public var possible: RemedySet = []
-  /// Whether this node is out of service, and those in service are overloaded.
+  /// Whether this node is out of service while the nodes in service are overloaded.
   public var isNeeded = false
 
   public init(

@@ -1,42 +1,44 @@
 import FaultlinePrimitives
 
-/// What a node has measured in its last cycle, or been configured with, as the input of a policy. It holds nothing that the node
-/// cannot know.
+/// The input of a policy: a node's configuration and its measurements from the last cycle. Contains only
+/// information that is available locally on the node.
 public struct Situation: Hashable, Sendable {
   public enum Quantity: Int, CaseIterable, Sendable {
-    /// The requests that arrive at the node in 1,000 s, and the processor time of one in µs.
+    /// The request arrival rate per 1,000 s, and the CPU time per request in µs.
     case arrivals, work
-    /// The share of the processor that something else takes; in ppm.
+    /// The fraction of the CPU that other processes use, in ppm.
     case foreignLoad
-    /// The requests in progress, how many of them the node admits, and how long clients wait in µs.
+    /// The number of requests in progress, the admission limit, and the client timeout in µs.
     case backlog, admitted, timeout
-    /// In ppm of the limit: all memory in use, the part that a restart does not free, that of one request, that of the cache, and the
-    /// growth in a second that requests do not explain.
+    /// Memory usage, in ppm of the memory limit: the total, the baseline that a restart does not free, the usage
+    /// per request, the cache size, and the growth per second that requests do not explain.
     case memory, idleMemory, requestMemory, cacheMemory, memoryGrowth
-    /// The share of requests that fail because of the subject, if that is a dependency; in ppm.
+    /// The fraction of requests that fail because of the subject, if that is a dependency, in ppm.
     case failures
     /// The number of nodes in service.
     case servingNodes
-    /// How long the node's last restart took, in µs.
+    /// The assumed duration of a restart, in µs.
     case restartTime
-    /// The requests and answers of others that the node forwards in 1,000 s, and how long routes still lead over it after a crash, in µs.
+    /// The number of requests and responses that the node forwards for other nodes per 1,000 s, and how long routes
+    /// keep using the node after it crashes, in µs.
     case forwarded, rerouteTime
-    /// The share of the processor that is in use; in ppm.
+    /// The fraction of the CPU that is in use, in ppm.
     case cpu
-    /// The mean time from the admission of a request to the end of its work, in µs.
+    /// The mean time from admitting a request to completing it, in µs.
     case latency
-    /// The share of requests that were rejected, failed or were served too late; in ppm.
+    /// The fraction of requests that were rejected, failed or were served too late, in ppm.
     case unserved
-    /// The share of their processors that the other nodes would use if this node and all that are in trouble gave up their keys; in
-    /// ppm. It is estimated from what the neighbors report, and is 100 % if all of them are in trouble.
+    /// The projected CPU utilization of the other nodes if this node and all unhealthy nodes handed over their
+    /// keys, in ppm. Estimated from neighbor reports; 100 % if all neighbors are unhealthy.
     case peerLoad
-    /// The share of the keys that the node owns; in ppm.
+    /// The fraction of the keys that the node owns, in ppm.
     case keyShare
-    /// The share of the nodes that are out of service and no spares; in ppm.
+    /// The fraction of nodes that are out of service, not counting spares, in ppm.
     case absentShare
-    /// 1 if some nodes reach each other only over this one, and otherwise 0; in ppm.
+    /// Whether removing this node would partition the mesh: 1,000,000 ppm if so, otherwise 0.
     case cutVertex
-    /// The share of requests that the median link of the node loses or delays, minus twice what is usual among its neighbors; in ppm.
+    /// The fraction of requests that the node's median link drops or delays, minus twice the typical value among
+    /// its neighbors, in ppm.
     case linkExcess
   }
 
@@ -44,7 +46,7 @@ public struct Situation: Hashable, Sendable {
 
   public init() {}
 
-  /// Values are clamped to the range from 0 to 2⁴⁰.
+  /// The raw value of a quantity, clamped to the range from 0 to 2⁴⁰.
   public subscript(quantity: Quantity) -> Int64 {
     get { values[quantity.rawValue] }
     set { values[quantity.rawValue] = min(max(newValue, 0), 1 << 40) }
@@ -59,21 +61,23 @@ public struct Situation: Hashable, Sendable {
     }
   }
 
-  /// False before the node's first cycle.
+  /// Whether measurements are available. False before the node's first cycle.
   public var isMeasured: Bool { self[.timeout] > 0 }
 }
 
-/// Simulates the next minute of one node and its peers after a remedy, as a fluid queue in steps of 100 ms.
+/// Simulates the next minute of one node and its peers after a remediation, as a fluid queue in steps of 100 ms.
 ///
-/// The peers are assumed to be healthy and to have the same demand, because keys are distributed evenly. What the node cannot measure
-/// is whether a remedy removes the cause. Both cases are simulated, and weighted by the group's experience.
+/// The peers are assumed to be healthy and to have the same demand, because keys are distributed evenly. The node
+/// cannot know whether a remediation will fix the cause, so both outcomes are simulated and weighted by the past
+/// success rate.
 package struct Forecast {
-  /// The difference of two losses that counts as none.
+  /// Losses that differ by at most this amount are treated as equal.
   static let tolerance = 0.01
   private static let step = 0.1, horizon = 60.0
-  /// The time until a decision of the council has reached the nodes, in s. It is 0.06 to 0.15 s in the meshes of `scenarios/mesh`.
+  /// The time for a coordinator group decision to reach the nodes, in seconds. Measured as 0.06 to 0.15 s in
+  /// `scenarios/mesh`.
   private static let decision = 0.2
-  /// A degraded answer counts as this much of a lost one.
+  /// The cost of a degraded response, as a fraction of the cost of a lost request.
   private static let degradation = 0.25
 
   private let question: Question
@@ -86,9 +90,9 @@ package struct Forecast {
     self.settings = settings
   }
 
-  /// The requests that the mesh is expected to lose, as a share of those for the subject's keys.
+  /// Returns the expected number of lost requests, as a fraction of the requests for the subject's keys.
   ///
-  /// - Parameter remedy: nil for doing nothing.
+  /// - Parameter remedy: the remediation to simulate, or nil for no action.
   package func loss(after remedy: Remedy?) -> Double {
     guard let remedy, remedy == .restart || remedy == .reweight else { return simulate(remedy, cures: false) }
     let chance = experience[question.cause, remedy].chance(floor: settings.chanceFloor)
@@ -109,7 +113,7 @@ package struct Forecast {
     let admitted = remedy == .throttle ? max(1, value(.admitted) / 8) : value(.admitted)
     let failures = value(.failures) * (remedy == .degrade ? Self.degradation : cures ? 0 : 1)
     let speed = isPeer || cures ? 1 : max(1 - value(.foreignLoad), 0.01)
-    let restart = Self.decision..<Self.decision + restartTime + settings.wellFor.seconds
+    let restart = Self.decision..<Self.decision + restartTime + settings.healthyPeriod.seconds
     let away: Range<Double> =
       remedy == .failover || remedy == .quarantine
       ? Self.decision..<Self.horizon : remedy == .restart && !isPeer ? restart : 0..<0
@@ -121,7 +125,7 @@ package struct Forecast {
     for time in stride(from: 0, to: Self.horizon, by: Self.step) {
       let arriving = rate * Self.step * (remedy == .scaleUp && time >= Self.decision ? nodes / (nodes + 1) : 1)
       if away.contains(time) {
-        // The peers lose what is above their capacity, and was not before.
+        // The peers lose the additional requests that exceed their capacity.
         let capacity = 0.95 * Self.step / work
         lost += max(0, arriving * nodes - max(capacity, arriving) * (nodes - 1))
         backlog = 0
@@ -139,7 +143,9 @@ package struct Forecast {
       memory += growth * Self.step
       if memory + backlog * perRequest >= 1 {
         lost += backlog + value(.forwarded) * min(value(.rerouteTime), restartTime)
-        (backlog, memory, downUntil) = (0, value(.idleMemory), time + restartTime)
+        backlog = 0
+        memory = value(.idleMemory)
+        downUntil = time + restartTime
       }
     }
     return lost / (rate * Self.horizon)

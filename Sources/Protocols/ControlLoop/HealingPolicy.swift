@@ -2,9 +2,9 @@
 
 /// A replacement for phases of the control loop. A type adopts `RemedyPlanner`, `FaultAnalyzer`, both, or `LoopController`.
 ///
-/// Each node on which a loop runs has its own copy of the value, and gets a fresh one when it restarts. A run repeats only if
-/// the answers depend on nothing but the arguments and the value's own state. An error that it throws ends the run with a
-/// violation.
+/// Each node that runs a loop has its own copy of the policy, and gets a fresh copy when it restarts. A run is
+/// deterministic only if the policy's results depend solely on its arguments and its own state. If the policy
+/// throws an error, the run ends with a violation.
 ///
 /// ```swift
 /// struct MoveKeysFirst: RemedyPlanner {
@@ -16,17 +16,18 @@
 /// }
 /// ```
 public protocol HealingPolicy: Sendable {
-  /// The value of `healing.policy` that selects it.
+  /// The value of `healing.policy` that selects this policy.
   var name: String { get }
 }
 
-/// Replaces the Plan phase. The loop still diagnoses, carries remedies out, verifies them, and returns healthy nodes to service.
+/// A policy that replaces the Plan phase. The loop still diagnoses faults, executes and verifies remediations, and
+/// returns healthy nodes to service.
 public protocol RemedyPlanner: HealingPolicy {
   /// Chooses what to do about an incident.
   ///
   /// - Returns: `.act` with one of `question.remedies`, or `.wait` with a positive time, after which the loop asks again.
   mutating func plan(_ question: Question, _ context: inout PolicyContext) throws -> Advice
-  /// The virtual time that this answer takes besides `thinking_time`. The default is none.
+  /// Returns the virtual time that planning takes in addition to `thinking_time`. Defaults to zero.
   func time(toAnswer question: Question, _ settings: LoopSettings) -> Nanoseconds
 }
 
@@ -34,37 +35,39 @@ extension RemedyPlanner {
   public func time(toAnswer question: Question, _ settings: LoopSettings) -> Nanoseconds { .zero }
 }
 
-/// Replaces the Analyze phase.
+/// A policy that replaces the Analyze phase.
 public protocol FaultAnalyzer: HealingPolicy {
-  /// Called in each cycle of each node. Returns all faults that are present. An incident lasts as long as its fault is returned.
+  /// Returns all current faults. Called once per cycle for each node. An incident stays open as long as its fault
+  /// is returned.
   mutating func analyze(_ observation: NodeObservation, _ context: inout PolicyContext) throws -> [Diagnosis]
 }
 
-/// Replaces everything between the measurements and the actions. A node that it has taken out of service, or restarted, stays
-/// out until it orders `release`.
+/// A policy that replaces all phases between monitoring and execution. A node that the controller restarts or takes
+/// out of service stays out of service until the controller issues `release`.
 public protocol LoopController: HealingPolicy {
-  /// Called in each cycle of each node. A command whose remedy is running or in force already is ignored.
+  /// Returns the commands to execute. Called once per cycle for each node. A command is ignored if its remediation
+  /// is already running or in effect.
   mutating func control(_ observation: NodeObservation, _ context: inout PolicyContext) throws -> [Command]
 }
 
-/// What a policy is given with each call.
+/// The context passed to every policy call.
 public struct PolicyContext: Sendable {
   /// The time on the monotonic clock of the node that runs the policy.
   public let time: Instant
-  /// What the group has learned from earlier incidents.
+  /// The statistics and thresholds that the group learned from earlier incidents.
   public let experience: Experience
-  /// The settings of the loops.
+  /// The control loop settings.
   public let settings: LoopSettings
   var randomState: UInt64
 
-  /// A random number in `0..<bound` that follows from the run's seed.
+  /// Returns a random number in `0..<bound`, derived from the run's seed.
   public mutating func choose(below bound: UInt64) -> UInt64 {
     randomState &+= 1
     return avalanche(randomState).multipliedFullWidth(by: bound).high
   }
 }
 
-/// What a loop knows about one node in one cycle.
+/// The state of one node as observed in one cycle of the loop.
 public struct NodeObservation: Hashable, Sendable {
   /// The observed node.
   public let node: NodeID
@@ -74,20 +77,20 @@ public struct NodeObservation: Hashable, Sendable {
   public let readings: [Reading]
   /// Whether the node is failed over or quarantined.
   public let isOutOfService: Bool
-  /// The remedies that are running, or stay in force until they are revoked.
+  /// The remediations that are running, or stay in effect until they are revoked.
   public let active: [Command]
 }
 
-/// An order of a `LoopController`.
+/// An instruction from a `LoopController` to apply or revoke a remediation.
 public struct Command: Hashable, Sendable {
-  /// What is applied or revoked.
+  /// The remediation to apply or revoke.
   public let remedy: Remedy
   /// The observed node, a peer, the other end of a link, or a dependency.
   public let subject: NodeID
-  /// Whether a remedy that is in force is to end.
+  /// Whether the command revokes the remediation instead of applying it.
   public let revokes: Bool
 
-  /// An order to apply the remedy, or with `revokes` to end it.
+  /// Creates a command that applies the remediation, or revokes it if `revokes` is true.
   public init(_ remedy: Remedy, _ subject: NodeID, revokes: Bool = false) {
     self.remedy = remedy
     self.subject = subject
@@ -95,18 +98,18 @@ public struct Command: Hashable, Sendable {
   }
 }
 
-/// A policy's answer to a `NodeObservation`.
+/// A policy's response to a `NodeObservation`.
 public enum Decision: Hashable, Sendable {
   case diagnoses([Diagnosis])
   case commands([Command])
 }
 
-/// A policy's answer cannot be used.
+/// An error indicating that a policy did not return a valid response.
 public struct PolicyError: Error, CustomStringConvertible {
-  /// Follows the name of the policy: "chose restart, which was not offered".
+  /// The error message, printed after the policy name. For example: "chose restart, which was not offered".
   public let description: String
 
-  /// An error with this description.
+  /// Creates an error with the given message.
   public init(_ description: String) { self.description = description }
 }
 
@@ -118,7 +121,9 @@ public struct Policy: Hashable, Sendable {
   package let phases: [Phase]
   package private(set) var base: any HealingPolicy
 
-  /// - Parameter phases: by default, all for which the policy adopts the protocol.
+  /// Wraps a policy.
+  ///
+  /// - Parameter phases: the phases to replace. Defaults to every phase whose protocol `base` adopts.
   package init(_ base: any HealingPolicy, phases: [Phase]? = nil) {
     let adopts = [base is any RemedyPlanner, base is any FaultAnalyzer, base is any LoopController]
     self.phases = phases ?? zip(Phase.allCases, adopts).filter(\.1).map(\.0)
@@ -129,7 +134,7 @@ public struct Policy: Hashable, Sendable {
   public static func == (left: Policy, right: Policy) -> Bool { left.name == right.name }
   public func hash(into hasher: inout Hasher) { hasher.combine(name) }
 
-  /// Whether it is given the observations of each cycle.
+  /// Whether the policy receives a `NodeObservation` in each cycle.
   var observes: Bool { phases != [.plan] }
   var controls: Bool { phases.contains(.loop) }
   var planner: any RemedyPlanner { (phases.contains(.plan) ? base as? any RemedyPlanner : nil) ?? Guarded() }
@@ -143,9 +148,9 @@ public struct Policy: Hashable, Sendable {
     case .wait(let time) where time > .zero: return .wait(min(time, Distribution.longest))
     case .act(let remedy):
       throw PolicyError(
-        "chose \(remedy.word) against \(question.cause.summary); expected one of "
+        "chose \(remedy.word) for \(question.cause.summary); expected one of "
           + question.remedies.map(\.word).joined(separator: ", "))
-    case .wait, .escalate, .pause: throw PolicyError("chose no remedy; expected one, or a time to wait above 0")
+    case .wait, .escalate, .pause: throw PolicyError("chose no action; expected a remediation or a positive wait time")
     }
   }
 
@@ -156,7 +161,7 @@ public struct Policy: Hashable, Sendable {
       for command in commands { try Self.check(command, at: observation.node, context.settings) }
       return .commands(commands)
     }
-    guard var analyzer = base as? any FaultAnalyzer else { preconditionFailure("only such policies observe") }
+    guard var analyzer = base as? any FaultAnalyzer else { preconditionFailure("the policy must be a FaultAnalyzer") }
     let diagnoses = try analyzer.analyze(observation, &context)
     base = analyzer
     for diagnosis in diagnoses { try Self.check(diagnosis, at: observation.node, context.settings) }
@@ -167,19 +172,19 @@ public struct Policy: Hashable, Sendable {
     let remedy = command.remedy
     let subject = command.subject
     guard settings.remedies.contains(remedy) else {
-      throw PolicyError("ordered \(remedy.word); expected one of the scenario's `remedies`")
+      throw PolicyError("requested \(remedy.word); expected one of the scenario's `remedies`")
     }
     guard remedy.isRevocable || !command.revokes else {
       throw PolicyError("revoked \(remedy.word); expected throttle, reroute, reweight or degrade")
     }
     let isOwn = [.throttle, .clearCache, .scaleUp, .scaleDown].contains(remedy)
-    try check(subject, of: "ordered \(remedy.word)", mustBe: isOwn ? node : nil, settings)
+    try check(subject, of: "requested \(remedy.word)", mustBe: isOwn ? node : nil, settings)
   }
 
   private static func check(_ diagnosis: Diagnosis, at node: NodeID, _ settings: LoopSettings) throws {
     let cause = diagnosis.cause
-    guard Cause.faultsOfMesh.contains(cause) else {
-      throw PolicyError("diagnosed \(cause.summary); expected a fault of a mesh")
+    guard Cause.meshFaults.contains(cause) else {
+      throw PolicyError("diagnosed \(cause.summary); expected a fault that can occur in a mesh")
     }
     let isOwn = [.cpuSaturation, .runaway, .memoryPressure, .nodeDegraded, .diskPressure].contains(cause)
     try check(diagnosis.subject, of: "diagnosed \(cause.summary)", mustBe: isOwn ? node : nil, settings)
@@ -192,7 +197,7 @@ public struct Policy: Hashable, Sendable {
       throw PolicyError("\(what) for node number \(subject.index); expected a number below \(settings.nodes)")
     }
     guard subject == node ?? subject else {
-      throw PolicyError("\(what) for another node; expected the observed one")
+      throw PolicyError("\(what) for another node; expected the observed node")
     }
   }
 }

@@ -1,8 +1,8 @@
 import FaultlinePrimitives
 
-/// A cause with its remedies, from the diagnosis until the cause is verified to be gone.
+/// Tracks a diagnosed cause and its remediations until the cause is verified to be gone.
 public struct Incident: Hashable, Sendable {
-  /// Counted from 0 by each loop.
+  /// An incident identifier. Each loop numbers its incidents from 0.
   public struct ID: Hashable, Comparable, Sendable {
     public let rawValue: UInt32
 
@@ -12,14 +12,14 @@ public struct Incident: Hashable, Sendable {
   }
 
   public enum State: Hashable, Sendable {
-    /// No action is in progress: the incident is new, its next remedy is cooling down, or readings are missing.
+    /// No action is in progress: the incident is new, its next remediation is cooling down, or readings are missing.
     case open
     case acting(Ticket)
-    /// An action is done, and the loop is checking whether it has helped.
+    /// An action completed, and the loop is verifying its effect.
     case verifying(since: Instant)
-    /// The fault is still there but does no harm: traffic is routed around it, or this node is out of service.
+    /// The fault persists but is mitigated: traffic is routed around it, or this node is out of service.
     case contained(since: Instant)
-    /// No remedy is left to try for now.
+    /// No remediation is left to try for now.
     case exhausted(since: Instant)
   }
 
@@ -31,34 +31,34 @@ public struct Incident: Hashable, Sendable {
   /// The symptoms in the latest diagnosis.
   public internal(set) var symptoms: [Series]
   public internal(set) var state: State = .open
-  /// Whether the latest analysis has found the cause.
+  /// Whether the latest analysis found the cause.
   public internal(set) var isDiagnosed = true
 
-  /// The number of times that a remedy has failed or has not helped.
+  /// The escalation level: the number of remediations that failed or were ineffective.
   public internal(set) var level = 0
-  /// The number of passes through the remedies before the present one.
+  /// The number of completed passes through the remediations.
   public internal(set) var round = 0
-  /// The remedies tried in the present pass.
+  /// The remediations tried in the current pass.
   public internal(set) var tried: RemedySet = []
-  /// The remedies that the host has refused as impossible.
+  /// The remediations that the caller rejected as not applicable.
   public internal(set) var refused: RemedySet = []
-  /// The revocable remedies that have been applied and not revoked.
+  /// The revocable remediations that have been applied and not revoked.
   public internal(set) var inForce: RemedySet = []
-  /// The remedy that was chosen last.
+  /// The remediation that was chosen last.
   public internal(set) var remedy: Remedy?
   /// Whether an action was completed for this incident.
   public internal(set) var hasActed = false
 
-  /// The remedy that an advisor has chosen, until it is applied.
+  /// The remediation that an advisor chose. Cleared when it is applied.
   var advice: Remedy?
-  /// The unanswered questions since the last action, and when the next one may be asked.
+  /// The number of unanswered advisor requests since the last action.
   var questions: UInt8 = 0
   var nextQuestion: Instant?
-  /// When the action that is still to be evaluated began; nil if there is none.
+  /// The start time of the action that awaits verification; nil if there is none.
   var began: Instant?
   /// When the incident must be checked again even without new samples.
   var due: Instant?
-  /// Whether it was handed over to an operator.
+  /// Whether the incident was handed over to an operator.
   var isReported = false
 
   init(_ id: ID, _ diagnosis: Diagnosis, at now: Instant) {

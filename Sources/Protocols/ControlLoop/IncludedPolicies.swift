@@ -1,13 +1,14 @@
 extension Policy {
-  /// Loops diagnose, and hand each incident over to an operator.
+  /// Diagnoses faults but applies no remediation. Every incident is handed over to an operator.
   public static let none = Policy(FirstRemedy(name: "none"))
-  /// The mildest untried remedy.
+  /// Chooses the mildest untried remediation.
   public static let rules = Policy(FirstRemedy(name: "rules"))
-  /// The mildest untried remedy that the measurements justify.
+  /// Chooses the mildest untried remediation that the measurements justify.
   public static let guarded = Policy(Guarded())
-  /// Of the justified remedies, the one that has helped most often and soonest, and sometimes a random one.
+  /// Chooses the justified remediation with the best past success rate and speed, and occasionally explores a
+  /// random one.
   public static let experience = Policy(ByExperience())
-  /// Of the justified remedies, the one that loses the fewest requests in a `Forecast`.
+  /// Chooses the justified remediation that loses the fewest requests in a `Forecast`.
   public static let whatIf = Policy(WhatIf())
 
   package static let included = [none, rules, guarded, experience, whatIf]
@@ -23,7 +24,7 @@ struct Guarded: RemedyPlanner {
   let name = "guarded"
 
   func plan(_ question: Question, _ context: inout PolicyContext) -> Advice {
-    // The keys of a node that is full of its own work would fill the next one.
+    // Failing over a saturated node would only saturate the node that takes over its keys.
     let remedy = question.justifiedRemedies.first { $0 != .failover || question.cause != .cpuSaturation }
     return remedy.map(Advice.act) ?? .wait(context.settings.criticalInterval)
   }
@@ -50,7 +51,7 @@ private struct ByExperience: RemedyPlanner {
 private struct WhatIf: RemedyPlanner {
   let name = "what_if"
 
-  /// Doing nothing is simulated too.
+  /// Returns the time to simulate each candidate plus the no-action case, or zero if there is no choice to make.
   func time(toAnswer question: Question, _ settings: LoopSettings) -> Nanoseconds {
     let count = question.justifiedRemedies.count
     return count > 1 ? settings.simulationTime * Int64(count + 1) : .zero
@@ -63,61 +64,63 @@ private struct WhatIf: RemedyPlanner {
     }
     let forecast = Forecast(question, context.experience, context.settings)
     let losses = remedies.map(forecast.loss)
-    let least = losses.min() ?? 0
-    // The model is not exact, so a small gain justifies neither a more drastic remedy nor doing nothing.
-    guard least <= forecast.loss(after: nil) + Forecast.tolerance else {
+    let minLoss = losses.min() ?? 0
+    // The model is not exact, so a small gain justifies neither a more drastic remediation nor doing nothing.
+    guard minLoss <= forecast.loss(after: nil) + Forecast.tolerance else {
       return .wait(context.settings.remedyTimeout)
     }
-    return .act(remedies[losses.firstIndex { $0 <= least + Forecast.tolerance } ?? 0])
+    return .act(remedies[losses.firstIndex { $0 <= minLoss + Forecast.tolerance } ?? 0])
   }
 }
 
 extension Question {
-  /// The offered remedies that cannot cost much more than the fault does, in their order.
+  /// The offered remediations that cannot cost much more than the fault itself, in their original order.
   ///
-  /// A symptom alone justifies none that has a price. Requests must suffer, and a node leaves only if the others have room for its
-  /// keys. Envoy's outlier detection and the disruption budgets of Kubernetes limit their remedies for the same reason.
+  /// A symptom alone never justifies a costly remediation. Requests must be affected, and a node leaves service
+  /// only if the other nodes have capacity for its keys. Envoy's outlier detection and Kubernetes disruption
+  /// budgets limit remediation for the same reason.
   public var justifiedRemedies: [Remedy] {
     guard situation.isMeasured else { return remedies }
     return remedies.filter { remedy in
       switch remedy {
       case .restart where cause == .nodeDown: true
-      // It would partition the mesh. After a failover the node still forwards.
+      // Restarting a cut vertex would partition the mesh. After a failover, the node still forwards packets.
       case .restart where cause == .runaway && situation[.cutVertex] > 0: false
-      case .restart, .failover, .quarantine: mustLeave && situation.value(.peerLoad) <= mostPeerLoad
-      // A shorter queue rejects more requests, which pays only if those in the long one are too late.
+      case .restart, .failover, .quarantine: mustLeave && situation.value(.peerLoad) <= maxPeerLoad
+      // A shorter queue rejects more requests, which only helps if requests time out in the longer queue.
       case .throttle: situation.value(.latency) > situation.value(.timeout) || situation.value(.unserved) > 0.2
-      case .scaleUp: suffers
+      case .scaleUp: areRequestsAffected
       default: true
       }
     }
   }
 
-  private var suffers: Bool {
+  private var areRequestsAffected: Bool {
     situation.value(.latency) > situation.value(.timeout) / 2 || situation.value(.unserved) > 0.05
   }
 
-  /// Whether the processor that is left to the node suffices for less than half of its requests.
+  /// Whether the CPU capacity left to the node can serve less than half of its requests.
   private var isStarved: Bool {
     2 * (1 - situation.value(.foreignLoad)) < situation.value(.arrivals) * situation.value(.work)
   }
 
   private var mustLeave: Bool {
     switch cause {
-    // Memory that is full but does not grow ends no process.
+    // High but stable memory usage does not get the process killed.
     case .memoryPressure: situation[.memoryGrowth] > 0
     case .nodeDown: true
-    // If all links of the mesh are bad, the keys are no better off elsewhere.
+    // If all links in the mesh are degraded, moving the keys does not help.
     case .nodeDegraded: situation.value(.linkExcess) > 0.04
-    // A node that can still serve many of its requests sheds the rest first. A short stall is over before it would have returned.
-    case .runaway, .cpuSaturation: suffers && (isStarved || !remedies.contains(.throttle))
-    default: suffers
+    // A node that can still serve many requests sheds load first. A short stall ends before the node could return
+    // to service.
+    case .runaway, .cpuSaturation: areRequestsAffected && (isStarved || !remedies.contains(.throttle))
+    default: areRequestsAffected
     }
   }
 
-  /// The highest load of the other nodes at which they take over a node's keys. The less the fault costs, and the more nodes are
-  /// absent already, the more room is left for further traffic and faults.
-  private var mostPeerLoad: Double {
+  /// The maximum projected peer load at which the peers may take over a node's keys. The cheaper the fault and the
+  /// more nodes are already out of service, the more headroom is reserved for additional traffic and faults.
+  private var maxPeerLoad: Double {
     switch cause {
     case .nodeDown: 0.9
     case .memoryPressure, .nodeDegraded: 0.6 - situation.value(.absentShare)

@@ -1,40 +1,47 @@
 import FaultlinePrimitives
 
-/// What a node sends to the `Supervisor` that runs its loop. Apart from `samples` and `forgotten`, each status repeats all that the
-/// supervisor needs, so the next one replaces a lost one.
+/// The status report that a node sends to the `Supervisor` that runs its loop. Except for `samples` and
+/// `forgotten`, each status contains the full state, so a lost status is superseded by the next one.
 public struct NodeStatus: Hashable, Sendable {
-  /// A value in the metric's unit. It has no time, because the clocks of two nodes are not comparable.
+  /// A sample value in the metric's unit. Has no timestamp, because the clocks of different nodes are not
+  /// comparable.
   public struct Value: Hashable, Sendable {
     public let series: Series
     public let value: Int64
 
-    public init(_ series: Series, _ value: Int64) { (self.series, self.value) = (series, value) }
+    public init(_ series: Series, _ value: Int64) {
+      self.series = series
+      self.value = value
+    }
   }
 
   public var stamp = SequenceStamp()
-  /// A session begins when the node starts, and whenever it turns to another supervisor. This is the stamp of its first status.
+  /// Identifies the session by the stamp of its first status. A session starts when the node starts or switches
+  /// supervisors.
   public var session = SequenceStamp()
   /// The measurements since the last status, and the series that have ended since then.
   public var samples: [Value] = []
   public var forgotten: [Series] = []
-  /// The series of conditions whose value is 0, such as the liveness of dead peers.
+  /// The Boolean series whose current value is 0, such as the liveness of dead peers.
   public var failing: [Series] = []
-  /// Without the experience, for which the supervisor uses its own.
+  /// The node's loop context. Its `experience` is empty, because the supervisor uses its own.
   public var context = LoopContext()
-  /// The version of the group's decisions on which `context.isOutOfService` is based. The host fills it in.
+  /// The version of the coordinator group's state on which `context.isOutOfService` is based. Set by the caller.
   public var version: UInt64 = 0
-  /// The host fills this in too; nil if the policy does not need it.
+  /// The node's measurements for the policy, set by the caller; nil if the policy does not need them.
   public var situation: Situation?
   /// How long ago the node restarted itself, for each restart that counts toward the `RemedyLimit`.
   public var restarts: [Nanoseconds] = []
-  /// The last directive of this supervisor that the node has applied, and its actions with their outcomes so far.
+  /// The stamp of the last directive from this supervisor that the node applied, and that directive's actions with
+  /// their outcomes so far.
   public var applied: SequenceStamp?
   public var actions: [Directive.Action] = []
 
   public init() {}
 }
 
-/// What a `Supervisor` wants of a node. It is the whole desired state, so applying it twice or skipping one is harmless.
+/// The complete desired state that a `Supervisor` sends to a node. Duplicate and lost directives are therefore
+/// harmless.
 public struct Directive: Hashable, Sendable {
   /// One attempt of an action.
   public struct Action: Hashable, Sendable {
@@ -43,7 +50,7 @@ public struct Directive: Hashable, Sendable {
     public let remedy: Remedy
     public let subject: NodeID
     public let cause: Cause
-    /// nil while the attempt is in progress, as far as the sender knows.
+    /// The outcome of the attempt; nil if the sender considers it still in progress.
     public var outcome: ActionOutcome?
 
     public init(_ ticket: Ticket, attempt: UInt8, _ remedy: Remedy, _ subject: NodeID, against cause: Cause) {
@@ -60,17 +67,18 @@ public struct Directive: Hashable, Sendable {
   }
 
   public var stamp = SequenceStamp()
-  /// The session for which it is meant. The node ignores it in a later one, and so does not repeat a restart.
+  /// The session that the directive belongs to. The node ignores directives from earlier sessions, so it never
+  /// repeats a restart.
   public var session = SequenceStamp()
-  /// The time between two measurements; positive.
+  /// The sampling interval. Must be positive.
   public var interval: Nanoseconds
-  /// The attempts in progress, and the remedies that stay in force.
+  /// The attempts in progress, and the remediations that stay in effect.
   public var actions: [Action] = []
 
   public init(interval: Nanoseconds) { self.interval = interval }
 }
 
-/// Orders the messages of one sender, also across its restarts.
+/// A sequence number that orders a sender's messages, even across restarts.
 public struct SequenceStamp: Hashable, Comparable, Sendable {
   public var incarnation: UInt32
   public var number: UInt32
@@ -85,31 +93,34 @@ public struct SequenceStamp: Hashable, Comparable, Sendable {
   }
 }
 
-/// Takes the place of the `ControlLoop` in a node whose loop runs on a `Supervisor`. It passes measurements on, turns directives into
-/// the orders that a local loop would give, and decides nothing. A pure state machine.
+/// Replaces the `ControlLoop` on a node whose loop runs on a `Supervisor`. A pure state machine that forwards
+/// measurements and translates directives into the effects that a local loop would emit. The agent makes no
+/// decisions.
 public struct LoopAgent: Sendable {
   /// The latest measurements, for the node's own metrics.
   public private(set) var monitor = Monitor()
-  /// The next status, and whether it has something new.
+  /// The next status to send.
   private var status = NodeStatus()
-  private var hasNews = false
+  private var hasChanges = false
   private var restarts: [Instant] = []
-  /// The node that was sent the last status.
+  /// The supervisor to which the last status was sent.
   private var supervisor: NodeID?
   private var directedInterval: Nanoseconds
   private let criticalInterval: Nanoseconds
 
   public init(incarnation: UInt32, _ settings: LoopSettings) {
     status.stamp.incarnation = incarnation
-    (directedInterval, criticalInterval) = (settings.healthyInterval, settings.criticalInterval)
+    directedInterval = settings.healthyInterval
+    criticalInterval = settings.criticalInterval
   }
 
-  /// The time until the next cycle. It is short while a condition fails, so that a lost status is soon replaced.
+  /// The time until the next cycle. Shortened while a Boolean metric is failing, so that a lost status is replaced
+  /// quickly.
   public var interval: Nanoseconds {
     status.failing.isEmpty ? directedInterval : min(directedInterval, criticalInterval)
   }
 
-  /// The attempts of the last directive.
+  /// The actions of the last applied directive.
   public var actions: [Directive.Action] { status.actions }
 
   public func isInForce(_ remedy: Remedy) -> Bool { actions.contains { $0.remedy == remedy && $0.isInForce } }
@@ -122,12 +133,12 @@ public struct LoopAgent: Sendable {
       guard let reading = monitor.observe(sample, .threshold) else { return }
       status.samples.append(NodeStatus.Value(series, reading.value))
     } else if sample.value > 0 {
-      guard let place = status.failing.firstIndex(of: series) else { return }
-      status.failing.remove(at: place)
+      guard let index = status.failing.firstIndex(of: series) else { return }
+      status.failing.remove(at: index)
     } else if !status.failing.contains(series) {
       status.failing.append(series)
     }
-    hasNews = true
+    hasChanges = true
   }
 
   public mutating func forget(_ series: Series) {
@@ -135,59 +146,70 @@ public struct LoopAgent: Sendable {
     status.forgotten.append(series)
   }
 
-  /// Notes a restart that an earlier incarnation of this node has carried out.
+  /// Records a restart that an earlier incarnation of this node performed.
   public mutating func rememberRestart(at moment: Instant) { restarts.append(moment) }
 
   public mutating func update(_ context: LoopContext) {
-    var told = context
-    told.experience = Experience()
-    told.outOfService.removeAll { !status.failing.contains(Series(.liveness, $0)) }
-    if told != status.context { (status.context, hasNews) = (told, true) }
+    var reported = context
+    reported.experience = Experience()
+    reported.outOfService.removeAll { !status.failing.contains(Series(.liveness, $0)) }
+    if reported != status.context {
+      status.context = reported
+      hasChanges = true
+    }
   }
 
-  /// Handles the host's answer to `perform`.
+  /// Handles the result of a `perform` effect.
   public mutating func completed(_ ticket: Ticket, attempt: Int, _ outcome: ActionOutcome) {
-    guard let place = actions.firstIndex(where: { $0.ticket == ticket && $0.attempt == attempt }) else { return }
-    status.actions[place].outcome = outcome
-    hasNews = true
+    guard let index = actions.firstIndex(where: { $0.ticket == ticket && $0.attempt == attempt }) else { return }
+    status.actions[index].outcome = outcome
+    hasChanges = true
   }
 
-  /// Returns the status to send; nil if there is nothing new. From then on only this supervisor's directives are applied.
+  /// Returns the status to send, or nil if nothing changed. After this call, only directives from `supervisor` are
+  /// applied.
   public mutating func nextStatus(for supervisor: NodeID, at now: Instant) -> NodeStatus? {
-    guard exchange(&hasNews, with: false) || supervisor != self.supervisor else { return nil }
+    guard exchange(&hasChanges, with: false) || supervisor != self.supervisor else { return nil }
     status.stamp.number &+= 1
     if supervisor != self.supervisor {
-      (self.supervisor, status.session, status.applied) = (supervisor, status.stamp, nil)
+      self.supervisor = supervisor
+      status.session = status.stamp
+      status.applied = nil
     }
     status.restarts = restarts.map { now - $0 }
-    defer { (status.samples, status.forgotten) = ([], []) }
+    defer {
+      status.samples = []
+      status.forgotten = []
+    }
     return status
   }
 
   // MARK: From the supervisor
 
-  /// Gives the orders that bring the node into the state of the directive.
-  public mutating func receive(_ directive: Directive, from source: NodeID, _ orders: inout Outbox<Order>) {
+  /// Emits the effects that bring the node into the directive's desired state.
+  public mutating func receive(_ directive: Directive, from source: NodeID, _ effects: inout Outbox<LoopEffect>) {
     guard source == supervisor else { return }
-    // Each directive is answered, because the supervisor may have missed the last status.
-    hasNews = true
+    // Acknowledges every directive, because the last status may have been lost.
+    hasChanges = true
     guard directive.session == status.session else { return }
     if let applied = status.applied, directive.stamp <= applied { return }
-    // The tickets of another supervisor, or of its earlier incarnation, have nothing to do with the present ones.
+    // Tickets from another supervisor, or from an earlier incarnation of this one, are unrelated to the current
+    // tickets.
     let continues = status.applied?.incarnation == directive.stamp.incarnation
     let kept = continues ? actions.filter { directive.actions.contains(where: $0.isSame) } : []
     for action in actions where !kept.contains(action) {
-      if action.outcome == nil { orders.append(.abandon(action.ticket)) }
+      if action.outcome == nil { effects.append(.abandon(action.ticket)) }
       let isShared = kept.contains { $0.remedy == action.remedy && $0.subject == action.subject }
-      if action.isInForce, !isShared { orders.append(.revoke(action.remedy, action.subject)) }
+      if action.isInForce, !isShared { effects.append(.revoke(action.remedy, action.subject)) }
     }
     status.actions = kept
-    // This includes remedies that the supervisor knows as done, which restores them after a restart of this node.
+    // Includes remediations that the supervisor considers done, which reapplies them after this node restarts.
     for var action in directive.actions where !kept.contains(where: action.isSame) {
       action.outcome = nil
       status.actions.append(action)
-      orders.append(.perform(action.ticket, action.remedy, action.subject, attempt: Int(action.attempt)))
+      effects.append(.perform(action.ticket, action.remedy, action.subject, attempt: Int(action.attempt)))
     }
-    (status.applied, directedInterval) = (directive.stamp, directive.interval)
+    status.applied = directive.stamp
+    directedInterval = directive.interval
   }
 }

@@ -2,14 +2,14 @@ import FaultlinePrimitives
 
 /// Absolute limits of metrics; nil for a metric that has none.
 public struct LoopLimits: Hashable, Sendable {
-  /// In ppm.
+  /// The limits for CPU, memory and queue utilization and for packet loss, in ppm.
   public var cpu: Int64? = 900_000
   public var memory: Int64? = 850_000
   public var queue: Int64? = 800_000
   public var loss: Int64? = 50_000
-  /// Of the calls to an upstream node, the name service or the disk.
+  /// The limit for the fraction of failed or slow calls to an upstream node, the name service or the disk, in ppm.
   public var dependency: Int64? = 200_000
-  /// In ns. Without it, the limit of latency follows from its earlier values.
+  /// The latency limit in ns. If nil, the limit is derived from the latency baseline.
   public var latency: Int64?
 
   public subscript(metric: Metric) -> Int64? {
@@ -25,83 +25,84 @@ public struct LoopLimits: Hashable, Sendable {
   }
 }
 
-/// The settings of the control loop; the same for all nodes of a group. Shares are in ppm. Defaults without a cited
-/// source are taken from an earlier system.
+/// The control loop settings, shared by all nodes of a group. Fractions are in ppm. Defaults without a cited source
+/// are taken from an earlier system.
 public struct LoopSettings: Hashable, Sendable {
-  /// The time between two cycles, by mode. While a breach waits to be confirmed, it is at most `criticalInterval`.
+  /// The time between cycles in each mode. At most `criticalInterval` while a threshold breach awaits confirmation.
   public package(set) var healthyInterval = Nanoseconds.seconds(60)
   public package(set) var degradedInterval = Nanoseconds.seconds(15)
   public package(set) var criticalInterval = Nanoseconds.seconds(3)
   public package(set) var recoveringInterval = Nanoseconds.seconds(5)
   /// The minimum age of a stale sample.
   public let staleFloor = Nanoseconds.seconds(5)
-  /// The number of intervals of the present mode after which a sample is stale.
+  /// The number of intervals of the current mode after which a sample is stale.
   public let staleIntervals = 3
 
-  /// The limits of metrics. They are scaled by the learned thresholds.
+  /// The metric limits, before scaling by the learned thresholds.
   public package(set) var limits = LoopLimits()
   public package(set) var detector = ChangeDetector.threshold
-  /// A symptom ends when the value is below this share of its limit.
+  /// A symptom ends when the value is below this fraction of its limit.
   public let endShare: Int64 = 900_000
   /// The number of consecutive samples that begin or end a symptom.
   public let confirmations = 2
-  /// Without an absolute limit, latency is limited by the highest of three values. The first is its mean plus this
-  /// number of mean deviations.
+  /// The adaptive latency limit is at least the mean plus this many mean deviations. The adaptive limit applies
+  /// only if no absolute limit is set.
   public let latencyDeviations = 6
-  /// The second value is the mean times this factor.
+  /// The adaptive latency limit is at least the mean times this factor.
   public let latencyFactor = 4
-  /// The third value is the mean plus this time.
+  /// The adaptive latency limit is at least the mean plus this margin.
   public let latencyMargin = Nanoseconds.milliseconds(50)
   /// The number of samples that are needed for a valid mean.
   public let baselineSamples = 5
-  /// The node's own work explains a busy processor if it causes at least this share of the load.
+  /// The minimum fraction of the CPU load, in ppm, that the node's own work must cause to rule out a runaway.
   public let ownShare: Int64 = 600_000
   /// How long a node that is out of service must be healthy to count as recovered. Each relapse doubles this time, up
   /// to eight times the original.
-  public package(set) var wellFor = Nanoseconds.seconds(10)
+  public package(set) var healthyPeriod = Nanoseconds.seconds(10)
   /// A node has relapsed if it is out of service again within this time.
   public let relapseWindow = Nanoseconds.seconds(300)
 
-  /// The remedies that are allowed.
+  /// The remediations that are allowed.
   public package(set) var remedies = RemedySet.all
-  /// The minimum time between the end of a remedy and its next use on the same subject.
+  /// The minimum time between the end of a remediation and its next use on the same subject.
   public package(set) var cooldown = Nanoseconds.seconds(30)
-  /// The maximum number of passes through the remedies.
+  /// The maximum number of passes through the remediations.
   public let rounds = 2
   public package(set) var policy = Policy.rules
-  /// The virtual time that the policy takes for each answer.
+  /// The virtual time that the policy takes for each decision.
   public package(set) var thinkingTime = Nanoseconds.zero
   /// The number of nodes in the group.
   public package(set) var nodes = Int.max
   public package(set) var arrangement = Arrangement.node
-  /// The share of its decisions that the policy `experience` makes at random.
+  /// The fraction of decisions that the `experience` policy makes at random, in ppm.
   public package(set) var exploration: Int64 = 100_000
-  /// The lowest chance of success that a policy assumes for any remedy.
+  /// The minimum success probability that a policy assumes for any remediation, in ppm.
   public let chanceFloor: Int64 = 100_000
-  /// How long the policy `whatIf` takes to simulate one remedy.
+  /// How long the `whatIf` policy takes to simulate one remediation.
   public package(set) var simulationTime = Nanoseconds.milliseconds(20)
-  /// How long a node waits for an advisor's answer, besides the time that the advisor needs, before it asks again.
+  /// How long a node waits for an advisor's response before it retries, in addition to the advisor's processing
+  /// time.
   public let adviceTimeout = Nanoseconds.seconds(2)
-  /// nil for no restraint.
+  /// The rate limit for disruptive remediations; nil for no limit.
   public package(set) var limit: RemedyLimit?
   public package(set) var storm: StormRule?
-  /// How long a completed action has to show that it has helped.
+  /// How long the loop waits for a completed action to take effect before it escalates.
   public package(set) var remedyTimeout = Nanoseconds.seconds(15)
-  /// The time after which an exhausted incident is tried once more.
+  /// The delay before an exhausted incident is retried.
   public let retryExhausted = Nanoseconds.seconds(120)
-  /// The share of successful requests from which on a node's service counts as recovered.
+  /// The minimum request success rate at which a node's service counts as recovered, in ppm.
   public let serviceTarget: Int64 = 950_000
 
   /// The maximum number of attempts of one action.
   public package(set) var tries = 3
-  /// The wait before the next attempt, multiplied by the number of the attempt that failed.
+  /// The base retry delay. The actual delay is this value times the number of failed attempts.
   public let retryWait = Nanoseconds.seconds(1)
-  /// The time limit of one action, with its attempts and waits.
+  /// The timeout for one action, including all retries and retry delays.
   public let actionLimit = Nanoseconds.seconds(30)
   /// The maximum number of actions that may begin within `rateWindow`.
   public package(set) var rateLimit = 10
   public let rateWindow = Nanoseconds.seconds(60)
-  /// The number of consecutive failed actions that open a remedy's breaker.
+  /// The number of consecutive failed actions that open a remediation's breaker.
   public let breakerFailures = 5
   /// The time after which an open breaker becomes half-open.
   public let breakerOpen = Nanoseconds.seconds(60)
@@ -127,13 +128,13 @@ public struct LoopSettings: Hashable, Sendable {
   /// one.
   public func limit(of reading: Reading, _ thresholds: Thresholds) -> Int64? {
     let metric = reading.series.metric
-    guard let usual = limits[metric] ?? (metric == .latency ? limitByItsPast(reading) : nil) else { return nil }
-    let limit = usual * thresholds[metric] / 1_000_000
+    guard let base = limits[metric] ?? (metric == .latency ? adaptiveLimit(reading) : nil) else { return nil }
+    let limit = base * thresholds[metric] / 1_000_000
     guard detector != .threshold, metric.hasThreshold, Int(reading.learned) >= baselineSamples else { return limit }
     return min(limit, detector.limit(of: reading))
   }
 
-  private func limitByItsPast(_ latency: Reading) -> Int64? {
+  private func adaptiveLimit(_ latency: Reading) -> Int64? {
     guard Int(latency.learned) >= baselineSamples else { return nil }
     let mean = latency.mean
     let limit = max(

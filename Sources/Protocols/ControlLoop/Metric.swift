@@ -1,36 +1,38 @@
 import FaultlinePrimitives
 
-/// A quantity that is measured.
+/// A quantity that the control loop monitors.
 public enum Metric: UInt8, Hashable, Sendable, CaseIterable {
-  /// The processor capacity in use, by this program and others; in ppm, of this node.
+  /// This node's total CPU utilization, including other processes, in ppm.
   case cpu
-  /// The processor capacity that the program's own work uses; in ppm, of this node.
+  /// This node's CPU utilization from the program's own work, in ppm.
   case ownCPU
-  /// The memory in use; in ppm of its limit, of this node.
+  /// This node's memory usage, in ppm of its memory limit.
   case memory
-  /// The number of admitted requests in progress; in ppm of the admission limit, of this node.
+  /// The number of requests in progress on this node, in ppm of the admission limit.
   case queue
-  /// In ns. If the subject is this node, the latency of the requests that it serves; otherwise the round-trip time of a
-  /// link.
+  /// Latency in ns: the request latency if the subject is this node, otherwise the round-trip time of the link to
+  /// the subject.
   case latency
-  /// The share of a neighbor's messages that its link has lost; in ppm.
+  /// The packet loss rate on the link from a neighbor, in ppm.
   case loss
   /// Whether a peer is alive: 1 if it is, 0 if it is dead. Reported when it changes, and therefore never stale.
   case liveness
-  /// The share of requests, made or served by this node, that succeeded in time; in ppm.
+  /// The fraction of requests, made or served by this node, that succeeded in time, in ppm.
   case service
   /// 0 if this node's SVID is about to expire or has expired, otherwise 1.
   case validity
   /// 0 if this node's identity is revoked, otherwise 1.
   case attestation
-  /// 0 if a peer has shown an identity that is forged or not its own, otherwise 1.
+  /// 0 if a peer presented a forged identity or another node's identity, otherwise 1.
   case trust
-  /// The share of calls to the subject that failed or were late; in ppm. For `disk` these are syncs, and the subject is this node.
+  /// The fraction of calls to the subject that failed or were too slow, in ppm. For `disk`, the calls are syncs and
+  /// the subject is this node.
   case upstream, nameService, disk
   /// 0 if this node is a spare that is in service and not needed, otherwise 1.
   case demand
 
-  /// Whether the value is 1 or 0 and is reported when it changes. One sample of 0 is a symptom, and it never becomes stale.
+  /// Whether the metric is Boolean (1 or 0) and reported only when it changes. A single sample of 0 is a symptom
+  /// and never becomes stale.
   var isCondition: Bool {
     switch self {
     case .liveness, .validity, .attestation, .trust, .demand: true
@@ -38,7 +40,7 @@ public enum Metric: UInt8, Hashable, Sendable, CaseIterable {
     }
   }
 
-  /// The cause that a symptom of this metric shows without further analysis; nil if there is none.
+  /// The cause that a symptom of this metric directly indicates; nil if further analysis is required.
   public var cause: Cause? {
     switch self {
     case .validity: .expiryNear
@@ -70,7 +72,7 @@ public enum Metric: UInt8, Hashable, Sendable, CaseIterable {
   }
 }
 
-/// A metric of one subject.
+/// Identifies a time series: one metric of one subject.
 public struct Series: Hashable, Comparable, Sendable {
   public let metric: Metric
   /// This node, the neighbor at the other end of a link, or a peer.
@@ -83,17 +85,17 @@ public struct Series: Hashable, Comparable, Sendable {
   }
 
   @inlinable
-  public static func < (left: Series, right: Series) -> Bool { left.order < right.order }
+  public static func < (left: Series, right: Series) -> Bool { left.sortKey < right.sortKey }
 
-  /// Sorts by metric, then by subject.
-  @usableFromInline var order: UInt64 { UInt64(metric.rawValue) << 32 | UInt64(subject.rawValue) }
+  /// The sort key: the metric, then the subject.
+  @usableFromInline var sortKey: UInt64 { UInt64(metric.rawValue) << 32 | UInt64(subject.rawValue) }
 }
 
 public struct Sample: Hashable, Sendable {
   public let series: Series
-  /// In the metric's unit.
+  /// The measured value, in the metric's unit.
   public let value: Int64
-  /// When it was measured.
+  /// The time of the measurement.
   public let at: Instant
 
   @inlinable
@@ -105,11 +107,12 @@ public struct Sample: Hashable, Sendable {
 }
 
 /// A measured value, and the limit that it was compared with.
-public struct Observation: Hashable, Sendable {
+public struct SymptomObservation: Hashable, Sendable {
   public let series: Series
-  /// In the metric's unit.
+  /// The measured value, in the metric's unit.
   public let value: Int64
-  /// A value above the limit is a symptom. When an incident is closed, a value below the limit may be the end of one.
+  /// The threshold above which the value is a symptom. When an incident closes, this may instead be the lower
+  /// threshold at which the symptom clears.
   public let limit: Int64
 
   public init(_ series: Series, _ value: Int64, limit: Int64) {
@@ -119,7 +122,7 @@ public struct Observation: Hashable, Sendable {
   }
 }
 
-/// What is stored for a series: the latest sample and the normal values.
+/// The stored state of a series: its latest sample and its baseline statistics.
 public struct Reading: Hashable, Sendable {
   public let series: Series
   /// The value of the latest sample, in the metric's unit.
@@ -133,7 +136,7 @@ public struct Reading: Hashable, Sendable {
   public internal(set) var deviation: Int64 = 0
   /// The number of samples in the mean, up to 255.
   public internal(set) var learned: UInt8 = 0
-  /// What the `ChangeDetector` remembers of the samples before the latest one, relative to the mean.
+  /// The `ChangeDetector` statistic over the samples before the latest one, relative to the mean.
   var drift: Int64 = 0
 
   public init(_ sample: Sample) {

@@ -6,43 +6,44 @@ public struct Monitor: Hashable, Sendable {
   public private(set) var readings: ContiguousArray<Reading> = []
 
   public func reading(of series: Series) -> Reading? {
-    let place = place(of: series)
-    return isKnown(series, at: place) ? readings[place] : nil
+    let index = index(of: series)
+    return isKnown(series, at: index) ? readings[index] : nil
   }
 
   /// Records a sample. Returns the new reading of the series, or nil if the sample is not newer than the last one.
   mutating func observe(_ sample: Sample, _ detector: ChangeDetector) -> Reading? {
-    let place = place(of: sample.series)
-    if isKnown(sample.series, at: place) {
-      guard sample.at > readings[place].at else { return nil }
-      readings[place].take(sample, detector)
-      return readings[place]
+    let index = index(of: sample.series)
+    if isKnown(sample.series, at: index) {
+      guard sample.at > readings[index].at else { return nil }
+      readings[index].take(sample, detector)
+      return readings[index]
     }
     let reading = Reading(sample)
     // There are many peers, and most are alive: only the dead ones are stored.
-    if !sample.series.metric.isCondition || reading.value == 0 { readings.insert(reading, at: place) }
+    if !sample.series.metric.isCondition || reading.value == 0 { readings.insert(reading, at: index) }
     return reading
   }
 
-  /// The latest sample of the series is normal.
+  /// Adds the latest sample of the series, which must be normal, to its baseline. A Boolean series is removed
+  /// instead.
   mutating func learn(_ series: Series) {
-    let place = place(of: series)
-    guard isKnown(series, at: place) else { return }
-    if series.metric.hasThreshold { readings[place].learn() }
-    if series.metric.isCondition { readings.remove(at: place) }
+    let index = index(of: series)
+    guard isKnown(series, at: index) else { return }
+    if series.metric.hasThreshold { readings[index].learn() }
+    if series.metric.isCondition { readings.remove(at: index) }
   }
 
   mutating func forget(_ series: Series) {
-    let place = place(of: series)
-    if isKnown(series, at: place) { readings.remove(at: place) }
+    let index = index(of: series)
+    if isKnown(series, at: index) { readings.remove(at: index) }
   }
 
-  private func isKnown(_ series: Series, at place: Int) -> Bool {
-    place < readings.count && readings[place].series == series
+  private func isKnown(_ series: Series, at index: Int) -> Bool {
+    index < readings.count && readings[index].series == series
   }
 
   /// The index of the first reading of this series or a later one.
-  private func place(of series: Series) -> Int {
+  private func index(of series: Series) -> Int {
     readings.indices.partitioningIndex { readings[$0].series >= series }
   }
 }

@@ -4,13 +4,13 @@ import FaultlinePrimitives
 public struct Plan: Hashable, Sendable {
   public enum Decision: Hashable, Sendable {
     case act(Incident.ID, Remedy)
-    /// An advisor is to choose among these remedies.
+    /// Asks an advisor to choose among the given remediations.
     case ask(Incident.ID, [Remedy])
     case giveUp(Incident.ID, HandOver)
   }
 
   public private(set) var decisions: [Decision] = []
-  /// When to call the planner again even if nothing has changed.
+  /// When to call the planner again even if nothing changed.
   public private(set) var nextCall: Instant?
 
   public init() {}
@@ -22,41 +22,43 @@ public struct Plan: Hashable, Sendable {
   public mutating func giveUp(_ incident: Incident.ID, _ reason: HandOver = .exhausted) {
     decisions.append(.giveUp(incident, reason))
   }
-  /// Asks to be called again at this time. If there are several, the earliest counts.
+  /// Schedules another planner call at the given time. The earliest requested time wins.
   public mutating func wait(until moment: Instant) { nextCall = min(nextCall ?? moment, moment) }
 }
 
-/// The Plan phase: decides which remedy to apply next, and when.
+/// The Plan phase: decides which remediation to apply next, and when.
 public protocol Planning: Sendable {
   init()
-  /// - Parameter incidents: those that need a remedy, the most severe first.
+  /// Adds the decisions for the given incidents to `plan`.
+  ///
+  /// - Parameter incidents: the incidents that need a remediation, most severe first.
   mutating func plan(
     _ incidents: [Incident], _ context: LoopContext, _ settings: LoopSettings, at now: Instant, _ plan: inout Plan)
-  /// A planned action has ended.
+  /// Notifies the planner that a planned action ended.
   mutating func ended(
     _ remedy: Remedy, _ subject: NodeID, _ outcome: ActionOutcome, _ settings: LoopSettings, at now: Instant)
 }
 
-/// Applies the remedies of a cause one after another, and lets each cool down after use. If the settings leave the choice to
-/// an `Advisor`, it asks which of the untried ones comes next.
+/// A planner that tries the remediations for a cause in order, with a cooldown after each use. If the settings
+/// delegate the choice to an `Advisor`, the advisor picks the next untried remediation.
 public struct RulePlanner: Planning, Hashable {
-  private struct Cooling: Hashable, Sendable {
+  private struct Cooldown: Hashable, Sendable {
     let remedy: Remedy
     let subject: NodeID
     let end: Instant
   }
 
-  /// In the order in which the remedies began to cool down.
-  private var cooling: ContiguousArray<Cooling> = []
-  /// The disruptive remedies that count for the `RemedyLimit`, each until its `end`.
-  private var counted: ContiguousArray<Cooling> = []
+  /// The active cooldowns, oldest first.
+  private var cooldowns: ContiguousArray<Cooldown> = []
+  /// The disruptive remediations that count toward the `RemedyLimit`. Each entry expires at its `end`.
+  private var counted: ContiguousArray<Cooldown> = []
 
   public init() {}
 
-  /// The remedies against a cause, the mildest first.
+  /// Returns the remediations for a cause, mildest first.
   public static func remedies(for cause: Cause) -> [Remedy] {
     switch cause {
-    // No failover: moving the keys of a busy node elsewhere takes capacity from a mesh that lacks it.
+    // No failover: it would remove capacity from a mesh that is already overloaded.
     case .cpuSaturation: [.throttle, .scaleUp]
     case .runaway: [.restart, .failover]
     case .memoryPressure: [.clearCache, .restart]
@@ -75,7 +77,8 @@ public struct RulePlanner: Planning, Hashable {
     }
   }
 
-  /// Further remedies that help in some situations and do harm in others. Only policies that can tell these apart use them.
+  /// Returns additional remediations that help in some situations and are harmful in others. They are offered only
+  /// to policies that evaluate the situation.
   static func riskyRemedies(for cause: Cause) -> [Remedy] {
     switch cause {
     case .cpuSaturation: [.failover]
@@ -88,7 +91,7 @@ public struct RulePlanner: Planning, Hashable {
   public mutating func plan(
     _ incidents: [Incident], _ context: LoopContext, _ settings: LoopSettings, at now: Instant, _ plan: inout Plan
   ) {
-    cooling.removeAll { $0.end <= now }
+    cooldowns.removeAll { $0.end <= now }
     counted.removeAll { $0.end <= now }
     for incident in incidents {
       var remedies = candidates(for: incident, context, settings)
@@ -111,9 +114,9 @@ public struct RulePlanner: Planning, Hashable {
         }
         remedy = advice
       }
-      // Waits for the next remedy instead of skipping it. That a milder remedy was used recently does not justify a
-      // more drastic one.
-      if let end = cooling.first(where: { $0.remedy == remedy && $0.subject == incident.subject })?.end {
+      // Waits for the cooldown instead of skipping the remediation. Recent use of a mild remediation does not
+      // justify a more drastic one.
+      if let end = cooldowns.first(where: { $0.remedy == remedy && $0.subject == incident.subject })?.end {
         plan.wait(until: end)
       } else {
         plan.act(incident.id, remedy)
@@ -121,34 +124,34 @@ public struct RulePlanner: Planning, Hashable {
     }
   }
 
-  /// The remedies that are left in this pass, or else those of the next one.
+  /// Returns the untried remediations of the current pass, or those of the next pass if none are left.
   private func candidates(for incident: Incident, _ context: LoopContext, _ settings: LoopSettings) -> [Remedy] {
-    // A node that has left the mesh returns under every policy.
+    // An out-of-service node returns to service regardless of the policy.
     guard settings.policy != .none || !incident.cause.isFault else { return [] }
     let allowed = settings.remedies.subtracting(incident.refused).subtracting(
       .optional.subtracting(context.possible))
     let all = Self.remedies(for: incident.cause).filter(allowed.contains)
     let untried = all.filter { !incident.tried.contains($0) }
-    let usual = untried.isEmpty && incident.round + 1 < settings.rounds ? all : untried
-    // A risky remedy is only ever an alternative. It must not be applied because it is the last one left.
-    guard !usual.isEmpty, settings.policy != .rules else { return usual }
-    return usual + Self.riskyRemedies(for: incident.cause).filter(allowed.subtracting(incident.tried).contains)
+    let base = untried.isEmpty && incident.round + 1 < settings.rounds ? all : untried
+    // A risky remediation is offered only as an alternative, never as the last remaining option.
+    guard !base.isEmpty, settings.policy != .rules else { return base }
+    return base + Self.riskyRemedies(for: incident.cause).filter(allowed.subtracting(incident.tried).contains)
   }
 
   public mutating func ended(
     _ remedy: Remedy, _ subject: NodeID, _ outcome: ActionOutcome, _ settings: LoopSettings, at now: Instant
   ) {
     if let limit = settings.limit, remedy.isDisruptive, outcome == .done {
-      counted.append(Cooling(remedy: remedy, subject: subject, end: now + limit.window))
+      counted.append(Cooldown(remedy: remedy, subject: subject, end: now + limit.window))
     }
     guard outcome != .refused, settings.cooldown > .zero else { return }
-    cooling.removeAll { $0.end <= now || ($0.remedy == remedy && $0.subject == subject) }
-    cooling.append(Cooling(remedy: remedy, subject: subject, end: now + settings.cooldown))
+    cooldowns.removeAll { $0.end <= now || ($0.remedy == remedy && $0.subject == subject) }
+    cooldowns.append(Cooldown(remedy: remedy, subject: subject, end: now + settings.cooldown))
   }
 
-  /// Replaces the restarts of a node that count for the `RemedyLimit`.
+  /// Replaces the recorded restarts of a node that count toward the `RemedyLimit`.
   mutating func count(restarts moments: [Instant], of node: NodeID, _ limit: RemedyLimit) {
     counted.removeAll { $0.remedy == .restart && $0.subject == node }
-    counted += moments.map { Cooling(remedy: .restart, subject: node, end: $0 + limit.window) }
+    counted += moments.map { Cooldown(remedy: .restart, subject: node, end: $0 + limit.window) }
   }
 }

@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 
-/// What the readings say about an incident when it is verified.
-struct Evidence {
+/// A summary of the readings that the Verify phase uses to evaluate an incident.
+struct IncidentEvidence {
   enum Service {
     /// There is no fresh reading.
     case unmeasured
@@ -18,20 +18,20 @@ struct Evidence {
   /// Whether samples taken since the action show that none of the incident's series is a symptom.
   var isClear = true
   var service = Service.unmeasured
-  /// Whether another incident of this node, which is being handled, may explain its bad service.
+  /// Whether another incident that is being handled on this node may explain the poor service level.
   var hasOtherCause = false
 
   var isServiceBad: Bool { service == .bad && !hasOtherCause }
 }
 
-enum Verdict {
+enum IncidentVerdict {
   /// There is nothing to decide yet.
   case wait
-  /// The incident needs a remedy.
+  /// The incident needs a remediation.
   case act
-  /// The last action has not helped.
+  /// The last action was ineffective.
   case escalate
-  /// The fault is still there but does no harm.
+  /// The fault persists but is mitigated.
   case contain
   /// The fault is gone.
   case close
@@ -42,9 +42,9 @@ enum Verdict {
 /// The Verify phase: decides whether an incident is over.
 extension Incident {
   func verdict(
-    _ evidence: Evidence, _ context: LoopContext, _ settings: LoopSettings, at now: Instant
-  ) -> Verdict {
-    if let ending = ending(evidence, context) { return ending }
+    _ evidence: IncidentEvidence, _ context: LoopContext, _ settings: LoopSettings, at now: Instant
+  ) -> IncidentVerdict {
+    if let finalVerdict = finalVerdict(evidence, context) { return finalVerdict }
     let needsRemedy = isDiagnosed || (evidence.isClear && evidence.isServiceBad)
     switch state {
     case .acting: return .wait
@@ -55,12 +55,12 @@ extension Incident {
       return staysContained ? .wait : .escalate
     case .verifying(let since):
       let isOver = now - since >= settings.remedyTimeout
-      if doesNoHarm(evidence, context, isOver: isOver) { return .contain }
+      if isMitigated(evidence, context, isOver: isOver) { return .contain }
       return isOver && hasFailed(evidence) ? .escalate : .wait
     }
   }
 
-  private func ending(_ evidence: Evidence, _ context: LoopContext) -> Verdict? {
+  private func finalVerdict(_ evidence: IncidentEvidence, _ context: LoopContext) -> IncidentVerdict? {
     switch cause {
     case .nodeDown:
       if context.outOfService.contains(subject) || !evidence.hasSymptom { return .close }
@@ -72,32 +72,32 @@ extension Incident {
       return evidence.hasSymptom ? nil : .close
     case .cpuSaturation, .runaway, .memoryPressure, .linkLoss, .linkLatency, .nodeDegraded, .upstreamFailure,
       .nameServiceFailure, .diskPressure:
-      if evidence.isClear { return isServiceBack(evidence, context) ? .close : nil }
+      if evidence.isClear { return isServiceRestored(evidence, context) ? .close : nil }
       return evidence.hasSymptom && !isDiagnosed ? .withdraw : nil
     }
   }
 
   /// Whether the node's service has recovered. If no action was completed, the symptoms alone decide. A node that is
   /// out of service has no service to measure.
-  private func isServiceBack(_ evidence: Evidence, _ context: LoopContext) -> Bool {
+  private func isServiceRestored(_ evidence: IncidentEvidence, _ context: LoopContext) -> Bool {
     if !hasActed || context.isOutOfService { return true }
     if case .exhausted = state { return true }
     return evidence.service == .good || evidence.service == .unmeasured
   }
 
-  /// Whether the last action has failed. Missing readings do not count as a failure.
-  private func hasFailed(_ evidence: Evidence) -> Bool {
+  /// Whether the last action failed. Missing readings do not count as a failure.
+  private func hasFailed(_ evidence: IncidentEvidence) -> Bool {
     switch cause {
     case .nodeDown, .recovered: true
-    // If the symptoms are gone, or the remedy routes around the fault, only the service counts.
+    // If the symptoms are gone, or the remediation routes around the fault, only the service counts.
     default: evidence.isClear || remedy?.isWorkaround == true ? evidence.isServiceBad : evidence.isBreaching
     }
   }
 
-  private func doesNoHarm(_ evidence: Evidence, _ context: LoopContext, isOver: Bool) -> Bool {
+  private func isMitigated(_ evidence: IncidentEvidence, _ context: LoopContext, isOver: Bool) -> Bool {
     guard evidence.hasSymptom else { return false }
     switch remedy {
-    // The fault itself stays. What counts is that requests no longer suffer from it.
+    // A workaround does not remove the fault. It succeeds if requests are no longer affected.
     case .reroute, .reweight, .degrade:
       return evidence.service == .good || (isOver && evidence.service == .unmeasured)
     case .failover, .quarantine: return cause != .nodeDown && context.isOutOfService

@@ -1,9 +1,12 @@
-/// A property that attestation has found a node or a workload to have, such as `unix:uid:1000`.
+/// An attested property of a node or workload, such as `unix:uid:1000`.
 public struct WorkloadSelector: TextValue {
   public let type, value: String
   public var description: String { "\(type):\(value)" }
 
-  package init(type: String, value: String) { (self.type, self.value) = (type, value) }
+  package init(type: String, value: String) {
+    self.type = type
+    self.value = value
+  }
 
   public init(_ text: String) throws(InvalidName) {
     let parts = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
@@ -14,26 +17,26 @@ public struct WorkloadSelector: TextValue {
   }
 }
 
-/// Grants an ID to the workloads of one agent that have all of some selectors.
+/// Grants a SPIFFE ID to the workloads of one agent that match all of the entry's selectors.
 public struct RegistrationEntry: Hashable, Sendable, Codable {
-  /// Identifies the entry. If it is empty in a new entry, the server chooses it.
+  /// The entry's unique name. If empty on creation, the server assigns one.
   public var name = ""
   public var id: SPIFFEID
-  /// The agent that may hand out the ID.
+  /// The agent that may provide this ID to workloads.
   public var parent: SPIFFEID
   public var selectors: [WorkloadSelector]
-  /// In seconds; 0 for the server's default.
+  /// The X.509-SVID and JWT-SVID lifetimes in seconds; 0 selects the server's default.
   public var x509Lifetime: Int32 = 0, jwtLifetime: Int32 = 0
   public var dnsNames: [String] = []
   /// The other trust domains whose bundles the workloads receive.
   public var federatesWith: [TrustDomain] = []
   /// Whether the holder of the ID may administer the server.
   public var isAdmin = false
-  /// When the entry stops granting the ID; 0 for never.
+  /// The time at which the entry expires, or 0 if it never does.
   public var expiry: UnixTime = 0
-  /// Helps a workload with several SVIDs to choose one.
+  /// A label that helps a workload choose among several SVIDs.
   public var hint = ""
-  /// The number of changes, which the server counts.
+  /// The revision number, which the server increments on every update.
   public var revision: Int64 = 0
 
   public init(id: SPIFFEID, parent: SPIFFEID, selectors: [WorkloadSelector]) {
@@ -42,15 +45,15 @@ public struct RegistrationEntry: Hashable, Sendable, Codable {
     self.selectors = selectors
   }
 
-  package func isInForce(at now: UnixTime) -> Bool { expiry == 0 || now < expiry }
+  package func isActive(at now: UnixTime) -> Bool { expiry == 0 || now < expiry }
 }
 
-/// An agent that a server knows.
+/// An agent that has attested to the server.
 public struct AttestedAgent: Hashable, Sendable, Codable {
   public let id: SPIFFEID
   /// The name of the attestor, such as `join_token`.
   public let method: String
-  /// A banned agent cannot attest again until it is evicted.
+  /// Whether the agent is banned. A banned agent cannot attest again until it is evicted.
   public var isBanned: Bool
 
   package init(id: SPIFFEID, method: String, isBanned: Bool = false) {
@@ -60,14 +63,16 @@ public struct AttestedAgent: Hashable, Sendable, Codable {
   }
 }
 
-/// The server's side of one attempt of a node to prove what it is.
+/// The server-side state of one node attestation attempt.
 package struct NodeAttestation: Hashable, Sendable {
   package enum Method: String, CaseIterable, Sendable {
-    /// A secret that can be used once.
+    /// A single-use secret.
     case joinToken = "join_token"
-    /// Proof of possession of the key of a certificate that the node was provisioned with.
+    /// Proof of possession of the private key for a pre-provisioned node certificate.
     case x509pop
 
+    /// Returns the SPIFFE ID of an agent that attests with this method.
+    ///
     /// - Parameter claim: the token, or the fingerprint of the certificate.
     package func agentID(_ claim: String, in domain: TrustDomain) throws(InvalidName) -> SPIFFEID {
       try SPIFFEID(domain, path: "/spire/agent/\(rawValue)/\(claim)")
@@ -75,9 +80,9 @@ package struct NodeAttestation: Hashable, Sendable {
   }
 
   package enum State: Hashable, Sendable {
-    /// The node has to sign the nonce.
+    /// The node must sign the nonce before the deadline.
     case challenged(nonce: [UInt8], until: UnixTime)
-    /// The registry decides.
+    /// The exchange is complete, and the registry decides whether to admit the node.
     case complete
     case failed
   }
@@ -89,9 +94,11 @@ package struct NodeAttestation: Hashable, Sendable {
   package var nodeKey: [UInt8]?
   package private(set) var state: State
 
+  /// Starts an attestation. With `x509pop`, the node has 30 s to sign `nonce`.
+  ///
   /// - Parameters:
   ///   - claim: the token, or the fingerprint of a certificate whose chain the caller has validated.
-  ///   - key: the public key for which the node wants an SVID.
+  ///   - key: the public key for the requested SVID.
   package init(_ method: Method, claim: String, key: [UInt8], nonce: [UInt8], at now: UnixTime) {
     self.method = method
     self.claim = claim
@@ -99,8 +106,8 @@ package struct NodeAttestation: Hashable, Sendable {
     state = method == .joinToken ? .complete : .challenged(nonce: nonce, until: now + 30)
   }
 
-  /// Takes the node's answer to the challenge. There is no second try.
-  package mutating func answer(at now: UnixTime, signs: (_ nonce: [UInt8]) -> Bool) {
+  /// Verifies the node's response to the challenge. A failed challenge cannot be retried.
+  package mutating func verifyResponse(at now: UnixTime, signs: (_ nonce: [UInt8]) -> Bool) {
     if case .challenged(let nonce, let until) = state, now <= until, signs(nonce) {
       state = .complete
     } else {

@@ -1,6 +1,6 @@
-/// A request that an identity server refuses.
+/// The error for a request that an identity server rejects.
 public struct RegistryError: Error, Hashable, Sendable, CustomStringConvertible {
-  /// The numbers are those of gRPC's status codes.
+  /// The error category. Raw values match the gRPC status codes.
   public enum Code: Int32, Sendable {
     case unknown = 2, invalidArgument = 3, notFound = 5, alreadyExists = 6, permissionDenied = 7,
       failedPrecondition = 9
@@ -9,11 +9,14 @@ public struct RegistryError: Error, Hashable, Sendable, CustomStringConvertible 
   public let code: Code
   public let description: String
 
-  package init(_ code: Code, _ description: String) { (self.code, self.description) = (code, description) }
+  package init(_ code: Code, _ description: String) {
+    self.code = code
+    self.description = description
+  }
 }
 
-/// What the servers of a trust domain know about entries, agents, issued SVIDs and other trust domains. The simulated servers
-/// replicate this value, and the embedded server stores it.
+/// The server state of a trust domain: entries, agents, issued SVIDs and federation data. Simulated servers
+/// replicate this value, and the embedded server persists it.
 package struct IdentityRegistry: Hashable, Sendable, Codable {
   package struct Issued: Hashable, Sendable, Codable {
     package let serial: UInt64
@@ -23,24 +26,24 @@ package struct IdentityRegistry: Hashable, Sendable, Codable {
 
   private struct JoinToken: Hashable, Sendable, Codable {
     let expiry: UnixTime
-    /// The key of the agent that has used it.
+    /// The public key of the agent that used the token, or nil if it is unused.
     var key: [UInt8]?
   }
 
-  /// The seconds for which an expired SVID is remembered, for peers whose clocks are behind.
+  /// How long an expired SVID is retained, in seconds, to allow for peers whose clocks are behind.
   private static let retention: Int64 = 3_600
 
   package let trustDomain: TrustDomain
   private var entriesByParent: [SPIFFEID: [RegistrationEntry]] = [:]
-  /// By the name of the entry.
+  /// The parent ID of each entry, keyed by entry name.
   private var parents: [String: SPIFFEID] = [:]
   package private(set) var agents: [SPIFFEID: AttestedAgent] = [:]
-  /// The fingerprint with which each node key has attested first.
+  /// The certificate fingerprint that each node key first attested with.
   private var fingerprints: [[UInt8]: String] = [:]
   private var tokens: [String: JoinToken] = [:]
-  /// The SVIDs that are not revoked, by the ID with which they would be revoked.
+  /// The unrevoked SVIDs, keyed by the holder ID under which they can be revoked.
   private var issued: [SPIFFEID: [Issued]] = [:]
-  /// In the order of revocation.
+  /// The revoked SVIDs, in order of revocation.
   package private(set) var revoked: [Issued] = []
   package private(set) var federatedBundles: [TrustDomain: TrustBundle] = [:]
   package var relationships: [TrustDomain: FederationRelationship] = [:]
@@ -53,17 +56,17 @@ package struct IdentityRegistry: Hashable, Sendable, Codable {
 
   package func entry(named name: String) throws(RegistryError) -> RegistrationEntry {
     guard let parent = parents[name], let entry = entriesByParent[parent]?.first(where: { $0.name == name }) else {
-      throw RegistryError(.notFound, "there is no entry \(name)")
+      throw RegistryError(.notFound, "entry \(name) not found")
     }
     return entry
   }
 
-  /// The entries that an agent may hand out.
+  /// Returns the unexpired entries whose parent is `agent`.
   package func entries(of agent: SPIFFEID, at now: UnixTime) -> [RegistrationEntry] {
-    entriesByParent[agent, default: []].filter { $0.isInForce(at: now) }
+    entriesByParent[agent, default: []].filter { $0.isActive(at: now) }
   }
 
-  /// Workload attestation: the entries of which the workload has all selectors.
+  /// Returns the agent's entries that match a workload, which must have all of an entry's selectors.
   package func entries(of agent: SPIFFEID, matching selectors: [WorkloadSelector], at now: UnixTime)
     -> [RegistrationEntry]
   {
@@ -72,7 +75,7 @@ package struct IdentityRegistry: Hashable, Sendable, Codable {
 
   package mutating func create(_ entry: RegistrationEntry) throws(RegistryError) {
     guard parents[entry.name] == nil else {
-      throw RegistryError(.alreadyExists, "there is an entry \(entry.name) already")
+      throw RegistryError(.alreadyExists, "entry \(entry.name) already exists")
     }
     try check(entry)
     parents[entry.name] = entry.parent
@@ -108,10 +111,10 @@ package struct IdentityRegistry: Hashable, Sendable, Codable {
     }
     guard !entry.selectors.isEmpty else { throw RegistryError(.invalidArgument, "expected at least one selector") }
     guard min(entry.x509Lifetime, entry.jwtLifetime) >= 0 else {
-      throw RegistryError(.invalidArgument, "a lifetime is negative")
+      throw RegistryError(.invalidArgument, "a lifetime must not be negative")
     }
     if let unknown = entry.federatesWith.first(where: { federatedBundles[$0] == nil }) {
-      throw RegistryError(.invalidArgument, "there is no bundle of \(unknown)")
+      throw RegistryError(.invalidArgument, "no trust bundle for \(unknown)")
     }
     let similar = entriesByParent[entry.parent]?.first {
       $0.name != entry.name && $0.id == entry.id && Set($0.selectors) == Set(entry.selectors)
@@ -124,17 +127,18 @@ package struct IdentityRegistry: Hashable, Sendable, Codable {
   // MARK: Agents
 
   package mutating func addToken(_ token: String, until expiry: UnixTime) throws(RegistryError) {
-    guard tokens[token] == nil else { throw RegistryError(.alreadyExists, "there is such a join token already") }
+    guard tokens[token] == nil else { throw RegistryError(.alreadyExists, "the join token already exists") }
     tokens[token] = JoinToken(expiry: expiry)
   }
 
-  /// Admits an agent, and returns its ID. A join token can be repeated with the same key, because the answer may be lost.
+  /// Admits an agent and returns its ID. A join token may be retried with the same key, because the response may
+  /// have been lost.
   package mutating func admit(_ attestation: NodeAttestation, at now: UnixTime) throws(RegistryError) -> SPIFFEID {
-    // A node keeps its ID, and so its ban, if it shows another certificate for its key. Anybody can make one, by changing
-    // an ECDSA signature (r, s) to (r, -s).
+    // A node that presents a different certificate for the same key keeps its ID, and therefore its ban. Anyone can
+    // create such a certificate by changing an ECDSA signature (r, s) to (r, -s).
     let claim = attestation.nodeKey.flatMap { fingerprints[$0] } ?? attestation.claim
     guard attestation.state == .complete, let id = try? attestation.method.agentID(claim, in: trustDomain) else {
-      throw RegistryError(.permissionDenied, "the attestation has failed")
+      throw RegistryError(.permissionDenied, "attestation failed")
     }
     guard agents[id]?.isBanned != true else { throw RegistryError(.permissionDenied, "the agent is banned") }
     if attestation.method == .joinToken {
@@ -148,9 +152,9 @@ package struct IdentityRegistry: Hashable, Sendable, Codable {
     return id
   }
 
-  /// Removes or bans an agent, and revokes its own SVIDs and those that it has handed out.
+  /// Evicts or bans an agent, and revokes its own SVIDs and those of its workloads.
   package mutating func evict(_ agent: SPIFFEID, bans: Bool, at now: UnixTime) throws(RegistryError) {
-    guard agents[agent] != nil else { throw RegistryError(.notFound, "there is no agent \(agent)") }
+    guard agents[agent] != nil else { throw RegistryError(.notFound, "agent \(agent) not found") }
     if bans { agents[agent]?.isBanned = true } else { agents[agent] = nil }
     revokeAll(of: agent, at: now)
   }
@@ -169,19 +173,20 @@ package struct IdentityRegistry: Hashable, Sendable, Codable {
     }
   }
 
-  /// Whether the SVID was issued, and is not revoked.
+  /// Returns true if the SVID was issued and is not revoked.
   ///
-  /// - Parameter holder: nil for any holder.
+  /// - Parameter holder: the expected holder, or nil for any holder.
   package func isGood(serial: UInt64, holder: SPIFFEID?) -> Bool {
     (holder.map { issued[$0] ?? [] } ?? Array(issued.values.joined())).contains { $0.serial == serial }
   }
 
   // MARK: Federation
 
-  /// Stores the bundle of another trust domain. An older bundle is refused, because it would restore removed roots.
+  /// Stores the bundle of a federated trust domain. Rejects an older bundle, because it would restore removed
+  /// roots.
   package mutating func federate(_ bundle: TrustBundle) throws(RegistryError) {
     guard bundle.trustDomain != trustDomain else {
-      throw RegistryError(.invalidArgument, "\(trustDomain) is the own trust domain")
+      throw RegistryError(.invalidArgument, "\(trustDomain) is the server's own trust domain")
     }
     if let known = federatedBundles[bundle.trustDomain], bundle.sequence < known.sequence {
       throw RegistryError(
@@ -195,7 +200,7 @@ package struct IdentityRegistry: Hashable, Sendable, Codable {
       throw RegistryError(.failedPrecondition, "the entry \(entry.name) federates with \(domain)")
     }
     guard federatedBundles.removeValue(forKey: domain) != nil else {
-      throw RegistryError(.notFound, "there is no bundle of \(domain)")
+      throw RegistryError(.notFound, "no trust bundle for \(domain)")
     }
   }
 }

@@ -1,19 +1,20 @@
 import FaultlinePrimitives
 
-/// When an SVID is renewed.
+/// Determines when an SVID is renewed.
 package struct RenewalPolicy: Hashable, Sendable {
-  /// The share of the lifetime after which an SVID is renewed at the latest.
+  /// The maximum fraction of an SVID's lifetime that elapses before renewal.
   package var fraction = Ratio(1, 2)
-  /// The share of the lifetime by which a renewal may be earlier, so that SVIDs of the same age are not renewed at once.
+  /// The fraction of the lifetime by which a renewal may be early, so that SVIDs of the same age are not renewed
+  /// simultaneously.
   package var jitter = Ratio(1, 10)
 
   package init() {}
 
-  /// The times among which the holder chooses that of the renewal. They follow from the certificate, whose lifetime may be
-  /// shorter than what was asked for.
+  /// Returns the window in which the holder picks a renewal time. The window is based on the certificate's actual
+  /// lifetime, which may be shorter than requested.
   ///
-  /// - Parameter now: the time at which the holder received the SVID. If its clock is far ahead, a new SVID seems due at once,
-  ///   so the holder keeps it for at least a twentieth of its lifetime.
+  /// - Parameter now: the time the holder received the SVID. The holder keeps it for at least 5% of its lifetime,
+  ///   because a clock that is far ahead would make every new SVID due immediately.
   package func window(for validity: Validity, receivedAt now: UnixTime) -> ClosedRange<UnixTime> {
     func part(_ ratio: Ratio) -> Int64 { Int64(Double(max(0, validity.lifetime)) * ratio.double) }
     let soonest = now + max(1, validity.lifetime / 20)
@@ -22,34 +23,39 @@ package struct RenewalPolicy: Hashable, Sendable {
   }
 }
 
-/// A root of a trust domain. Roots are numbered from 1.
+/// A root CA of a trust domain. Roots are numbered from 1.
 package struct Root: Hashable, Sendable, Codable {
   package var number: UInt32
   package var validity: Validity
 
-  package init(_ number: UInt32, _ validity: Validity) { (self.number, self.validity) = (number, validity) }
+  package init(_ number: UInt32, _ validity: Validity) {
+    self.number = number
+    self.validity = validity
+  }
 }
 
-/// The roots in the bundle of a trust domain, and their rollover.
+/// The roots in a trust domain's bundle and their rotation schedule.
 ///
-/// As in SPIRE (pkg/server/ca/manager), the next root is published after half of the active root's lifetime, and signs from
-/// five sixths on. A root leaves the bundle when it expires.
+/// As in SPIRE (pkg/server/ca/manager), the next root is published at 1/2 of the active root's lifetime and
+/// activated at 5/6. A root is removed from the bundle when it expires.
 package struct RootSchedule: Hashable, Sendable, Codable {
-  /// Oldest first.
+  /// The roots in the bundle, oldest first.
   package private(set) var roots: [Root]
-  /// The root that signs.
+  /// The root that signs new SVIDs.
   package private(set) var active: Root
   /// The sequence number of the bundle.
   package private(set) var sequence: UInt64 = 1
-  /// When the newest root begins to sign; nil if it does already.
+  /// The time the newest root becomes active, or nil if it already is.
   private var activation: UnixTime?
-  /// When the roots before the active one are removed although they have not expired.
+  /// The time at which roots older than the active one are removed even if they have not expired.
   private var retirement: UnixTime?
-  /// In seconds.
+  /// The lifetime of new roots, in seconds.
   package var lifetime: Int64
   private let backdate: Int64
 
-  /// - Parameter backdate: the seconds by which a certificate is valid before it is issued, for clocks that are behind.
+  /// Creates a schedule with one active root.
+  ///
+  /// - Parameter backdate: how many seconds before issuance a certificate becomes valid, to tolerate clock skew.
   package init(lifetime: Int64, backdate: Int64, at now: UnixTime) {
     self.lifetime = lifetime
     self.backdate = backdate
@@ -57,7 +63,7 @@ package struct RootSchedule: Hashable, Sendable, Codable {
     roots = [active]
   }
 
-  /// Makes all changes that are due, and returns whether there were any.
+  /// Applies all rotation steps that are due, and returns true if anything changed.
   @discardableResult
   package mutating func advance(to now: UnixTime) -> Bool {
     let before = self
@@ -68,11 +74,17 @@ package struct RootSchedule: Hashable, Sendable, Codable {
       if activation == nil, now >= end - lifetime / 2 {
         prepare(at: now, activation: end - lifetime / 6, retirement: retirement)
       }
-      if let due = activation, now >= min(due, end) { (active, activation) = (roots[roots.count - 1], nil) }
+      if let due = activation, now >= min(due, end) {
+        active = roots[roots.count - 1]
+        activation = nil
+      }
     } while active.validity.notAfter < now
     let retires = retirement.map { now >= $0 } ?? false
     let kept = roots.filter { $0.number >= active.number || !retires && now <= $0.validity.notAfter }
-    if kept != roots { (roots, sequence) = (kept, sequence + 1) }
+    if kept != roots {
+      roots = kept
+      sequence += 1
+    }
     if retires { retirement = nil }
     return self != before
   }
@@ -80,10 +92,12 @@ package struct RootSchedule: Hashable, Sendable, Codable {
   /// Publishes a new root.
   package mutating func prepare(at now: UnixTime, activation: UnixTime, retirement: UnixTime?) {
     roots.append(Root(roots[roots.count - 1].number + 1, Validity(from: now - backdate, through: now + lifetime)))
-    (self.activation, self.retirement, sequence) = (activation, retirement, sequence + 1)
+    self.activation = activation
+    self.retirement = retirement
+    sequence += 1
   }
 
-  /// The validity of an SVID that is issued now. It does not outlast its root.
+  /// Returns the validity period for an SVID issued at `now`, capped at the active root's expiry.
   package func validity(lasting seconds: Int64, at now: UnixTime) -> Validity {
     Validity(from: now - backdate, through: min(now + seconds, active.validity.notAfter))
   }

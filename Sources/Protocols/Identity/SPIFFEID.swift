@@ -1,6 +1,6 @@
-/// A text that is not a valid name of its kind.
+/// An error thrown for an invalid SPIFFE ID, trust domain or selector.
 public struct InvalidName: Error, Hashable, Sendable, CustomStringConvertible {
-  /// What was found, and what was expected.
+  /// A message with the invalid input and the expected format.
   public let description: String
 
   init(_ text: String, expected: String) {
@@ -12,17 +12,19 @@ public struct InvalidName: Error, Hashable, Sendable, CustomStringConvertible {
 public struct TrustDomain: TextValue {
   public let description: String
 
-  /// - Throws: if the name is not 1 to 255 of the characters a-z, 0-9, `.`, `-` and `_`.
+  /// Creates a trust domain from its name.
+  ///
+  /// - Throws: unless the name consists of 1 to 255 characters from a-z, 0-9, `.`, `-` and `_`.
   public init(_ name: String) throws(InvalidName) {
     guard (1...255).contains(name.utf8.count), name.utf8.allSatisfy(\.isAllowedInDomain) else {
-      throw InvalidName(name, expected: "a trust domain of 1 to 255 of the characters a-z, 0-9, '.', '-' and '_'")
+      throw InvalidName(name, expected: "a trust domain of 1 to 255 characters from a-z, 0-9, '.', '-' and '_'")
     }
     description = name
   }
 
   /// The ID of the trust domain itself, which has no path.
   public var id: SPIFFEID { SPIFFEID(checked: self, "") }
-  /// The ID with which a SPIRE server identifies itself.
+  /// The SPIFFE ID of this trust domain's SPIRE server.
   public var serverID: SPIFFEID { SPIFFEID(checked: self, "/spire/server") }
 }
 
@@ -31,13 +33,13 @@ public struct SPIFFEID: TextValue {
   private static let scheme = "spiffe://"
 
   public let trustDomain: TrustDomain
-  /// Segments that each begin with a slash; empty for the trust domain itself.
+  /// The path, in which each segment starts with a slash. Empty for the trust domain itself.
   public let path: String
 
   public var description: String { Self.scheme + trustDomain.description + path }
 
-  /// - Throws: if the text does not follow the grammar. Nothing is normalized: an uppercase scheme or trust domain, a port, a
-  ///   query and percent-encoding are errors.
+  /// Parses a SPIFFE ID without normalizing it. Throws on invalid syntax, including an uppercase scheme or trust
+  /// domain, a port, a query or percent-encoding.
   public init(_ text: String) throws(InvalidName) {
     guard text.utf8.starts(with: Self.scheme.utf8) else {
       throw InvalidName(text, expected: "an ID that begins with \(Self.scheme)")
@@ -49,17 +51,19 @@ public struct SPIFFEID: TextValue {
       path: String(decoding: rest[slash...], as: UTF8.self))
   }
 
-  /// - Throws: if the path does not follow the grammar, or the ID is longer than 2,048 bytes.
+  /// Creates a SPIFFE ID from a trust domain and a path.
+  ///
+  /// - Throws: if the path is invalid or the ID is longer than 2,048 bytes.
   public init(_ trustDomain: TrustDomain, path: String) throws(InvalidName) {
     let segments = Array(path.utf8).split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
     guard segments[0].isEmpty else { throw InvalidName(path, expected: "a path that begins with a slash") }
     for segment in segments.dropFirst() {
       guard segment.count > 2 || segment.contains(where: { $0 != UInt8(ascii: ".") }) else {
-        throw InvalidName(path, expected: "a path without a segment that is empty, '.' or '..'")
+        throw InvalidName(path, expected: "a path without empty, '.' or '..' segments")
       }
       guard segment.allSatisfy({ $0.isAllowedInDomain || (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains($0) })
       else {
-        throw InvalidName(path, expected: "a path of the characters a-z, A-Z, 0-9, '.', '-' and '_'")
+        throw InvalidName(path, expected: "a path containing only a-z, A-Z, 0-9, '.', '-' and '_'")
       }
     }
     guard Self.scheme.utf8.count + trustDomain.description.utf8.count + path.utf8.count <= 2_048 else {
@@ -73,11 +77,11 @@ public struct SPIFFEID: TextValue {
     self.path = path
   }
 
-  /// Whether SPIRE keeps the ID for its servers and agents.
+  /// True if SPIRE reserves the ID for its servers and agents.
   public var isReserved: Bool { path == "/spire" || path.hasPrefix("/spire/") }
 }
 
-/// A value that is written, stored and ordered as a text.
+/// A value that is printed, encoded and ordered by its string representation.
 public protocol TextValue: Hashable, Comparable, Sendable, Codable, CustomStringConvertible {
   init(_ text: String) throws(InvalidName)
 }

@@ -1,7 +1,7 @@
 /// Whole seconds since 1970 in UTC, the resolution of certificates and tokens.
 public typealias UnixTime = Int64
 
-/// The time in which a certificate or a statement about revocation may be used. Both ends belong to it (RFC 5280, 4.1.2.5).
+/// The validity period of a certificate, CRL or OCSP response. Both bounds are inclusive (RFC 5280, 4.1.2.5).
 public struct Validity: Hashable, Sendable, Codable {
   public var notBefore, notAfter: UnixTime
 
@@ -10,16 +10,16 @@ public struct Validity: Hashable, Sendable, Codable {
     self.notAfter = notAfter
   }
 
-  /// In seconds.
+  /// The length of the period in seconds.
   public var lifetime: Int64 { notAfter - notBefore }
 
-  /// The rule that use at this time breaks; nil if there is none.
-  public func brokenRule(at now: UnixTime) -> Refusal.Rule? {
+  /// Returns `notYetValid` or `expired` if `now` is outside the period, and nil otherwise.
+  public func violatedRule(at now: UnixTime) -> VerificationError.Rule? {
     now < notBefore ? .notYetValid : now > notAfter ? .expired : nil
   }
 
-  /// Whether a CRL or an OCSP response with these times is current. It may be up to five minutes early, because a responder
-  /// signs it with its own clock just before it is used.
+  /// Returns true if a CRL or OCSP response with this validity is current. Allows `notBefore` to be up to five
+  /// minutes in the future, because a responder uses its own clock and signs just before use.
   public func isCurrentStatement(at now: UnixTime) -> Bool {
     notBefore - Self.statementTolerance <= now && now <= notAfter
   }
@@ -27,12 +27,12 @@ public struct Validity: Hashable, Sendable, Codable {
   package static let statementTolerance: Int64 = 300
 }
 
-/// The certificates with which a workload proves its ID (X509-SVID, section 2). The private key is not part of it.
+/// The certificate chain that proves a workload's ID (X509-SVID, section 2). Does not include the private key.
 public struct X509SVID: Hashable, Sendable {
   public let id: SPIFFEID
-  /// As the leaf states it.
+  /// The validity period of the leaf certificate.
   public let validity: Validity
-  /// In DER: the leaf, followed by intermediate certificates.
+  /// The DER-encoded leaf, followed by any intermediate certificates.
   public let chain: [[UInt8]]
 
   package init(id: SPIFFEID, validity: Validity, chain: [[UInt8]]) {
@@ -46,7 +46,7 @@ public struct X509SVID: Hashable, Sendable {
 public struct JWTSVID: Hashable, Sendable {
   public let id: SPIFFEID
   public let audience: [String]
-  /// Ends one second before `exp`, at which a token is no longer valid (RFC 7519, 4.1.4).
+  /// The validity period. Ends one second before `exp`, which is exclusive (RFC 7519, 4.1.4).
   public let validity: Validity
 
   public init(id: SPIFFEID, audience: [String], validity: Validity) {
@@ -55,28 +55,30 @@ public struct JWTSVID: Hashable, Sendable {
     self.validity = validity
   }
 
-  /// - Throws: if the token is not valid at this time, or is meant for others.
-  public func check(audience expected: String, at now: UnixTime) throws(Refusal) {
-    if let rule = validity.brokenRule(at: now) {
-      throw Refusal(
-        rule, "the token is valid from \(validity.notBefore) through \(validity.notAfter), and the time is \(now)")
+  /// Checks the token's validity period and audience.
+  ///
+  /// - Throws: if the token is not valid at `now` or does not include the expected audience.
+  public func check(audience expected: String, at now: UnixTime) throws(VerificationError) {
+    if let rule = validity.violatedRule(at: now) {
+      throw VerificationError(
+        rule, "the token is valid from \(validity.notBefore) through \(validity.notAfter), but the time is \(now)")
     }
     guard audience.contains(where: { $0.utf8.elementsEqual(expected.utf8) }) else {
-      throw Refusal(.audience, "found the audience \(audience); expected \(expected)")
+      throw VerificationError(.audience, "found the audience \(audience); expected \(expected)")
     }
   }
 }
 
-/// The keys that a trust domain signs with (SPIFFE Trust Domain and Bundle, section 4).
+/// The root certificates and JWT public keys of a trust domain (SPIFFE Trust Domain and Bundle, section 4).
 public struct TrustBundle: Hashable, Sendable, Codable {
   public var trustDomain: TrustDomain
-  /// Root certificates in DER.
+  /// The DER-encoded root certificates.
   public var x509Authorities: [[UInt8]]
-  /// Public keys as SubjectPublicKeyInfo in DER, by key ID.
+  /// The JWT public keys as DER-encoded SubjectPublicKeyInfo, by key ID.
   public var jwtAuthorities: [String: [UInt8]]
-  /// Grows with each change; 0 if the publisher does not count.
+  /// The sequence number, which increases with every change, or 0 if the publisher provides none.
   public var sequence: UInt64
-  /// The seconds after which a consumer should fetch the bundle again; 0 if the publisher does not say.
+  /// The suggested refresh interval in seconds, or 0 if the publisher provides none.
   public var refreshHint: Int64
 
   public init(
@@ -92,12 +94,12 @@ public struct TrustBundle: Hashable, Sendable, Codable {
   }
 }
 
-/// Where the bundle of another trust domain is published (SPIFFE Federation, section 5).
+/// The bundle endpoint of a federated trust domain (SPIFFE Federation, section 5).
 public struct FederationRelationship: Hashable, Sendable, Codable {
   public var trustDomain: TrustDomain
-  /// An `https` URL.
+  /// The `https` URL of the bundle endpoint.
   public var endpoint: String
-  /// The ID that the endpoint must prove (the profile `https_spiffe`); nil for the profile `https_web`.
+  /// The endpoint's expected ID for the `https_spiffe` profile, or nil for the `https_web` profile.
   public var endpointID: SPIFFEID?
 
   public init(_ trustDomain: TrustDomain, endpoint: String, endpointID: SPIFFEID? = nil) {

@@ -1,11 +1,11 @@
-/// An X.509-SVID in a simulation: what the certificate says, without its bytes.
+/// A simulated X.509-SVID: the certificate's fields without encoding or cryptography.
 package struct SymbolicSVID: Hashable, Sendable {
   package var serial: UInt64 = 0
-  /// The number of the host whose ID it states.
+  /// The index of the host that the SVID identifies.
   package var subject: UInt32 = 0
   package var validity = Validity(from: 0, through: 0)
   package var root = Root(0, Validity(from: 0, through: 0))
-  /// Whether it is signed by a foreign authority that has the names of `root`, and other keys.
+  /// True if the SVID was signed by a foreign CA with the same names as `root` but different keys.
   package var isForged = false
 
   package init() {}
@@ -21,15 +21,18 @@ package struct SymbolicSVID: Hashable, Sendable {
 /// A CRL or an OCSP response in a simulation.
 package struct RevocationStatement: Hashable, Sendable {
   package var validity = Validity(from: 0, through: 0)
-  /// The serial number that an OCSP response is about; nil for a CRL.
+  /// The serial number that an OCSP response covers, or nil for a CRL.
   package var serial: UInt64?
   package var revoked: [UInt64] = []
 
   package init() {}
 
-  package init(_ validity: Validity, revoked: [UInt64]) { (self.validity, self.revoked) = (validity, revoked) }
+  package init(_ validity: Validity, revoked: [UInt64]) {
+    self.validity = validity
+    self.revoked = revoked
+  }
 
-  /// The OCSP response that says the same as this CRL.
+  /// Derives the OCSP response for one serial number from this CRL.
   package func response(about serial: UInt64) -> RevocationStatement {
     var response = RevocationStatement(validity, revoked: revoked.filter { $0 == serial })
     response.serial = serial
@@ -39,31 +42,32 @@ package struct RevocationStatement: Hashable, Sendable {
   package func covers(_ serial: UInt64) -> Bool { self.serial ?? serial == serial }
 }
 
-/// Judges the SVIDs of a simulation. All verifiers give the same results, so that a run has one digest with each of them.
+/// Verifies simulated SVIDs. All implementations must return the same results, so that a run's digest does not
+/// depend on the verifier.
 package protocol SVIDVerifier: Sendable {
-  /// Returns the first rule that the SVID breaks; nil if it is accepted.
-  func brokenRule(
+  /// Returns the first rule that the SVID violates, or nil if it is accepted.
+  func violatedRule(
     of svid: SymbolicSVID, expecting subject: UInt32, roots: [Root], _ statement: RevocationStatement?,
     _ mode: RevocationMode,
     at now: UnixTime
-  ) -> Refusal.Rule?
+  ) -> VerificationError.Rule?
 }
 
 package struct SymbolicVerifier: SVIDVerifier {
   package init() {}
 
-  package func brokenRule(
+  package func violatedRule(
     of svid: SymbolicSVID, expecting subject: UInt32, roots: [Root], _ statement: RevocationStatement?,
     _ mode: RevocationMode,
     at now: UnixTime
-  ) -> Refusal.Rule? {
+  ) -> VerificationError.Rule? {
     guard roots.contains(svid.root) else { return .unknownIssuer }
     guard !svid.isForged else { return .signature }
-    if let rule = svid.root.validity.brokenRule(at: now) ?? svid.validity.brokenRule(at: now) { return rule }
+    if let rule = svid.root.validity.violatedRule(at: now) ?? svid.validity.violatedRule(at: now) { return rule }
     guard svid.subject == subject else { return .unexpectedID }
     guard mode != .off else { return nil }
     if let statement, statement.covers(svid.serial) {
-      // A revocation is final, so an outdated statement still proves it.
+      // Revocation is permanent, so an expired CRL or response still proves it.
       if statement.revoked.contains(svid.serial) { return .revoked }
       if statement.validity.isCurrentStatement(at: now) { return nil }
     }

@@ -7,29 +7,30 @@ extension Membership {
     case period
     /// The probe of this period was not acknowledged in time.
     case probeTimeout
-    /// The oldest suspicion has reached its timeout.
+    /// The earliest suspicion timeout expired.
     case suspicion
   }
 
   /// How a member learned of the status of another.
-  public enum Evidence: UInt8, Hashable, Sendable {
-    /// Its own probe failed, or a suspicion reached its timeout on this member's clock.
+  public enum UpdateSource: UInt8, Hashable, Sendable {
+    /// This member's own probe failed, or its own suspicion timeout expired.
     case own
-    /// Another member's message said so.
+    /// The status was gossiped by another member.
     case heard
   }
 
-  /// What a member asks its caller to do, and what it reports, in order.
+  /// An output of the protocol: a request to the caller or a status change. The caller must process actions in
+  /// order.
   public enum Action: Hashable, Sendable {
     case send(Message, to: NodeID)
     /// The caller must call `fired` once this time has passed on a monotonic clock, and never earlier.
     case setTimer(Timer, after: Nanoseconds)
     case cancelTimer(Timer)
-    case suspected(NodeID, Evidence)
-    case confirmed(NodeID, Evidence)
-    /// The member was considered suspect or dead, and is alive.
+    case suspected(NodeID, UpdateSource)
+    case confirmed(NodeID, UpdateSource)
+    /// A member that was considered suspect or dead is alive again.
     case alive(NodeID, after: Status)
-    /// Another member considered this one suspect or dead. This member has refuted that with a higher incarnation.
+    /// This member refuted a claim that it is suspect or dead by increasing its incarnation.
     case refuted(incarnation: UInt32)
   }
 }

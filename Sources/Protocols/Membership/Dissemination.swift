@@ -1,6 +1,6 @@
 import FaultlinePrimitives
 
-/// Updates that are still to be spread, piggybacked on any message that is sent (section 4.1).
+/// The queue of updates to gossip, which are piggybacked on outgoing messages (SWIM section 4.1).
 package struct Dissemination: Hashable, Sendable {
   package struct Item: Hashable, Sendable {
     package let update: Membership.Update
@@ -8,41 +8,41 @@ package struct Dissemination: Hashable, Sendable {
     package fileprivate(set) var sends: UInt16
   }
 
-  /// Sorted by `sends`, the highest first. Updates with equal `sends` form a class and are in the order in which they
-  /// entered it. The next update to send is the first one of the last class. Counting it in place moves it to the end
-  /// of the class before, so nothing has to be sorted.
+  /// The pending updates, sorted by descending `sends`. Updates with equal `sends` form a class, in FIFO order. The
+  /// next update to send is the first of the last class. Incrementing its count in place makes it the last of the
+  /// preceding class, so no sorting is needed.
   package private(set) var items: ContiguousArray<Item> = []
 
   package init() {}
 
   package var isEmpty: Bool { items.isEmpty }
 
-  /// Adds an update. It replaces a pending update about the same member.
+  /// Adds an update, replacing any pending update about the same member.
   ///
   /// - Parameter first: whether to send it before all other updates that were never sent.
   package mutating func add(_ update: Membership.Update, first: Bool) {
-    if let place = items.firstIndex(where: { $0.update.node == update.node }) { items.remove(at: place) }
-    let place = first ? start(ofClass: 0, before: items.count) : items.count
-    items.insert(Item(update: update, sends: 0), at: place)
+    if let index = items.firstIndex(where: { $0.update.node == update.node }) { items.remove(at: index) }
+    let index = first ? start(ofClass: 0, before: items.count) : items.count
+    items.insert(Item(update: update, sends: 0), at: index)
   }
 
   /// Appends up to `room` updates, those with the fewest sends first, and counts them as sent. Removes updates that
   /// have been sent `limit` times.
   ///
-  /// - Parameter updates: the updates of one message. A further one about the same member is counted and takes up room,
-  ///   but is not appended.
-  package mutating func take(_ room: Int, limit: UInt16, into updates: inout [Membership.Update]) {
-    var room = room
+  /// - Parameter updates: the updates of one message. A second update about the same member counts as sent and uses
+  ///   capacity, but is not appended.
+  package mutating func take(_ capacity: Int, limit: UInt16, into updates: inout [Membership.Update]) {
+    var capacity = capacity
     var end = items.count
-    while room > 0, end > 0 {
+    while capacity > 0, end > 0 {
       let start = start(ofClass: items[end - 1].sends, before: end)
-      let stop = min(end, start + room)
-      for place in start..<stop {
-        let update = items[place].update
+      let stop = min(end, start + capacity)
+      for index in start..<stop {
+        let update = items[index].update
         if !updates.contains(where: { $0.node == update.node }) { updates.append(update) }
-        items[place].sends += 1
+        items[index].sends += 1
       }
-      room -= stop - start
+      capacity -= stop - start
       end = start
     }
     let rest = items.firstIndex { $0.sends < limit } ?? items.count

@@ -7,7 +7,7 @@ extension Membership {
 
   mutating func beginPeriod(at now: Instant, _ draws: inout some DrawSource, _ actions: inout Outbox<Action>) {
     if let probe {
-      // Neither the target nor a proxy has answered for the whole period.
+      // No direct or indirect ack arrived during the period.
       health = min(health + 1, settings.localHealthLimit)
       if settings.probesSuspect { accuse(probe.target, at: now, &actions) }
       self.probe = nil
@@ -22,8 +22,9 @@ extension Membership {
     if settings.deadContactInterval > 0 { contactDead(&draws, &actions) }
   }
 
-  /// The ack is late. Asks proxies to probe the target, since they may reach it even if this member does not.
-  mutating func askProxies(_ draws: inout some DrawSource, _ actions: inout Outbox<Action>) {
+  /// Handles a probe timeout by asking proxies to probe the target, which they may reach even if this member
+  /// cannot.
+  mutating func startIndirectProbes(_ draws: inout some DrawSource, _ actions: inout Outbox<Action>) {
     guard let probe, !probe.isIndirect, roster.claim(about: probe.target).status != .dead else { return }
     self.probe?.isIndirect = true
     for proxy in drawProxies(for: probe.target, &draws) {

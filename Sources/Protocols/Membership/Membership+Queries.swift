@@ -1,11 +1,11 @@
 import FaultlinePrimitives
 
 extension Membership {
-  /// What this member knows about another one, or about itself.
+  /// Returns this member's current view of `node`, which may be this member itself.
   ///
   /// - Precondition: `node` is a member of the group.
   public func claim(about node: NodeID) -> Update {
-    precondition(isMember(node), "a member is one of the group")
+    precondition(isMember(node), "the node must be a member of the group")
     return node == id ? Update(id, .alive, incarnation: incarnation) : roster.claim(about: node)
   }
 
@@ -14,11 +14,11 @@ extension Membership {
   public var suspectCount: Int { roster.suspects }
   public var deadCount: Int { roster.dead }
 
-  /// Everything known about other members that differs from "alive in incarnation 0", in ascending order of nodes. A
-  /// member that has refuted a claim once stays in this list.
+  /// The records of all members whose state differs from "alive in incarnation 0", sorted by node. A member that
+  /// ever refuted a claim stays in this list.
   public var deviations: ContiguousArray<Update> { roster.records }
 
-  /// The number of updates that have not been sent often enough yet.
+  /// The number of updates that have not reached their retransmission limit.
   public var updatesInFlight: Int { pendingUpdates.items.count }
 
   private static func word(_ moment: Instant?, _ now: Instant) -> UInt64 {

@@ -4,7 +4,7 @@ import FaultlinePrimitives
 extension Membership {
   // MARK: Learning
 
-  mutating func learn(_ update: Update, _ evidence: Evidence, at now: Instant, _ actions: inout Outbox<Action>) {
+  mutating func learn(_ update: Update, _ source: UpdateSource, at now: Instant, _ actions: inout Outbox<Action>) {
     if update.node == id {
       handleClaimAboutSelf(update, &actions)
       return
@@ -19,15 +19,14 @@ extension Membership {
     }
     switch update.status {
     case .alive:
-      // What kept this member from hearing of it may have kept it from others too, so that the next period contacts
-      // another one.
+      // The same partition may have hidden other members, so the next period pings another dead member.
       if former == .dead { sinceDeadContact = settings.deadContactInterval }
       if former != .alive { actions.append(.alive(update.node, after: former)) }
     case .suspect:
       // A dead member that becomes suspect in a higher incarnation has been alive in between.
       schedule(Suspicion(node: update.node, since: now, accusers: update.accuser.map { [$0] } ?? [], end: now))
-      if former != .suspect { actions.append(.suspected(update.node, evidence)) }
-    case .dead: if former != .dead { actions.append(.confirmed(update.node, evidence)) }
+      if former != .suspect { actions.append(.suspected(update.node, source)) }
+    case .dead: if former != .dead { actions.append(.confirmed(update.node, source)) }
     }
   }
 
@@ -39,21 +38,21 @@ extension Membership {
       return
     }
     if update.incarnation >= incarnation {
-      // There is no higher incarnation to refute the claim with. Only damaged messages can lead to this.
+      // There is no higher incarnation to refute the claim with. Only corrupted messages can lead to this.
       guard update.incarnation < .max else { return }
       incarnation = update.incarnation + 1
       // A member that is suspected without cause is usually slow itself.
       health = min(health + 1, settings.localHealthLimit)
       actions.append(.refuted(incarnation: incarnation))
     }
-    // Also sent if the claim is outdated: the sender has missed the earlier refutation, which may no longer be
-    // spreading.
+    // Also sent if the claim is stale: the sender missed the earlier refutation, which may no longer be gossiped.
     pendingUpdates.add(Update(id, .alive, incarnation: incarnation), first: true)
   }
 
   // MARK: Suspicions
 
-  /// This member's own detector has failed to reach another one. That does not override a running suspicion or a death.
+  /// Suspects a member that the local failure detector could not reach. Does not override an existing suspect or
+  /// dead status.
   mutating func accuse(_ member: NodeID, at now: Instant, _ actions: inout Outbox<Action>) {
     let claim = roster.claim(about: member)
     let isFinal = settings.suspicionMultiplier == 0 && claim.status == .alive
@@ -62,14 +61,15 @@ extension Membership {
     learn(update.accused(by: isNamed ? id : nil), .own, at: now, &actions)
   }
 
-  /// A new accuser shortens a running suspicion, and is passed on.
+  /// Records an independent confirmation of an active suspicion, shortens its timeout, and gossips the
+  /// confirmation.
   private mutating func confirm(_ update: Update) {
     guard let accuser = update.accuser, roster.claim(about: update.node) == update.accused(by: nil),
-      let place = suspicions.firstIndex(where: { $0.node == update.node }),
-      !suspicions[place].accusers.contains(accuser),
-      suspicions[place].accusers.count <= settings.expectedConfirmations(members: members)
+      let index = suspicions.firstIndex(where: { $0.node == update.node }),
+      !suspicions[index].accusers.contains(accuser),
+      suspicions[index].accusers.count <= settings.expectedConfirmations(members: members)
     else { return }
-    var suspicion = suspicions.remove(at: place)
+    var suspicion = suspicions.remove(at: index)
     suspicion.accusers.append(accuser)
     schedule(suspicion)
     pendingUpdates.add(update, first: false)
@@ -83,7 +83,7 @@ extension Membership {
     suspicions.insert(suspicion, at: suspicions.indices.partitioningIndex { suspicions[$0].end > suspicion.end })
   }
 
-  /// Keeps the suspicion timer set to the end of the first suspicion.
+  /// Sets the suspicion timer to the earliest suspicion deadline, or cancels the timer if there is none.
   mutating func updateSuspicionTimer(at now: Instant, _ actions: inout Outbox<Action>) {
     let due = suspicions.first?.end
     guard due != suspicionDue else { return }
@@ -107,7 +107,10 @@ extension Membership {
       correcting: claims, &actions)
   }
 
-  /// - Parameter claims: what the receiver has claimed. It is told the later claims that it has missed.
+  /// Sends a message with piggybacked updates.
+  ///
+  /// - Parameter claims: the claims that the receiver sent. Newer claims about the same members are added to the
+  ///   message.
   mutating func send(
     _ form: Message.Form, sequence: UInt32, initiator: NodeID, target: NodeID, to receiver: NodeID,
     correcting claims: [Update] = [], _ actions: inout Outbox<Action>
@@ -116,16 +119,16 @@ extension Membership {
     if !pendingUpdates.isEmpty {
       updates.reserveCapacity(min(settings.updatesPerMessage, pendingUpdates.items.count + 1))
     }
-    // A receiver that is considered suspect or dead is told so first, because it has to refute that.
+    // A claim that the receiver is suspect or dead goes first, so that the receiver can refute it.
     if roster.suspects + roster.dead > 0 {
       let claim = roster.claim(about: receiver)
       if claim.status != .alive { updates.append(claim) }
     }
-    // The later claims may no longer be spreading. Without them the receiver could declare a member dead that has
-    // refuted its suspicion long ago.
+    // The newer claims may no longer be gossiped. Without them, the receiver could declare a member dead that
+    // refuted the suspicion long ago.
     for claim in claims where isMember(claim.node) && updates.count < settings.updatesPerMessage {
-      let held = self.claim(about: claim.node)
-      if held.overrides(claim), !updates.contains(where: { $0.node == held.node }) { updates.append(held) }
+      let current = self.claim(about: claim.node)
+      if current.overrides(claim), !updates.contains(where: { $0.node == current.node }) { updates.append(current) }
     }
     pendingUpdates.take(
       settings.updatesPerMessage - updates.count, limit: UInt16(settings.transmissions(members: members)),

@@ -1,13 +1,13 @@
 import FaultlinePrimitives
 
-/// One member of a group that detects its own failures, after "SWIM: Scalable Weakly-consistent Infection-style Process
+/// One member of a failure-detecting group. Implements "SWIM: Scalable Weakly-consistent Infection-style Process
 /// Group Membership Protocol", Das, Gupta and Motivala, DSN 2002. Section numbers refer to that paper.
 ///
 /// A pure state machine: each method handles one event at the given time of the member's monotonic clock, and appends
-/// actions. The caller carries out the actions in order, and fires the timers that it was asked to set.
+/// actions. The caller executes the actions in order, and fires the timers that it was asked to set.
 ///
 /// The group is fixed. It has `members` members, numbered from 0, which all begin alive in incarnation 0. A member
-/// stores only deviations from that, and the updates that it still has to spread.
+/// stores only deviations from that, and the updates that it must still gossip.
 public struct Membership: Hashable, Sendable {
   public let id: NodeID
   /// The number of members in the group, this one included.
@@ -19,7 +19,7 @@ public struct Membership: Hashable, Sendable {
   public internal(set) var incarnation: UInt32 = 0
   var roster = Roster()
   var pendingUpdates = Dissemination()
-  /// The running suspicions, in ascending order of their ends.
+  /// The active suspicions, sorted by deadline.
   var suspicions: ContiguousArray<Suspicion> = []
   /// When the suspicion timer fires; nil if it is not set.
   var suspicionDue: Instant?
@@ -30,11 +30,12 @@ public struct Membership: Hashable, Sendable {
   var probe: Probe?
   /// The order of the current pass in round-robin selection.
   var pass: Permutation?
-  /// The number of members in the current pass that have had their turn.
+  /// The number of members already visited in the current round-robin pass.
   var turn: UInt32 = 0
   /// Lifeguard's local health score: 0 is healthy, and higher is worse.
   var health = 0
-  /// The number of periods since a dead member was last pinged, up to `deadContactInterval`, at which the next one is.
+  /// The number of periods since a dead member was last pinged. Capped at `deadContactInterval`, which triggers the
+  /// next ping.
   var sinceDeadContact = 0
 
   struct Probe: Hashable, Sendable {
@@ -46,18 +47,20 @@ public struct Membership: Hashable, Sendable {
   struct Suspicion: Hashable, Sendable {
     let node: NodeID
     let since: Instant
-    /// The members that are known to have raised it independently.
+    /// The members known to have raised this suspicion independently.
     var accusers: [NodeID]
     var end: Instant
   }
 
+  /// Creates a member that considers all other members alive.
+  ///
   /// - Parameters:
   ///   - id: this member's number, below `members`.
   ///   - members: the number of members in the group, from 1 to 2³² − 1.
   /// - Precondition: both are in range.
   public init(id: NodeID, members: Int, settings: Settings = .standard) {
-    precondition((1...Int(UInt32.max)).contains(members), "a group has 1 to 2^32 - 1 members")
-    precondition(id.index < members, "a member is one of the group")
+    precondition((1...Int(UInt32.max)).contains(members), "a group must have 1 to 2^32 - 1 members")
+    precondition(id.index < members, "the node must be a member of the group")
     self.id = id
     self.members = members
     self.settings = settings
@@ -79,7 +82,7 @@ public struct Membership: Hashable, Sendable {
   ) {
     switch timer {
     case .period: beginPeriod(at: now, &draws, &actions)
-    case .probeTimeout: askProxies(&draws, &actions)
+    case .probeTimeout: startIndirectProbes(&draws, &actions)
     case .suspicion:
       suspicionDue = nil
       while let first = suspicions.first, first.end <= now {
@@ -93,7 +96,7 @@ public struct Membership: Hashable, Sendable {
   public mutating func receive(
     _ message: Message, from sender: NodeID, at now: Instant, _ actions: inout Outbox<Action>
   ) {
-    // Ignores messages that name a node outside the group. They are due to a misconfiguration or to damage.
+    // Ignores messages that refer to a node outside the group, which indicates misconfiguration or corruption.
     guard sender != id, isMember(sender), isMember(message.initiator), isMember(message.target) else { return }
     for update in message.updates { learn(update, .heard, at: now, &actions) }
     switch message.form {
@@ -102,14 +105,14 @@ public struct Membership: Hashable, Sendable {
     case .ping: break
     case .pingRequest: send(.ping, in: message, to: message.target, &actions)
     case .ack where message.initiator == id: acknowledge(message, &actions)
-    // Relays only acks that come from the target itself, so that no ack goes in circles.
+    // Relays only acks that come from the target itself, to prevent forwarding loops.
     case .ack where sender == message.target: send(.ack, in: message, to: message.initiator, &actions)
     case .ack: break
     }
     updateSuspicionTimer(at: now, &actions)
   }
 
-  /// Another detector has found that a member is silent. This has the effect of a failed probe.
+  /// Reports that an external failure detector suspects `member`. Equivalent to a failed probe.
   public mutating func suspect(_ member: NodeID, at now: Instant, _ actions: inout Outbox<Action>) {
     accuse(member, at: now, &actions)
     updateSuspicionTimer(at: now, &actions)

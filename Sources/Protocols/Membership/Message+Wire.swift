@@ -1,17 +1,19 @@
 import FaultlinePrimitives
 
-/// The wire form: fixed-width fields in the order of their declaration, the number of updates in one byte, and nine
-/// bytes for each update. The highest bit of its status says that four more follow, with its accuser. The program that embeds the protocol encodes the message kind separately, together with its
-/// own kinds.
+/// The wire format: fixed-width fields in declaration order, a one-byte update count, and nine bytes per update. If
+/// the high bit of an update's status is set, a four-byte accuser follows. The program that embeds the protocol
+/// encodes the message kind separately, together with its own kinds.
 extension Membership.Message {
   public static let kinds: [StaticString] = ["Ping", "Ack", "PingRequest"]
 
   public var kind: UInt8 { form.rawValue }
 
-  /// Exactly the number of bytes that `encode` writes.
+  /// The exact number of bytes that `encode` writes.
   public var wireSize: Int { updates.reduce(13) { $0 + ($1.accuser == nil ? 9 : 13) } }
 
-  /// - Precondition: at most 255 updates.
+  /// Serializes the message.
+  ///
+  /// - Precondition: the message has at most 255 updates.
   public func encode(into writer: inout WireWriter) {
     writer.write(sequence)
     writer.write(initiator.rawValue)
@@ -27,7 +29,7 @@ extension Membership.Message {
 
   public static func decode(kind: UInt8, from reader: inout WireReader) throws(WireError) -> Membership.Message {
     guard let form = Form(rawValue: kind) else {
-      throw WireError(position: reader.position, expected: "a kind of membership message")
+      throw WireError(position: reader.position, expected: "a membership message kind")
     }
     let sequence = try reader.word32()
     let initiator = NodeID(try reader.word32())
@@ -57,7 +59,7 @@ extension Membership.Message {
     for update in updates { update.fold(into: &digest) }
   }
 
-  /// The content as readable text. It is printed after the kind.
+  /// A human-readable description of the payload, printed after the message kind.
   public var summary: String {
     let probe = "\(sequence) of \(initiator.name) for \(target.name)"
     return updates.isEmpty ? probe : probe + ": " + updates.map(\.summary).joined(separator: ", ")
@@ -71,6 +73,6 @@ extension Membership.Update {
       UInt64(incarnation) << 8 | UInt64(status.rawValue))
   }
 
-  /// `n3 suspect in 4`: the member, its status and its incarnation.
+  /// A description of the member, its status and its incarnation, such as `n3 suspect in 4`.
   public var summary: String { "\(node.name) \(status) in \(incarnation)" }
 }

@@ -1,8 +1,8 @@
 import FaultlinePrimitives
 
 extension Membership {
-  /// One of the paper's three messages. Each names the initiator and the target of its probe, so that a proxy does not
-  /// have to remember what it relays.
+  /// A SWIM ping, ack or ping-req. Every message names the initiator and the target of its probe, so that proxies
+  /// are stateless.
   public struct Message: Hashable, Sendable {
     public enum Form: UInt8, Hashable, Sendable, CaseIterable {
       case ping, ack

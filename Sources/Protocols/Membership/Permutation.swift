@@ -5,7 +5,7 @@ import FaultlinePrimitives
 /// power of four. A result that is not below the count is enciphered again until it is (cycle walking: Black and
 /// Rogaway, "Ciphers with arbitrary finite domains", 2002).
 package struct Permutation: Hashable, Sendable {
-  /// From 1 to 2³² − 1.
+  /// The number of elements, from 1 to 2³² − 1.
   package let count: UInt32
   package let key: UInt64
 

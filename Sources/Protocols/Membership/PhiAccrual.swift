@@ -1,46 +1,56 @@
 import FaultlinePrimitives
 
-/// Decides from the arrival times of heartbeats whether their sender has failed (Hayashibara et al., "The φ accrual failure detector",
-/// 2004). φ is −log₁₀ of the probability that a heartbeat is still later than this, if the intervals are distributed normally.
+/// A failure detector based on heartbeat arrival times (Hayashibara et al., "The φ accrual failure detector",
+/// 2004). φ is −log₁₀ of the probability that the next heartbeat arrives later than now, assuming normally
+/// distributed intervals.
 ///
-/// Deviation: the mean and the variance are moving averages over about 64 intervals, instead of those of a window.
+/// Deviation from the paper: the mean and variance are moving averages over about 64 intervals instead of
+/// sliding-window statistics.
 public struct PhiAccrual: Hashable, Sendable {
   private var last: Instant
-  /// In s and s².
+  /// The mean (s) and variance (s²) of the heartbeat interval.
   private var mean: Double, variance: Double
-  /// The number of intervals in the averages, up to 64. The planned interval counts as the first one.
+  /// The number of intervals in the averages, up to 64. The configured interval counts as the first sample.
   private var weight = 1.0
-  private var hasHeard = false
-  private let leastVariance: Double
+  private var hasReceivedHeartbeat = false
+  private let minVariance: Double
   private let acceptablePause: Double
 
+  /// Creates a detector for one sender.
+  ///
   /// - Parameters:
-  ///   - interval: the planned time between two heartbeats. As in Akka, a quarter of it is the first standard deviation.
-  ///   - leastDeviation: keeps a sender that has been very regular from being suspected for a small delay; positive.
-  ///   - acceptablePause: is added to the expected interval.
-  public init(interval: Nanoseconds, leastDeviation: Nanoseconds, acceptablePause: Nanoseconds, at now: Instant) {
+  ///   - interval: the configured heartbeat interval. As in Akka, the initial standard deviation is a quarter of
+  ///     it.
+  ///   - minDeviation: the minimum standard deviation, so that a small delay does not make a very regular sender
+  ///     suspect. Must be positive.
+  ///   - acceptablePause: a grace period added to the expected interval.
+  public init(interval: Nanoseconds, minDeviation: Nanoseconds, acceptablePause: Nanoseconds, at now: Instant) {
     last = now
     mean = interval.seconds
     variance = interval.seconds * interval.seconds / 16
-    leastVariance = leastDeviation.seconds * leastDeviation.seconds
+    minVariance = minDeviation.seconds * minDeviation.seconds
     self.acceptablePause = acceptablePause.seconds
   }
 
-  /// - Parameter learns: false for the end of an outage, which says nothing about the usual intervals.
+  /// Records a heartbeat.
+  ///
+  /// - Parameter learns: whether to add the interval to the statistics. Pass false for the first heartbeat after an
+  ///   outage.
   public mutating func hear(at now: Instant, learns: Bool = true) {
     let difference = (now - last).seconds - mean
     last = now
-    guard exchange(&hasHeard, with: true), learns else { return }
+    guard exchange(&hasReceivedHeartbeat, with: true), learns else { return }
     weight = min(weight + 1, 64)
     mean += difference / weight
     variance += (difference * difference - variance) / weight
   }
 
-  /// Uses a logistic approximation of the normal distribution (Bowling et al., 2009).
+  /// Returns the suspicion level φ, using a logistic approximation of the normal distribution (Bowling et al.,
+  /// 2009).
   public func phi(at now: Instant) -> Double {
-    let distance = ((now - last).seconds - mean - acceptablePause) / max(variance, leastVariance).squareRoot()
+    let distance = ((now - last).seconds - mean - acceptablePause) / max(variance, minVariance).squareRoot()
     let exponent = distance * (1.5976 + 0.070566 * distance * distance)
-    return (exponent > 30 ? exponent : Elementary.logarithm(1 + Elementary.exponential(exponent)))
-      / Elementary.logarithm(10)
+    return (exponent > 30 ? exponent : PortableMath.logarithm(1 + PortableMath.exponential(exponent)))
+      / PortableMath.logarithm(10)
   }
 }

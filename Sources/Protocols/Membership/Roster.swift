@@ -1,7 +1,6 @@
 import FaultlinePrimitives
 
-/// Everything that a member knows about the others. Only deviations from the initial state, alive in incarnation 0,
-/// take memory.
+/// A member's view of the other members. Stores only deviations from the initial state (alive in incarnation 0).
 package struct Roster: Hashable, Sendable {
   /// The deviations, in ascending order of nodes. A record can be replaced but is never removed, because no claim that
   /// overrides another one is equal to the initial state.
@@ -12,20 +11,21 @@ package struct Roster: Hashable, Sendable {
   package init() {}
 
   package func claim(about node: NodeID) -> Membership.Update {
-    let place = place(of: node)
-    guard place < records.count, records[place].node == node else {
+    let index = index(of: node)
+    guard index < records.count, records[index].node == node else {
       return Membership.Update(node, .alive, incarnation: 0)
     }
-    return records[place]
+    return records[index]
   }
 
-  /// Stores the claim if it overrides what is known. Returns the former status in that case, and nil otherwise.
+  /// Stores the claim if it overrides the current record. Returns the previous status if it was stored, otherwise
+  /// nil.
   package mutating func take(_ update: Membership.Update) -> Membership.Status? {
-    let place = place(of: update.node)
-    let isKnown = place < records.count && records[place].node == update.node
-    let former = isKnown ? records[place] : Membership.Update(update.node, .alive, incarnation: 0)
+    let index = index(of: update.node)
+    let isKnown = index < records.count && records[index].node == update.node
+    let former = isKnown ? records[index] : Membership.Update(update.node, .alive, incarnation: 0)
     guard update.overrides(former) else { return nil }
-    if isKnown { records[place] = update } else { records.insert(update, at: place) }
+    if isKnown { records[index] = update } else { records.insert(update, at: index) }
     count(former.status, -1)
     count(update.status, 1)
     return former.status
@@ -40,7 +40,7 @@ package struct Roster: Hashable, Sendable {
   }
 
   /// The index of the first record about this node or a later one.
-  private func place(of node: NodeID) -> Int {
+  private func index(of node: NodeID) -> Int {
     records.indices.partitioningIndex { records[$0].node >= node }
   }
 
@@ -48,9 +48,9 @@ package struct Roster: Hashable, Sendable {
 
   /// The member at index `rank`, from 0, among those that are neither dead nor in `excluded`.
   ///
-  /// - Parameter excluded: in ascending order, without dead members.
+  /// - Parameter excluded: the members to skip. Must be sorted and must not contain dead members.
   package func member(ranked rank: Int, without excluded: ContiguousArray<NodeID>) -> NodeID {
-    // Each member that is left out, up to the candidate, moves the candidate up by one.
+    // Each skipped member at or below the candidate increments the candidate.
     var candidate = UInt32(rank)
     var next = 0
     func passExcluded(below bound: UInt32) {

@@ -1,12 +1,12 @@
 import FaultlinePrimitives
 
 extension Membership {
-  /// What is known about the state of a member. Within one incarnation, a later case overrides an earlier one.
+  /// The known state of a member. Within one incarnation, a later case overrides an earlier one.
   public enum Status: UInt8, Hashable, Sendable, CaseIterable {
     case alive
-    /// A probe of the member has failed. It still has time to refute the suspicion.
+    /// A probe of the member failed, but the member still has time to refute the suspicion.
     case suspect
-    /// The paper's Confirm.
+    /// The member is declared failed (Confirm in the SWIM paper).
     case dead
   }
 
@@ -14,9 +14,11 @@ extension Membership {
   public struct Update: Hashable, Sendable {
     public let node: NodeID
     public let status: Status
-    /// The number of `accuser` plus one, or 0. It fits into the padding, because each member stores many claims.
+    /// The index of `accuser` plus one, or 0 for none. Sized to fit in the struct's padding, because each member
+    /// stores many claims.
     private var accuserCode: UInt16 = 0
-    /// The member's own counter. Only the member itself raises it, to refute claims about earlier incarnations.
+    /// The member's incarnation number. Only the member itself increments it, to refute claims about earlier
+    /// incarnations.
     public let incarnation: UInt32
 
     public init(_ node: NodeID, _ status: Status, incarnation: UInt32) {
@@ -25,11 +27,11 @@ extension Membership {
       self.incarnation = incarnation
     }
 
-    /// The member whose own probe has led to a suspicion. It is only sent if confirmations shorten suspicions, and only for the
-    /// first 65,535 members.
+    /// The member whose failed probe raised the suspicion. Sent only if confirmations shorten the suspicion
+    /// timeout, and only for the first 65,535 members.
     public var accuser: NodeID? { accuserCode == 0 ? nil : NodeID(UInt32(accuserCode - 1)) }
 
-    /// The same claim with another accuser.
+    /// Returns a copy of this claim with the given accuser.
     public func accused(by member: NodeID?) -> Update {
       var update = self
       update.accuserCode = member.flatMap { UInt16(exactly: $0.index + 1) } ?? 0
@@ -43,8 +45,8 @@ extension Membership {
     /// These are the rules of section 4.2, except for Confirm, which is final there: the member would have to rejoin
     /// under another name. Here it comes back with a higher incarnation, which overrides an earlier Confirm and is not
     /// overridden by it.
-    public func overrides(_ held: Update) -> Bool {
-      incarnation != held.incarnation ? incarnation > held.incarnation : status.rawValue > held.status.rawValue
+    public func overrides(_ current: Update) -> Bool {
+      incarnation != current.incarnation ? incarnation > current.incarnation : status.rawValue > current.status.rawValue
     }
   }
 }

@@ -4,24 +4,30 @@ import FaultlineNode
 import FaultlineSystem
 import Foundation
 
-/// A policy in a process of its own, which answers for all nodes of one run. docs/how-to/policies.md describes the lines.
+/// A policy that runs in a child process and serves all nodes of one run. docs/how-to/policies.md describes the
+/// JSON Lines protocol.
 ///
-/// Only the thread of its run uses it. Virtual time stands still while the process thinks, so it needs no tracing.
+/// Used only from the thread of its run. Virtual time is paused while the process computes, so the process needs no
+/// tracing.
 package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController, @unchecked Sendable {
   package let name: String
-  /// The requests that have failed so far; nil without feedback.
+  /// The number of failed requests so far; nil if feedback is disabled.
   package var failedRequests: Int?
   private let command: PolicyCommand
   private let nodes: [String]
-  /// nil until the first call.
+  /// The policy process, started on the first call.
   private var process: ChildProcess?
-  /// Kills the policy if this process dies. A busy policy would not notice that its input has ended.
+  /// A watchdog that kills the policy process if this process dies. A busy policy would not notice EOF on its
+  /// standard input.
   private var reaper: ChildProcess?
-  private var lastAnswer = ""
-  /// Most answers are equal to the one before, and parsing one takes a tenth of a step of an agent that learns.
+  private var lastResponse = ""
+  /// The last parsed response. Cached because most responses equal the previous one, and parsing takes 10 % of a
+  /// training step.
   private var parsed: (text: String, value: Value)?
 
-  /// - Parameter nodes: their names, by number.
+  /// Creates the policy without starting its process.
+  ///
+  /// - Parameter nodes: the node names, by node index.
   package init(_ command: PolicyCommand, nodes: [String]) {
     let words = command.words.map { $0.split(separator: "/").last ?? "" }
     name = quoted(words.joined(separator: " "))
@@ -31,11 +37,11 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
   }
 
   deinit {
-    // A program that learns can store its state when its input ends.
+    // Closes standard input first, so that a learning policy can save its state.
     process?.closeInput()
     let deadline = ContinuousClock.now + .nanoseconds(command.timeout.count)
     _ = process?.rest { Interruption.isRequested || ContinuousClock.now > deadline }
-    // The program may have ended and left children.
+    // The program may have exited and left child processes behind.
     process?.signal(SIGKILL)
     reaper?.end()
     process?.end()
@@ -44,43 +50,43 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
   // MARK: Calls
 
   package func plan(_ question: Question, _ context: inout PolicyContext) throws -> Advice {
-    var line = heading("plan", question.asker, &context)
+    var line = header("plan", question.asker, &context)
     line += #","cause":"\#(question.cause.word)","subject":"\#(nodes[question.subject.index])""#
     line += #","remedies":\#(list(question.remedies.map(\.word)))"#
     line += #","justified":\#(list(question.justifiedRemedies.map(\.word)))"#
     line +=
       #","observation":{\#(members(of: question.situation)),"failed_calls":\#(question.situation.value(.failures))}}"#
-    let answer = try exchange(line)
+    let response = try exchange(line)
     let expected = #"{"remedy": "\#(question.remedies[0].word)"} or {"wait": SECONDS}"#
-    guard answer.map?.count == 1 else { throw nonsense(expected) }
-    if let word = answer["remedy"] { return .act(try member(of: question.remedies, named: word, by: \.word)) }
-    guard let wait = answer["wait"], wait.text == nil, let seconds = Double(wait.description),
+    guard response.map?.count == 1 else { throw invalidResponse(expected) }
+    if let word = response["remedy"] { return .act(try member(of: question.remedies, named: word, by: \.word)) }
+    guard let wait = response["wait"], wait.text == nil, let seconds = Double(wait.description),
       (0...1e9).contains(seconds)
-    else { throw nonsense(expected) }
+    else { throw invalidResponse(expected) }
     return .wait(Nanoseconds(Int64(seconds * 1e9)))
   }
 
   package func analyze(_ observation: NodeObservation, _ context: inout PolicyContext) throws -> [Diagnosis] {
     let expected = #"{"diagnoses": [{"cause": CAUSE, "subject": NODE}, …]}"#
-    let answer = try exchange(line("analysis", observation, &context))
-    return try entries("diagnoses", of: answer, keys: ["cause"], expected).map { entry in
-      let cause = try member(of: Cause.faultsOfMesh, named: entry["cause"], by: \.word)
+    let response = try exchange(line("analysis", observation, &context))
+    return try entries("diagnoses", of: response, keys: ["cause"], expected).map { entry in
+      let cause = try member(of: Cause.meshFaults, named: entry["cause"], by: \.word)
       return Diagnosis(cause, try subject(of: entry, observation))
     }
   }
 
   package func control(_ observation: NodeObservation, _ context: inout PolicyContext) throws -> [Command] {
     let expected = #"{"actions": [{"remedy" or "revoke": REMEDY, "subject": NODE}, …]}"#
-    let answer = try exchange(line("loop", observation, &context))
-    return try entries("actions", of: answer, keys: ["remedy", "revoke"], expected).map { entry in
+    let response = try exchange(line("loop", observation, &context))
+    return try entries("actions", of: response, keys: ["remedy", "revoke"], expected).map { entry in
       let remedy = try remedy(entry["remedy"] ?? entry["revoke"])
       return Command(remedy, try subject(of: entry, observation), revokes: entry["revoke"] != nil)
     }
   }
 
-  // MARK: Lines
+  // MARK: Requests
 
-  private func heading(_ type: String, _ node: NodeID, _ context: inout PolicyContext) -> String {
+  private func header(_ type: String, _ node: NodeID, _ context: inout PolicyContext) -> String {
     let time = Double(context.time.nanoseconds) / 1e9
     return
       #"{"type":"\#(type)","time":\#(time),"node":"\#(nodes[node.index])","random":\#(context.choose(below: 1 << 32))"#
@@ -114,7 +120,7 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
     let active = observation.active.map {
       #"{"remedy":"\#($0.remedy.word)","subject":"\#(nodes[$0.subject.index])"}"#
     }
-    var line = heading(type, observation.node, &context)
+    var line = header(type, observation.node, &context)
     line +=
       #","observation":{\#(members(of: observation.situation)),"out_of_service":\#(observation.isOutOfService)"#
     line += #","link_loss":\#(byNode(.loss)),"link_latency":\#(byNode(.latency, unit: 1e9))"#
@@ -123,25 +129,26 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
     return line
   }
 
-  // MARK: Answers
+  // MARK: Responses
 
-  private func nonsense(_ expected: String) -> PolicyError {
-    PolicyError("answered \(quoted(lastAnswer, limit: 200)); expected \(expected)")
+  private func invalidResponse(_ expected: String) -> PolicyError {
+    PolicyError("returned \(quoted(lastResponse, limit: 200)); expected \(expected)")
   }
 
-  /// The elements of the answer's only list. Each has one of `keys`, and may have a subject.
-  private func entries(_ name: String, of answer: Value, keys: [String], _ expected: String) throws -> [Value] {
-    guard answer.map?.count == 1, let entries = answer[name]?.list else { throw nonsense(expected) }
+  /// Returns the elements of the list `name`, which must be the response's only field. Each element must have
+  /// exactly one of `keys` and may have a `subject`.
+  private func entries(_ name: String, of response: Value, keys: [String], _ expected: String) throws -> [Value] {
+    guard response.map?.count == 1, let entries = response[name]?.list else { throw invalidResponse(expected) }
     for entry in entries {
       let found = entry.members.map(\.key).filter { $0 != "subject" }
-      guard found.count == 1, keys.contains(found[0]) else { throw nonsense(expected) }
+      guard found.count == 1, keys.contains(found[0]) else { throw invalidResponse(expected) }
     }
     return entries
   }
 
   private func member<Member>(of all: [Member], named word: Value?, by name: (Member) -> String) throws -> Member {
     guard let member = all.first(where: { name($0) == word?.text }) else {
-      throw PolicyError("answered \(quoted(word?.description ?? "")); expected \(alternatives(all.map(name)))")
+      throw PolicyError("returned \(quoted(word?.description ?? "")); expected \(alternatives(all.map(name)))")
     }
     return member
   }
@@ -153,7 +160,7 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
   private func subject(of entry: Value, _ observation: NodeObservation) throws -> NodeID {
     guard let name = entry["subject"] else { return observation.node }
     guard let number = name.text.flatMap(nodes.firstIndex) else {
-      throw PolicyError("named the subject \(quoted(name.description)); expected a node, such as \(nodes[0])")
+      throw PolicyError("returned the subject \(quoted(name.description)); expected a node, such as \(nodes[0])")
     }
     return NodeID(UInt32(number))
   }
@@ -164,24 +171,24 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
     let process = try self.process ?? start()
     process.send(Array(line.utf8) + [UInt8(ascii: "\n")])
     switch process.line(within: command.timeout.seconds, isInterrupted: { Interruption.isRequested }) {
-    case .text(let text): lastAnswer = text
+    case .text(let text): lastResponse = text
     case .end: throw PolicyError(ending(of: process))
-    case .silence:
+    case .timedOut:
       process.end()
       throw PolicyError(
-        "did not answer within \(Units.text(command.timeout)) of real time; expected one line for each, which is flushed"
+        "did not respond within \(Units.text(command.timeout)) of real time; expected one flushed line per request"
       )
     }
-    guard let answer = parsed?.text == lastAnswer ? parsed?.value : try? Value(json: Array(lastAnswer.utf8)) else {
-      throw nonsense("JSON on one line; messages for people belong on standard error")
+    guard let response = parsed?.text == lastResponse ? parsed?.value : try? Value(json: Array(lastResponse.utf8)) else {
+      throw invalidResponse("JSON on one line; write log messages to standard error")
     }
-    parsed = (lastAnswer, answer)
-    guard !process.hasUnreadLines else { throw nonsense("no further line after it") }
-    return answer
+    parsed = (lastResponse, response)
+    guard !process.hasUnreadLines else { throw invalidResponse("only one line per request") }
+    return response
   }
 
   private func start() throws -> ChildProcess {
-    // A write to a program that has ended must not end this one.
+    // Writing to a child that has exited must not terminate this process.
     signal(SIGPIPE, SIG_IGN)
     do {
       let environment = ["PYTHONUNBUFFERED": "1", "PYTHONHASHSEED": "0"]
@@ -196,8 +203,8 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
 
   private func ending(of process: ChildProcess) -> String {
     let ending = process.wait(within: Interruption.isRequested ? 0 : 1)
-    let how = ending.status.map { "exited with status \($0)" } ?? "was ended by signal \(ending.signal)"
-    let lastLine = process.said.split(whereSeparator: \.isNewline).last
-    return "\(how) instead of answering" + (lastLine.map { "; it wrote \(quoted(String($0), limit: 200))" } ?? "")
+    let how = ending.status.map { "exited with status \($0)" } ?? "was killed by signal \(ending.signal)"
+    let lastLine = process.errorOutput.split(whereSeparator: \.isNewline).last
+    return "\(how) without responding" + (lastLine.map { "; it wrote \(quoted(String($0), limit: 200))" } ?? "")
   }
 }

@@ -1,19 +1,21 @@
 import FaultlineControlLoop
 import Synchronization
 
-/// The policies that scenarios can name. An executable adds its own when it starts.
+/// The registry of policies that scenarios can select by name. An executable registers custom policies at startup.
 package enum PolicyCatalog {
   private static let policies = Mutex(Policy.included)
 
   package static var all: [Policy] { policies.withLock { $0 } }
 
-  /// - Precondition: it replaces a phase, and no other policy has its name.
+  /// Registers a policy.
+  ///
+  /// - Precondition: the policy replaces at least one phase, and its name is unique.
   package static func add(_ base: any HealingPolicy) {
     let policy = Policy(base)
     precondition(
-      !policy.phases.isEmpty, "\(policy.name) adopts none of RemedyPlanner, FaultAnalyzer and LoopController")
+      !policy.phases.isEmpty, "\(policy.name) must adopt RemedyPlanner, FaultAnalyzer or LoopController")
     policies.withLock { policies in
-      precondition(!policies.contains(policy), "there is a policy with the name \(policy.name) already")
+      precondition(!policies.contains(policy), "a policy named \(policy.name) is already registered")
       policies.append(policy)
     }
   }

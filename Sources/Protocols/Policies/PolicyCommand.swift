@@ -2,28 +2,28 @@ import FaultlineControlLoop
 import FaultlineLanguage
 import FaultlineSystem
 
-/// A policy that is a program in any language, as a scenario describes it.
+/// The scenario settings for a policy implemented by an external program in any language.
 package struct PolicyCommand: Hashable, Sendable {
   package var words: [String] = []
   package var replaces: [Policy.Phase] = [.plan]
-  /// The real time that it has for an answer.
+  /// The wall-clock timeout for each response.
   package var timeout = Nanoseconds.seconds(10)
-  /// Whether each line has the number of requests that have failed in the whole mesh, which no node knows.
+  /// Whether each request includes the mesh-wide count of failed client requests, which no single node knows.
   package var hasFeedback = false
 
   package static let keys = Section(
-    "A program that is sent JSON lines, and answers each with one.", PolicyCommand()
+    "An external program that reads JSON lines and responds to each with one line.", PolicyCommand()
   ) {
     Key("command", \.words, .command, "The program and its arguments, such as `[python3, planner.py]`.").required
     Key(
       "replaces", \.replaces, .phases,
-      "What it replaces: `plan`, `analysis`, `[analysis, plan]` or the whole `loop`.")
+      "The phases that the program replaces: `plan`, `analysis`, `[analysis, plan]` or the whole `loop`.")
     Key(
       "timeout", \.timeout, .duration(.milliseconds(1) ... .seconds(86_400)),
-      "The real time that it has for an answer.")
+      "The wall-clock timeout for each response.")
     Key(
       "feedback", \.hasFeedback, .flag,
-      "Whether each line says how many requests have failed in the whole mesh. This is for training, since no node knows it."
+      "Whether each line includes the mesh-wide count of failed requests. For training only: no node knows this count."
     )
   }
 }
@@ -42,6 +42,6 @@ extension Format<[Policy.Phase]> {
       guard !named.contains(.loop) || named.count == 1 else { throw field.mismatch(expected: expected) }
       return Policy.Phase.allCases.filter(named.contains)
     },
-    write: { $0.count == 1 ? $0[0].rawValue : Spelling.list($0.map(\.rawValue)) },
+    write: { $0.count == 1 ? $0[0].rawValue : CanonicalYAML.list($0.map(\.rawValue)) },
     schema: ["anyOf": [Format<Policy.Phase>.word.schema, Format.words("phases").schema]])
 }

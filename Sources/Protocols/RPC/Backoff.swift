@@ -1,22 +1,22 @@
 import FaultlinePrimitives
 
-/// Capped exponential backoff with jitter. After a failure that follows k consecutive ones, the upper bound of the
-/// pause is `initial` · `factor`ᵏ, at most `longest`. The pause is a random value between (1 − `jitter`) times the
-/// bound and the bound.
+/// Capped exponential backoff with jitter. After k earlier consecutive failures, the upper bound of the delay is
+/// `initial` · `factor`ᵏ, capped at `longest`. The delay is a random value between (1 − `jitter`) times the bound
+/// and the bound.
 ///
 /// A jitter of 1 is the "full jitter" of Brooker, "Exponential Backoff And Jitter" (2015), and one half is its "equal
 /// jitter". Without jitter, clients that failed together retry together.
 public struct Backoff: Hashable, Sendable {
-  /// The upper bound of the first pause.
+  /// The upper bound of the first delay.
   public package(set) var initial: Nanoseconds
   /// The factor by which the bound grows with each failure, in thousandths.
   public package(set) var factorThousandths: UInt32
-  /// The limit of all pauses.
+  /// The maximum delay.
   public package(set) var longest: Nanoseconds
-  /// The share of the bound that is random.
+  /// The fraction of the bound that is randomized.
   public package(set) var jitter: Ratio
 
-  /// - Precondition: `.zero < initial <= longest <= Distribution.longest`, the factor from 1 to 100.
+  /// - Precondition: `.zero < initial <= longest <= Distribution.longest`, and the factor is between 1 and 100.
   public init(initial: Nanoseconds, factorThousandths: UInt32, longest: Nanoseconds, jitter: Ratio) {
     precondition(initial > .zero && initial <= longest && longest <= Distribution.longest)
     precondition(factorThousandths >= 1_000 && factorThousandths <= 100_000)
@@ -26,9 +26,9 @@ public struct Backoff: Hashable, Sendable {
     self.jitter = jitter
   }
 
-  /// The distribution of the next pause.
+  /// The distribution of the next delay.
   ///
-  /// - Parameter failures: the number of consecutive failures before the latest one, each with its pause.
+  /// - Parameter failures: the number of consecutive failures that caused a backoff before the latest failure.
   public func pause(after failures: UInt32) -> Distribution {
     let bound = self.bound(after: failures)
     let (high, low) = UInt64(bound.count).multipliedFullWidth(by: jitter.numerator)
@@ -54,13 +54,13 @@ public struct Backoff: Hashable, Sendable {
     return Nanoseconds(Int64(bound))
   }
 
-  /// For a client's requests: 5 to 25 ms at first, doubled with each failure, at most 250 ms.
-  public static let ofCalls = Backoff(
+  /// The default backoff for client requests: initially 5 to 25 ms, doubling with each failure, up to 250 ms.
+  public static let callDefault = Backoff(
     initial: .milliseconds(25), factorThousandths: 2_000, longest: .milliseconds(250), jitter: Ratio(4, 5))
 
-  /// For connections that could not be established: at most one second at first, then 1.6 times as much each time, up
-  /// to two minutes, with a jitter of one fifth. The numbers are gRPC's (connection-backoff.md). gRPC, however,
-  /// measures a pause from the beginning of the previous attempt, and applies jitter in both directions.
-  public static let ofConnections = Backoff(
+  /// The default backoff for failed connection attempts: initially at most 1 s, growing by a factor of 1.6 up to 2
+  /// minutes, with 20 % jitter. The values come from gRPC (connection-backoff.md). However, gRPC measures the delay
+  /// from the start of the previous attempt and applies jitter in both directions.
+  public static let connectionDefault = Backoff(
     initial: .seconds(1), factorThousandths: 1_600, longest: .seconds(120), jitter: Ratio(1, 5))
 }

@@ -1,16 +1,16 @@
 import FaultlinePrimitives
 
-/// A request and its attempts, until one of them has an outcome or the call is given up. This type only makes
-/// decisions: the caller sends the request, chooses the random pause and sets the timer.
+/// The retry state of a request, until an attempt produces an outcome or the client gives up. This type only makes
+/// decisions: the caller sends the request, chooses the random delay and sets the timer.
 public struct Call: Hashable, Sendable {
   /// The effect of executing a request more than once.
-  public enum Nature: UInt8, Hashable, Sendable {
-    /// None, because the request changes nothing.
-    case harmless
-    /// None, because the receiver recognizes a repeated request.
-    case once
-    /// The change is made each time.
-    case risky
+  public enum Idempotency: UInt8, Hashable, Sendable {
+    /// The request changes nothing, so repeating it has no effect.
+    case readOnly
+    /// The receiver detects duplicates, so the request takes effect at most once.
+    case deduplicated
+    /// The request takes effect each time it is executed.
+    case nonIdempotent
   }
 
   /// Why an attempt ended without an outcome.
@@ -37,90 +37,90 @@ public struct Call: Hashable, Sendable {
   public enum Phase: UInt8, Hashable, Sendable {
     /// Waiting for something that the next attempt needs, such as a session.
     case waiting
-    case asked, resting
+    case inFlight, backingOff
     /// There will be no further attempt.
-    case over
+    case finished
   }
 
   /// What to do after a failure.
   public enum Next: UInt8, Hashable, Sendable {
-    case tryAgain, rest, giveUp
+    case tryAgain, backOff, giveUp
   }
 
-  /// When the call is given up; `never` if it has no deadline.
+  /// The time at which the client gives up, or `never` if the call has no deadline.
   public let deadline: Instant
-  /// The number of the current attempt, from 1; 0 before the first.
+  /// The 1-based number of the current attempt, or 0 before the first attempt.
   public private(set) var attempt: UInt32 = 0
   public private(set) var phase = Phase.waiting
   /// When to stop waiting for the current attempt's response, or to begin the next attempt.
   public private(set) var due: Instant
   /// Whether any attempt may have changed something, or may still do so.
   public private(set) var isUncertain = false
-  /// Consecutive rejections since the last pause.
-  private var refusals: UInt8 = 0
-  private var rests: UInt32 = 0
+  /// The number of consecutive rejections since the last backoff.
+  private var rejections: UInt8 = 0
+  private var backoffCount: UInt32 = 0
 
   public init(deadline: Instant) {
     self.deadline = deadline
     due = deadline
   }
 
-  /// Waits for something that the next attempt needs.
+  /// Suspends the call until a prerequisite of the next attempt, such as a session, is available.
   public mutating func wait() {
     phase = .waiting
     due = deadline
   }
 
   /// Begins the next attempt.
-  public mutating func ask(at now: Instant, _ policy: CallPolicy) {
+  public mutating func beginAttempt(at now: Instant, _ policy: CallPolicy) {
     attempt &+= 1
-    phase = .asked
+    phase = .inFlight
     due = now + policy.attemptTimeout
   }
 
   /// Whether the attempt with this number is the current one and still waits for its response.
-  public func isPresent(_ attempt: UInt32) -> Bool { attempt == self.attempt && phase == .asked }
+  public func isInFlight(_ attempt: UInt32) -> Bool { attempt == self.attempt && phase == .inFlight }
 
-  /// Records that the current attempt has failed, and returns what to do next.
+  /// Records that the current attempt failed, and returns what to do next.
   ///
-  /// - Parameter elsewhere: whether the request can be repeated at once, for example because the rejection named
-  ///   another server.
+  /// - Parameter canRetryNow: whether the request can be retried immediately, for example because the rejection
+  ///   named another server.
   public mutating func fail(
-    _ failure: Failure, _ nature: Nature, elsewhere: Bool = false, _ policy: CallPolicy
+    _ failure: Failure, _ idempotency: Idempotency, canRetryNow: Bool = false, _ policy: CallPolicy
   ) -> Next {
     // A request that changes nothing leaves no uncertainty, even if it was executed.
-    if failure.isUncertain(policy), nature != .harmless { isUncertain = true }
-    guard mayRepeat(nature, policy) else {
+    if failure.isUncertain(policy), idempotency != .readOnly { isUncertain = true }
+    guard mayRetry(idempotency, policy) else {
       end()
       return .giveUp
     }
-    guard failure == .refused else { return .rest }
-    refusals += 1
-    return elsewhere && refusals < CallPolicy.redirects ? .tryAgain : .rest
+    guard failure == .refused else { return .backOff }
+    rejections += 1
+    return canRetryNow && rejections < CallPolicy.redirects ? .tryAgain : .backOff
   }
 
-  private func mayRepeat(_ nature: Nature, _ policy: CallPolicy) -> Bool {
+  private func mayRetry(_ idempotency: Idempotency, _ policy: CallPolicy) -> Bool {
     if let attempts = policy.attempts, attempt >= attempts { return false }
     return switch policy.repeats {
     case .never: false
-    case .safe: !isUncertain || nature != .risky
+    case .safe: !isUncertain || idempotency != .nonIdempotent
     case .always: true
     }
   }
 
   /// Ends the call, with or without an outcome.
   public mutating func end() {
-    phase = .over
+    phase = .finished
     due = deadline
   }
 
-  /// The distribution of the pause before the next attempt.
-  public func pause(_ policy: CallPolicy) -> Distribution { policy.backoff.pause(after: rests) }
+  /// The distribution of the backoff delay before the next attempt.
+  public func pause(_ policy: CallPolicy) -> Distribution { policy.backoff.pause(after: backoffCount) }
 
-  public mutating func rest(until due: Instant) {
-    phase = .resting
-    refusals = 0
-    rests &+= 1
+  public mutating func backOff(until due: Instant) {
+    phase = .backingOff
+    rejections = 0
+    backoffCount &+= 1
     self.due = due
   }
 }

@@ -1,14 +1,14 @@
 import FaultlinePrimitives
 
-/// How a client makes a call: how long it waits, when and how often it retries, and which requests it repeats.
+/// A client's timeout and retry policy.
 public struct CallPolicy: Hashable, Sendable {
-  /// Which requests are repeated after an attempt without an outcome.
-  public enum Repeats: String, Hashable, Sendable, CaseIterable {
-    /// None: each call has one attempt.
+  /// Which requests are retried after an attempt without an outcome.
+  public enum RetryMode: String, Hashable, Sendable, CaseIterable {
+    /// Never retry: each call has one attempt.
     case never
-    /// Requests that were certainly not executed, and those that can be executed twice without harm.
+    /// Retry requests that were definitely not executed, and idempotent requests.
     case safe
-    /// All, so that some requests may be executed twice.
+    /// Retry all requests, even if some are then executed twice.
     case always
   }
 
@@ -17,17 +17,17 @@ public struct CallPolicy: Hashable, Sendable {
   public var backoff: Backoff
   /// The maximum number of attempts of a call; nil if only its deadline limits them.
   public var attempts: UInt32?
-  public var repeats: Repeats
-  /// Whether the network never duplicates messages. If it does, a server that rejected an attempt may accept a copy of
-  /// it later.
+  public var repeats: RetryMode
+  /// True if the network never duplicates messages. Otherwise, a server that rejected an attempt may later accept a
+  /// duplicate of it.
   public var deliversOnce: Bool
-  /// After this many consecutive rejections the client pauses, even if the last one names another server. Otherwise two
-  /// servers that refer to each other would keep it busy.
+  /// The number of consecutive rejections after which the client backs off instead of following a redirect. This
+  /// prevents a busy loop between two servers that redirect to each other.
   public static let redirects = 3
 
   /// - Precondition: `attemptTimeout` is above zero, and `attempts` is at least one.
   public init(
-    attemptTimeout: Nanoseconds, backoff: Backoff = .ofCalls, attempts: UInt32? = nil, repeats: Repeats = .safe,
+    attemptTimeout: Nanoseconds, backoff: Backoff = .callDefault, attempts: UInt32? = nil, repeats: RetryMode = .safe,
     deliversOnce: Bool = true
   ) {
     precondition(attemptTimeout > .zero && attempts != 0)
@@ -38,7 +38,7 @@ public struct CallPolicy: Hashable, Sendable {
     self.deliversOnce = deliversOnce
   }
 
-  /// The patience for a call with this timeout: a quarter of it, at most 250 ms.
+  /// The default attempt timeout for a call with this overall timeout: a quarter of it, at most 250 ms.
   public static func attemptTimeout(within timeout: Nanoseconds) -> Nanoseconds {
     max(min(timeout / 4, .milliseconds(250)), Nanoseconds(1))
   }

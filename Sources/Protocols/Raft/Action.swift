@@ -1,14 +1,14 @@
 import FaultlinePrimitives
 
-/// The number of a write, ascending until the server restarts.
+/// The sequence number of a write. Increases until the server restarts.
 public typealias WriteNumber = UInt64
 
-/// The number of a read, ascending across restarts of the server.
+/// The sequence number of a read. Increases across server restarts.
 public typealias ReadTicket = UInt64
 
-/// What a Raft server asks its caller to do. Actions must be carried out in order.
+/// A side effect that a Raft server requests from its caller. Actions must be performed in order.
 public enum Action: Hashable, Sendable {
-  /// Send a message; if `after` is given, only once that write is durable, because the message depends on it.
+  /// Send a message. If `after` is set, the message depends on that write and must wait until it is durable.
   case send(Message, to: NodeID, after: WriteNumber?)
   /// Store the term and the vote, replacing earlier ones.
   case save(HardState)
@@ -18,36 +18,36 @@ public enum Action: Hashable, Sendable {
   case truncate(after: LogIndex)
   /// Store this snapshot, replacing the earlier one.
   case saveSnapshot(Snapshot)
-  /// Remove the stored entries up to this index, which a durable snapshot covers. If none is left, the next one to be
-  /// stored is the one after this index.
+  /// Remove the stored entries up to this index, which a durable snapshot covers. If the log becomes empty, it
+  /// continues at the next index.
   case discard(upTo: LogIndex)
-  /// A snapshot has arrived from the leader. The program must call `accept` at once if it can decode the snapshot, and
-  /// otherwise `refuse`. It keeps its current state.
+  /// Validate a snapshot received from the leader. The program must immediately call `accept` if it can decode the
+  /// snapshot, or `reject` otherwise, and must keep its current state.
   case examine(Snapshot)
-  /// The snapshot is durable, and the program must replace its state by it.
+  /// Replace the program's state with this snapshot, which is now durable.
   case install(Snapshot)
-  /// Make all earlier writes durable, and call `writeCompleted` then.
+  /// Make all earlier writes durable, then call `writeCompleted`.
   case sync(WriteNumber)
-  /// Draw a new election timeout. The timer is due at `electionTimerResetAt` plus this timeout. Messages from the
-  /// leader reset the timer too, so the time must be computed again when the timer fires.
+  /// Choose a new random election timeout. The deadline is `electionTimerResetAt` plus this timeout. Messages from
+  /// the leader also reset the timer, so the deadline must be recomputed when the timer fires.
   case setElectionTimer
   case cancelElectionTimer
   case setHeartbeatTimer
   case cancelHeartbeatTimer
   /// Entries up to this index are committed and may be applied.
   case commit(upTo: LogIndex)
-  /// Reads up to this ticket may be answered once the state has applied `index`.
+  /// Reads up to this ticket may be served once the state machine has applied the log up to the given index.
   case readable(upTo: ReadTicket, at: LogIndex)
-  /// Reads up to this ticket have failed, and nothing was read.
+  /// Reads up to this ticket failed without reading anything.
   case unreadable(upTo: ReadTicket)
   case becamePreCandidate
   case becameCandidate
   case becameLeader
-  /// From leader, candidate or pre-candidate to follower.
+  /// A leader, candidate or pre-candidate became a follower.
   case steppedDown(from: Role)
 }
 
-/// The persistent state of the paper's figure 2, without the log.
+/// A server's persistent state, excluding the log (Raft paper, figure 2).
 public struct HardState: Hashable, Sendable {
   public var term: Term
   public var vote: NodeID?
@@ -60,21 +60,21 @@ public struct HardState: Hashable, Sendable {
   }
 }
 
-/// What a server's disk has lost of the data that the server acknowledged. The loss is stored before anything else
-/// changes, so that the server still knows of it after a crash.
+/// The kind of acknowledged data that a server's disk lost. The loss is persisted before any other change, so that
+/// the server still knows about it after a crash.
 public enum DataLoss: UInt8, Hashable, Sendable, CaseIterable {
   case nothing
-  /// The server may have acknowledged the lost entries. It grants no vote until the leader, which knows of the loss,
-  /// has sent it all committed entries again.
+  /// Log entries were lost that the server may have acknowledged. The server grants no votes until the leader has
+  /// learned of the loss and resent all committed entries.
   case entries
-  /// The term and the vote. The server may have voted or acknowledged otherwise before, so that it never counts again
-  /// under this ID.
+  /// The term and the vote were lost. The server could contradict its earlier votes or acknowledgments, so it never
+  /// counts toward a quorum again under this ID.
   case vote
 }
 
 public enum Role: UInt8, Hashable, Sendable {
   case follower, candidate, leader
-  /// Asks whether it could win an election, before it enters a new term.
+  /// A server that runs a pre-vote to check whether it could win an election before it enters a new term.
   case preCandidate
 
   /// The role's name in the literature.
@@ -90,7 +90,7 @@ public enum Role: UInt8, Hashable, Sendable {
 
 /// The outcome of a proposal.
 public enum Proposal: Hashable, Sendable {
-  /// The command is in the log at this index, in the current term. Whether it is committed is not known yet.
+  /// The command was appended at this index in the current term. It may or may not be committed later.
   case accepted(LogIndex)
   case notLeader
   /// Too many entries are uncommitted.
@@ -98,10 +98,10 @@ public enum Proposal: Hashable, Sendable {
 }
 
 /// The outcome of a read request.
-public enum ReadAnswer: Hashable, Sendable {
-  /// The action `readable` or `unreadable` follows.
+public enum ReadRequestResult: Hashable, Sendable {
+  /// The read is pending. A `readable` or `unreadable` action will report the result.
   case waiting(ReadTicket)
-  /// The server is not the leader, and knows none.
+  /// The server is not the leader and does not know the current leader.
   case notLeader
   /// Too many reads are waiting.
   case overloaded

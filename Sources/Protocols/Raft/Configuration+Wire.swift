@@ -1,10 +1,10 @@
 import FaultlinePrimitives
 
-/// The bytes of a configuration, as an entry's command and in a snapshot's name: four lists of servers, each its length and the
-/// numbers in ascending order.
+/// The encoding of a configuration in log entries and snapshot metadata: four server lists, each encoded as its
+/// length followed by the node IDs in ascending order.
 extension Configuration {
-  /// More servers than any group has.
-  static let mostServers = 1_024
+  /// The maximum number of servers in a group.
+  static let maxServers = 1_024
 
   public var wireSize: Int { 16 + 4 * (voters.count + outgoing.count + learners.count + next.count) }
 
@@ -15,13 +15,15 @@ extension Configuration {
     }
   }
 
-  /// - Throws: for what no leader appends.
+  /// Decodes a configuration.
+  ///
+  /// - Throws: if the bytes are not a valid configuration.
   public static func decode(from reader: inout WireReader) throws(WireError) -> Configuration {
     let position = reader.position
     var lists: [[NodeID]] = []
     for _ in 0..<4 {
       let count = try reader.word32()
-      guard count <= mostServers else {
+      guard count <= maxServers else {
         throw WireError(position: position, expected: "a configuration of at most 1,024 servers")
       }
       var list: [NodeID] = []
@@ -33,7 +35,7 @@ extension Configuration {
     let known = voting.union(lists[2])
     guard isAscending, !lists[0].isEmpty, lists[1].isEmpty || lists[3].isEmpty,
       !lists[2].contains(where: voting.contains), lists[3].allSatisfy(known.contains)
-    else { throw WireError(position: position, expected: "a configuration that a group may have") }
+    else { throw WireError(position: position, expected: "a valid group configuration") }
     return Configuration(voters: lists[0], outgoing: lists[1], learners: lists[2], next: lists[3])
   }
 

@@ -2,21 +2,23 @@ import FaultlinePrimitives
 
 /// The members of a group and their roles (section 6; dissertation, chapter 4).
 ///
-/// A membership change takes up to three configurations, each an entry of the log. In the first one, joining servers
+/// A membership change takes up to three configurations, each stored as a log entry. In the first, joining servers
 /// receive the log as learners, and `next` lists the future voters. Once the learners have caught up, the joint
-/// configuration needs a majority of both the old and the new voters. Then the new one is active alone. Every leader
-/// continues the change that it finds in its log, so that a change does not depend on the server that began it.
+/// configuration requires a majority of both the old and the new voters. The final configuration has only the new
+/// voters. Every leader continues the change that it finds in its log, so a change does not depend on the server
+/// that started it.
 public struct Configuration: Hashable, Sendable {
   /// The voters, in ascending order.
   public let voters: [NodeID]
-  /// The old voters, whose majority is needed too while the configuration is joint; empty otherwise.
+  /// The old voters of a joint configuration, whose majority is also required. Empty in other configurations.
   public let outgoing: [NodeID]
   /// Members that receive the log and do not vote, in ascending order.
   public let learners: [NodeID]
-  /// The voters after the change that is in progress; empty if no change waits for learners.
+  /// The voters after the pending change. Empty unless a change is waiting for learners to catch up.
   public let next: [NodeID]
 
-  /// The lists may be in any order, and have no repeats. No learner is a voter.
+  /// Creates a configuration. The lists may be unsorted but must not contain duplicates, and a learner must not
+  /// also be a voter.
   public init(voters: [NodeID], outgoing: [NodeID] = [], learners: [NodeID] = [], next: [NodeID] = []) {
     // A sorted list is shared instead of copied.
     func ascending(_ nodes: [NodeID]) -> [NodeID] {
@@ -43,10 +45,11 @@ public struct Configuration: Hashable, Sendable {
 
   // MARK: Changes
 
-  /// The first configuration of a change: one in which the joining servers are learners, the joint one if no server
-  /// joins, or the final one if the voters stay the same. nil if nothing would change.
+  /// Returns the first configuration of a change, or nil if nothing would change. Joining servers start as
+  /// learners. If no server joins, the result is the joint configuration; if the voters are unchanged, it is the
+  /// final one.
   ///
-  /// - Throws: the reason for which the change is impossible.
+  /// - Throws: `MembershipRefusal` if the change is not possible.
   func beginning(_ change: MembershipChange) throws(MembershipRefusal) -> Configuration? {
     guard case .become(let adding, let learning, let removing) = change else {
       guard !isJoint else { throw .underWay }
@@ -61,7 +64,7 @@ public struct Configuration: Hashable, Sendable {
     let voters = Set(self.voters).union(adding).subtracting(leaving).sorted()
     guard !voters.isEmpty else { throw .noVoterLeft }
     let learners = Set(self.learners).union(learning).subtracting(leaving).subtracting(adding).sorted()
-    guard voters.count + learners.count <= Self.mostServers else { throw .tooMany }
+    guard voters.count + learners.count <= Self.maxServers else { throw .tooMany }
     if voters == self.voters {
       return learners == self.learners ? nil : Configuration(voters: voters, learners: learners)
     }
@@ -76,10 +79,10 @@ public struct Configuration: Hashable, Sendable {
     return nodes.first { !seen.insert($0).inserted }
   }
 
-  /// The learners that a change waits for.
+  /// The learners that must catch up before the pending change can continue.
   var joining: [NodeID] { next.filter { !voters.contains($0) } }
 
-  /// The joint configuration. Servers that leave are no learners in it.
+  /// The joint configuration of the pending change. Departing servers do not become learners.
   var joint: Configuration {
     Configuration(voters: next, outgoing: voters, learners: learners.filter { !next.contains($0) })
   }
@@ -90,9 +93,9 @@ public struct Configuration: Hashable, Sendable {
 
 /// A requested membership change.
 public enum MembershipChange: Hashable, Sendable {
-  /// Servers that will be voters, learners, and no members.
+  /// Makes the servers in `adding` voters, makes those in `learning` learners, and removes those in `removing`.
   case become(adding: [NodeID] = [], learning: [NodeID] = [], removing: [NodeID] = [])
-  /// Abandons a change that waits for learners. They stay learners.
+  /// Cancels a change that is waiting for learners to catch up. They remain learners.
   case abandon
 }
 
@@ -109,7 +112,7 @@ public enum MembershipRefusal: Error, Hashable, Sendable {
   /// A voter cannot become a learner.
   case isAVoter(NodeID)
   case noVoterLeft
-  /// More than 1,024 members.
+  /// The group would have more than 1,024 members.
   case tooMany
 
   public var summary: String {

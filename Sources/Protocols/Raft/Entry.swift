@@ -2,7 +2,7 @@ import FaultlinePrimitives
 
 /// A term number; 0 is before the first election.
 public typealias Term = UInt64
-/// A position in the log, from 1; 0 is before the first entry.
+/// A 1-based position in the log; 0 is the position before the first entry.
 public typealias LogIndex = UInt64
 
 /// An entry of the replicated log. Only the program interprets its command.
@@ -14,7 +14,7 @@ public struct Entry: Hashable, @unchecked Sendable {
   /// - Parameter command: opaque bytes; empty for the no-op with which a leader's term begins.
   public init(term: Term, command: [UInt8]) { self.init(term: term, command: command, isConfiguration: false) }
 
-  /// A configuration, which is active as soon as a server has appended it (section 6).
+  /// Creates a configuration entry, which takes effect as soon as a server appends it (section 6).
   public init(term: Term, configuration: Configuration) {
     self.init(term: term, command: configuration.bytes, isConfiguration: true)
   }
@@ -29,13 +29,13 @@ public struct Entry: Hashable, @unchecked Sendable {
     }
   }
 
-  /// Marks an entry whose command is a configuration. No term is this high.
+  /// The bit set in the encoded term of a configuration entry. Real terms never reach this value.
   static let configurationMark: UInt64 = 1 << 63
 
-  /// A substitute for an entry of which a snapshot has kept only a part of the command and the fingerprint.
+  /// Creates a substitute for a compacted entry, from the fingerprint and partial command kept in a snapshot.
   ///
-  /// - Parameter fingerprint: of the original entry.
-  public init(standingFor fingerprint: UInt64, bytes: UnsafeRawBufferPointer) {
+  /// - Parameter fingerprint: the fingerprint of the original entry.
+  public init(originalFingerprint fingerprint: UInt64, bytes: UnsafeRawBufferPointer) {
     storage = EntryStorage.make(term: 0, fingerprint: fingerprint, isConfiguration: false, bytes)
   }
 
@@ -58,7 +58,7 @@ public struct Entry: Hashable, @unchecked Sendable {
   @inlinable
   public var isConfiguration: Bool { storage.head.pointee.isConfiguration }
 
-  /// nil if the entry has another command.
+  /// The decoded configuration, or nil if this is not a configuration entry.
   public var configuration: Configuration? { isConfiguration ? Configuration(bytes: command) : nil }
 
   /// A copy of the command's bytes.
@@ -86,8 +86,8 @@ public struct Entry: Hashable, @unchecked Sendable {
   public func hash(into hasher: inout Hasher) { hasher.combine(fingerprint) }
 }
 
-/// The fields of an entry and its command in one allocation, because a log may have millions of entries. It is never
-/// written after it was created, so that threads can share it.
+/// Stores an entry's fields and command in one allocation, because a log may have millions of entries. The storage
+/// is immutable, so threads can share it.
 @usableFromInline
 final class EntryStorage: ManagedBuffer<EntryStorage.Header, UInt8> {
   @usableFromInline

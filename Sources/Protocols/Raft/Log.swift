@@ -1,16 +1,17 @@
 /// The log of one server. It holds the entries after `base`; earlier ones are covered by a snapshot. `Raft` keeps track
 /// of which entries are durable.
 ///
-/// Entries are stored in segments of equal size, so that a long log never moves to grow, and a copy shares all but the
-/// last segment. Terms never decrease along a log and are stored as runs.
+/// Entries are stored in fixed-size segments, so a growing log is never reallocated, and a copy shares all but the
+/// last segment. Terms never decrease along a log and are run-length encoded.
 public struct Log: Hashable, Sendable {
-  /// The full segments, and the last one, which may be full too. It is kept apart because only it is written.
+  /// The completed segments. The last segment, which may also be full, is kept in `tail` because only it is
+  /// mutated.
   private var full: ContiguousArray<ContiguousArray<Entry>> = []
   private var tail: ContiguousArray<Entry> = []
-  /// A full segment has 2 to this power entries.
+  /// The base-2 logarithm of the segment size.
   private let shift: Int
   private var terms = TermRuns()
-  /// Entries whose segments were removed: a multiple of the segment size, and at most `base`.
+  /// The number of entries in removed segments: a multiple of the segment size, and at most `base`.
   private var start = 0
   /// The index of the last compacted entry; 0 if there is none. Its term is still known.
   public private(set) var base: LogIndex = 0
@@ -19,9 +20,9 @@ public struct Log: Hashable, Sendable {
   /// The fingerprint of the last entry; nil if there is none after `base`.
   public private(set) var lastFingerprint: UInt64?
 
-  /// - Parameter segment: entries in a segment, 1 to 65,536; rounded up to a power of two.
+  /// - Parameter segment: the number of entries per segment, 1 to 65,536; rounded up to a power of two.
   public init(_ entries: ContiguousArray<Entry> = [], segment: Int = 1024) {
-    precondition((1...65_536).contains(segment), "a log's segment holds 1 to 65,536 entries")
+    precondition((1...65_536).contains(segment), "a log segment must hold 1 to 65,536 entries")
     shift = Int.bitWidth - (segment - 1).leadingZeroBitCount
     for entry in entries { append(entry) }
   }
@@ -30,7 +31,7 @@ public struct Log: Hashable, Sendable {
   ///
   /// - Precondition: `base...lastIndex` contains `index`.
   public func term(at index: LogIndex) -> Term {
-    precondition(index <= lastIndex && index >= base, "a term is asked for beyond the log's ends")
+    precondition(index <= lastIndex && index >= base, "log index out of range")
     return terms.term(at: index)
   }
 
@@ -38,18 +39,18 @@ public struct Log: Hashable, Sendable {
   public subscript(index: LogIndex) -> Entry {
     // Yields the entry in place, because a copy would retain it.
     _read {
-      let place = Int(index) &- 1 &- start
-      let segment = place >> shift
+      let offset = Int(index) &- 1 &- start
+      let segment = offset >> shift
       if segment < full.count {
-        yield full[segment][place & ((1 << shift) - 1)]
+        yield full[segment][offset & ((1 << shift) - 1)]
       } else {
-        yield tail[place &- (full.count << shift)]
+        yield tail[offset &- (full.count << shift)]
       }
     }
   }
 
-  /// Whether the log contains an entry with this index and term, or has compacted it last: the consistency check of
-  /// AppendEntries.
+  /// The AppendEntries consistency check: whether an entry with this index and term is in the log or is the last
+  /// compacted entry.
   public func contains(index: LogIndex, term: Term) -> Bool {
     index <= lastIndex && index >= base && self.term(at: index) == term
   }
@@ -80,7 +81,7 @@ public struct Log: Hashable, Sendable {
     let index = max(index, base)
     guard index < lastIndex else { return }
     let kept = Int(index) - start
-    // The last segment that stays, and how much of it.
+    // Find the last segment to keep.
     let segment = max(0, kept - 1) >> shift
     if segment < full.count {
       tail = full[segment]
@@ -98,7 +99,7 @@ public struct Log: Hashable, Sendable {
   /// - Precondition: `index <= lastIndex`.
   public mutating func compact(to index: LogIndex) {
     guard index > base else { return }
-    precondition(index <= lastIndex, "a log is compacted up to an entry that it has")
+    precondition(index <= lastIndex, "cannot compact past the end of the log")
     terms.forget(before: index)
     base = index
     if index == lastIndex { lastFingerprint = nil }
@@ -119,7 +120,8 @@ public struct Log: Hashable, Sendable {
     lastFingerprint = nil
   }
 
-  /// Entries from `first` on: at most `limit` of them with at most `bytes` of commands, but at least one.
+  /// Returns up to `limit` entries starting at `first`, with at most `bytes` bytes of commands. The first entry is
+  /// included regardless of its size.
   ///
   /// - Precondition: `first > base`.
   public func slice(from first: LogIndex, limit: Int, bytes: Int = .max) -> ContiguousArray<Entry> {
@@ -137,24 +139,24 @@ public struct Log: Hashable, Sendable {
     return slice
   }
 
-  /// The size of the commands after `first` up to and including `last`, without compacted ones.
+  /// The total size in bytes of the commands after `first` up to and including `last`, excluding compacted entries.
   ///
   /// - Precondition: `last <= lastIndex`, or `first >= last`.
   public func bytes(after first: LogIndex, through last: LogIndex) -> Int {
     // The loop below reads memory without bounds checks.
-    precondition(last <= lastIndex || first >= last, "bytes are asked for beyond the log's end")
+    precondition(last <= lastIndex || first >= last, "the range extends past the end of the log")
     var size = 0
-    var place = Int(max(first, base)) - start
+    var offset = Int(max(first, base)) - start
     let stop = Int(last) - start
-    while place < stop {
+    while offset < stop {
       // One segment at a time.
-      let segment = place >> shift
+      let segment = offset >> shift
       let begin = segment << shift
       let end = min(stop, begin + (1 << shift))
-      let range = place &- begin..<end &- begin
+      let range = offset &- begin..<end &- begin
       // Borrows the segment, because a copy would retain it.
       size &+= segment < full.count ? Self.bytes(full[segment], range) : Self.bytes(tail, range)
-      place = end
+      offset = end
     }
     return size
   }
@@ -162,23 +164,22 @@ public struct Log: Hashable, Sendable {
   private static func bytes(_ entries: borrowing ContiguousArray<Entry>, _ range: Range<Int>) -> Int {
     entries.withUnsafeBufferPointer { entries in
       var size = 0
-      for place in range { size &+= entries[place].count }
+      for offset in range { size &+= entries[offset].count }
       return size
     }
   }
 
   /// The first index of the entries that share the term at `index`. After a compaction the term may have begun earlier.
   public func firstIndexOfTerm(at index: LogIndex) -> LogIndex {
-    index == 0 ? 0 : terms.runs[terms.place(of: index)].first
+    index == 0 ? 0 : terms.runs[terms.runIndex(of: index)].first
   }
 
   /// The last index with `term` at or before `limit`; nil if there is none.
   public func lastIndex(ofTerm term: Term, notAfter limit: LogIndex) -> LogIndex? {
     let runs = terms.runs
-    guard let place = runs.lastIndex(where: { $0.term <= term }), runs[place].term == term,
-      runs[place].first <= limit
+    guard let run = runs.lastIndex(where: { $0.term <= term }), runs[run].term == term, runs[run].first <= limit
     else { return nil }
-    return min(limit, place + 1 < runs.count ? runs[place + 1].first - 1 : lastIndex)
+    return min(limit, run + 1 < runs.count ? runs[run + 1].first - 1 : lastIndex)
   }
 
   /// All entries after `base`, for tests and recovery.

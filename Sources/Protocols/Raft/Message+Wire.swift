@@ -1,18 +1,18 @@
 import FaultlinePrimitives
 
-/// The wire form of each message: fixed-width fields in the order of their declaration. The program that embeds Raft
-/// encodes the kind separately, together with its own kinds. `hints` is whether rejections contain the conflicting term
-/// and its first index, which older versions of the protocol do not have.
+/// The wire format of messages: fixed-width fields in declaration order. The program that embeds Raft encodes the
+/// message kind separately, together with its own kinds. `hints` controls whether rejections include the
+/// conflicting term and its first index, which older protocol versions omit.
 extension Message {
-  /// The names of the kinds from 0.
+  /// The names of message kinds 0 to 7.
   public static let kinds: [StaticString] = [
     "RequestVote", "VoteReply", "AppendEntries", "AppendReply", "PreVote", "PreVoteReply", "ReadIndex",
     "ReadIndexReply",
   ]
-  /// The names of the kinds from 13. Programs use the numbers in between for their own messages.
+  /// The names of message kinds 13 and above. Programs use kinds 8 to 12 for their own messages.
   public static let laterKinds: [StaticString] = ["InstallSnapshot", "SnapshotReply", "TimeoutNow"]
 
-  /// Set in the last term of a RequestVote if the leader has asked for the election. No term is this high.
+  /// The bit set in a RequestVote's last term to mark a leadership transfer. Real terms never reach this value.
   private static var transferMark: UInt64 { 1 << 63 }
 
   public var kindName: StaticString { kind < 13 ? Self.kinds[Int(kind)] : Self.laterKinds[Int(kind) - 13] }
@@ -42,7 +42,7 @@ extension Message {
     case .readIndex: 16
     case .readIndexReply: 24
     case .installSnapshot(let message):
-      60 + message.piece.count + (message.name.configuration.map { $0.wireSize } ?? 0)
+      60 + message.chunk.count + (message.name.configuration.map { $0.wireSize } ?? 0)
     case .snapshotReply: 33
     case .timeoutNow: 8
     }
@@ -74,19 +74,19 @@ extension Message {
     case .readIndex(_, let ticket): writer.write(ticket)
     case .readIndexReply(_, let ticket, let index):
       writer.write(ticket)
-      // No log is as long.
+      // `.max` encodes nil, because no log reaches that index.
       writer.write(index ?? .max)
     case .installSnapshot(let message):
       writer.write(message.stamp.rawValue)
       writer.write(message.name.lastIndex)
-      // The mark says that a configuration follows, because it is not the first one of the group.
+      // The marker bit indicates that a configuration follows. The group's initial configuration is omitted.
       let configuration = message.name.configuration
       writer.write(configuration == nil ? message.name.lastTerm : message.name.lastTerm | Entry.configurationMark)
       configuration?.encode(into: &writer)
       writer.write(message.name.size)
       writer.write(message.name.fingerprint)
       writer.write(message.offset)
-      writer.write(message.piece)
+      writer.write(message.chunk)
     case .snapshotReply(let message):
       let (tag, offset) = message.result.wireWords
       writer.write(message.stamp.rawValue)
@@ -150,14 +150,14 @@ extension Message {
       }
       return .snapshotReply(SnapshotReply(term: term, stamp: stamp, lastIndex: index, result: result))
     case 15: return .timeoutNow(TimeoutNow(term: term))
-    default: throw WireError(position: reader.position, expected: "a kind of Raft message")
+    default: throw WireError(position: reader.position, expected: "a Raft message kind")
     }
   }
 
   private static func stamp(from reader: inout WireReader) throws(WireError) -> Stamp {
     let position = reader.position
     guard let stamp = Stamp(rawValue: try reader.word64()) else {
-      throw WireError(position: position, expected: "a round, with what a server's disk has kept")
+      throw WireError(position: position, expected: "a round stamp with a valid data loss kind")
     }
     return stamp
   }
@@ -174,16 +174,16 @@ extension Message {
       lastIndex: lastIndex, lastTerm: lastTerm, configuration: configuration, size: try reader.word64(),
       fingerprint: try reader.word64())
     let position = reader.position
-    // No log is as long, and no entry of a leader's is of a later term than its own.
+    // Reject impossible indices, and entries from a term later than the leader's.
     guard name.lastIndex > 0, name.lastIndex < 1 << 62, name.lastTerm > 0, name.lastTerm <= term else {
-      throw WireError(position: position, expected: "a snapshot of entries that its leader may have")
+      throw WireError(position: position, expected: "a snapshot with a valid last index and term")
     }
     let offset = try reader.word64()
-    let piece = try reader.string()
-    guard offset <= name.size, UInt64(piece.count) <= name.size - offset else {
-      throw WireError(position: position, expected: "a piece that lies within the snapshot")
+    let chunk = try reader.string()
+    guard offset <= name.size, UInt64(chunk.count) <= name.size - offset else {
+      throw WireError(position: position, expected: "a chunk within the bounds of the snapshot")
     }
-    return InstallSnapshot(term: term, stamp: stamp, name: name, offset: offset, piece: piece)
+    return InstallSnapshot(term: term, stamp: stamp, name: name, offset: offset, chunk: chunk)
   }
 
   public func fold(into digest: inout Digest) {
@@ -211,7 +211,7 @@ extension Message {
       digest.fold(message.term, message.stamp.rawValue)
       message.name.fold(into: &digest)
       digest.fold(message.offset)
-      digest.fold(bytes: message.piece)
+      digest.fold(bytes: message.chunk)
     case .snapshotReply(let message):
       let (tag, offset) = message.result.wireWords
       digest.fold(message.term, message.stamp.rawValue)
@@ -272,7 +272,7 @@ extension Entry {
     let command = try reader.string()
     guard mark != term else { return Entry(term: term, command: command) }
     guard let configuration = Configuration(bytes: command) else {
-      throw WireError(position: position, expected: "a configuration that a group may have")
+      throw WireError(position: position, expected: "a valid group configuration")
     }
     return Entry(term: term, configuration: configuration)
   }

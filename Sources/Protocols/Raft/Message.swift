@@ -1,13 +1,13 @@
-/// The messages of the paper's figure 2, and those of the dissertation. The envelope names the sender.
+/// A Raft message, from figure 2 of the paper or from the dissertation. The envelope identifies the sender.
 public enum Message: Hashable, Sendable {
   case requestVote(RequestVote)
   case voteReply(VoteReply)
   case appendEntries(AppendEntries)
   case appendReply(AppendReply)
-  /// A follower asks for the index that it must have applied before it answers reads (dissertation, 6.4). `ticket` is
-  /// the latest of its reads that this covers. A server never uses a ticket twice, even after a restart.
+  /// A follower's request for the index that it must apply before serving reads (dissertation, 6.4). `ticket` is
+  /// the latest read that the request covers. A server never reuses a ticket, even after a restart.
   case readIndex(term: Term, ticket: ReadTicket)
-  /// `index` is nil if the receiver could not confirm the reads: it is not the leader, or has too many reads.
+  /// The response to `readIndex`. `index` is nil if the responder is not the leader or has too many pending reads.
   case readIndexReply(term: Term, ticket: ReadTicket, index: LogIndex?)
   // Indirect, so that the other cases stay small.
   indirect case installSnapshot(InstallSnapshot)
@@ -27,7 +27,7 @@ public enum Message: Hashable, Sendable {
     }
   }
 
-  /// The same message, but a rejection lets the leader step back by one entry only.
+  /// Returns the message without its conflict hint, so that a rejection makes the leader step back only one entry.
   public consuming func withoutHint() -> Message {
     guard case .appendReply(let reply) = self else { return self }
     return .appendReply(AppendReply(term: reply.term, stamp: reply.stamp, result: reply.result.withoutHint))
@@ -44,14 +44,14 @@ public enum Message: Hashable, Sendable {
 }
 
 public struct RequestVote: Hashable, Sendable {
-  /// In a pre-vote, the term that the sender would enter.
+  /// The candidate's term. For a pre-vote, the term that the sender would enter.
   public var term: Term
   public var lastIndex: LogIndex
   public var lastTerm: Term
   /// Whether this is a pre-vote (dissertation, 9.6).
   public var isPreVote: Bool
-  /// Whether the leader has asked for this election. Voters then take part although they hear from the leader
-  /// (dissertation, 4.2.3).
+  /// Whether the leader requested this election. If so, voters take part even if they recently heard from the
+  /// leader (dissertation, 4.2.3).
   public var isLeadershipTransfer: Bool
 
   public init(
@@ -78,7 +78,7 @@ public struct VoteReply: Hashable, Sendable {
   }
 }
 
-/// Entries that follow the one at `previousIndex` of `previousTerm`; a heartbeat has none.
+/// A request to append entries after the entry with `previousIndex` and `previousTerm`. A heartbeat has no entries.
 public struct AppendEntries: Hashable, Sendable {
   public var term: Term
   public var previousIndex: LogIndex
@@ -87,11 +87,11 @@ public struct AppendEntries: Hashable, Sendable {
   public private(set) var stamp: Stamp
   public var entries: ContiguousArray<Entry>
 
-  /// The leader's current round. An answer with this round confirms that the sender was the leader when the round
-  /// began.
+  /// The leader's current heartbeat round. A response that echoes it confirms that the sender was still the leader
+  /// when the round began.
   public var round: UInt64 { stamp.round }
 
-  /// The incarnation in which the receiver has told the leader that it has lost entries; 0 if there is none.
+  /// The incarnation in which the receiver reported lost entries to the leader, or 0 if it reported none.
   public var repairedIncarnation: UInt64 { stamp.incarnation }
 }
 
@@ -107,21 +107,20 @@ extension AppendEntries {
   }
 }
 
-/// A round, an incarnation and what the server has lost, packed into one word because messages are moved by the
-/// million.
+/// A heartbeat round, an incarnation and a data loss kind, packed into one word to keep messages cheap to move.
 public struct Stamp: Hashable, Sendable {
   public let rawValue: UInt64
 
-  /// nil for a word that no server creates.
+  /// Decodes a stamp. Returns nil if its data loss bits are invalid.
   public init?(rawValue: UInt64) {
     guard DataLoss(rawValue: UInt8(rawValue >> 62)) != nil else { return nil }
     self.rawValue = rawValue
   }
 
-  /// - Precondition: `round` is below 2⁴⁰, which is a heartbeat each millisecond for thirty years, and `incarnation` below
-  ///   2²².
+  /// - Precondition: `round` is below 2⁴⁰ (one heartbeat per millisecond for thirty years), and `incarnation` is
+  ///   below 2²².
   init(round: UInt64, incarnation: UInt64, lost: DataLoss = .nothing) {
-    precondition(round < 1 << 40 && incarnation < 1 << 22, "a server lives too long")
+    precondition(round < 1 << 40 && incarnation < 1 << 22, "round or incarnation out of range")
     rawValue = round | incarnation << 40 | UInt64(lost.rawValue) << 62
   }
 
@@ -138,10 +137,10 @@ public struct AppendReply: Hashable, Sendable {
     /// or 0 if the log is shorter; `conflictIndex` is the first index of that term, or the one after the log's end
     /// (section 5.3, the optimization at its end).
     case rejected(previous: LogIndex, conflictTerm: Term, conflictIndex: LogIndex)
-    /// The sender's term is out of date.
+    /// The request's term is out of date.
     case stale
 
-    /// A rejection that only says that the entry at `previous` is missing.
+    /// The result without its conflict hint: a rejection reports only that the entry at `previous` is missing.
     var withoutHint: Result {
       guard case .rejected(let previous, _, _) = self else { return self }
       return .rejected(previous: previous, conflictTerm: 0, conflictIndex: previous)
@@ -152,10 +151,10 @@ public struct AppendReply: Hashable, Sendable {
   public private(set) var stamp: Stamp
   public var result: Result
 
-  /// The round of the message that this answers.
+  /// The heartbeat round of the corresponding request.
   public var round: UInt64 { stamp.round }
 
-  /// The sender's incarnation. Answers of an earlier one are ignored.
+  /// The sender's incarnation. The leader ignores responses from earlier incarnations.
   public var incarnation: UInt64 { stamp.incarnation }
   public var lost: DataLoss { stamp.lost }
 }
@@ -166,33 +165,34 @@ extension AppendReply {
   }
 }
 
-/// A piece of a snapshot (section 7). The piece is empty in a heartbeat during a transfer.
+/// A request that carries one chunk of a snapshot (section 7). A heartbeat during a transfer has an empty chunk.
 public struct InstallSnapshot: Hashable, Sendable {
   public var term: Term
   public private(set) var stamp: Stamp
   public var name: Snapshot.Name
-  /// The position of the piece within the content.
+  /// The byte offset of the chunk in the snapshot.
   public var offset: UInt64
-  public var piece: [UInt8]
+  public var chunk: [UInt8]
 
   /// The leader's current round.
   public var round: UInt64 { stamp.round }
 }
 
 extension InstallSnapshot {
-  public init(term: Term, round: UInt64, name: Snapshot.Name, offset: UInt64, piece: [UInt8]) {
-    self.init(term: term, stamp: Stamp(round: round, incarnation: 0), name: name, offset: offset, piece: piece)
+  public init(term: Term, round: UInt64, name: Snapshot.Name, offset: UInt64, chunk: [UInt8]) {
+    self.init(term: term, stamp: Stamp(round: round, incarnation: 0), name: name, offset: offset, chunk: chunk)
   }
 }
 
-/// How much of a snapshot the sender has. Once the snapshot is installed, the follower sends an AppendReply instead.
+/// Reports how much of a snapshot a follower received. After installing it, the follower sends an AppendReply
+/// instead.
 public struct SnapshotReply: Hashable, Sendable {
   public enum Result: Hashable, Sendable {
-    /// The follower has this many bytes from the beginning.
+    /// The follower received the snapshot up to this byte offset.
     case holds(UInt64)
-    /// The snapshot is damaged or too large. The leader must begin again.
+    /// The snapshot is corrupt or too large. The leader must restart the transfer.
     case refused
-    /// The sender's term is out of date.
+    /// The request's term is out of date.
     case stale
   }
 
@@ -214,7 +214,7 @@ extension SnapshotReply {
   }
 }
 
-/// Asks the receiver to campaign at once, for a leadership transfer (dissertation, 3.10).
+/// Tells the receiver to start an election immediately, for a leadership transfer (dissertation, 3.10).
 public struct TimeoutNow: Hashable, Sendable {
   public var term: Term
 

@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 
-/// What the leader knows about one follower: `nextIndex` and `matchIndex` of the paper's figure 2, what is in flight to
-/// it, and when it last answered.
+/// The leader's replication state for one follower: `nextIndex` and `matchIndex` (Raft paper, figure 2), in-flight
+/// data, and the time of the last response.
 public struct Progress: Hashable, Sendable {
   public enum Mode: UInt8, Hashable, Sendable {
     /// The leader does not know where the logs differ, and sends one AppendEntries at a time.
@@ -19,25 +19,25 @@ public struct Progress: Hashable, Sendable {
   public private(set) var match: LogIndex
   /// Bytes of commands that were sent and not acknowledged.
   public private(set) var bytesInFlight = 0
-  /// The last entry of the unanswered probe, or of the snapshot; 0 if there is none.
+  /// The last index of the outstanding probe or snapshot, or 0 if there is none.
   private(set) var probed: LogIndex = 0
-  /// Complete rounds after which an unanswered probe counts as lost.
+  /// The number of full heartbeat rounds after which an outstanding probe is considered lost.
   private static let probeRoundLimit: UInt8 = 2
   /// Heartbeat rounds since the probe was sent.
   private(set) var probeRounds: UInt8 = 0
   /// The leader's round in which the probe was sent.
   private(set) var probedInRound: UInt64 = 0
-  /// The latest of the leader's rounds that the follower has answered.
+  /// The latest heartbeat round that the follower responded to.
   public internal(set) var round: UInt64 = 0
-  /// When the follower last answered; before that, when the leader was elected. Of the leader itself: when its disk last had
-  /// nothing to write or completed a write.
+  /// The time of the follower's last response, initially the time of the election. For the leader's own progress,
+  /// the last time its disk was idle or completed a write.
   public internal(set) var heardAt: Instant
-  /// The latest incarnation of the follower that has answered; 0 if none has.
+  /// The latest follower incarnation that responded, or 0 before the first response.
   public private(set) var incarnation: UInt64 = 0
-  /// The leader's round when `match` or `incarnation` last changed. An answer to a later round was sent after the answers
-  /// that they come from, so it is right if it contradicts them.
+  /// The leader's round when `match` or `incarnation` last changed. A response to a later round is newer than those
+  /// values, so it overrides them if they conflict.
   var learnedInRound: UInt64 = 0
-  /// What the follower has lost, as of its last answer.
+  /// The data loss that the follower reported in its last response.
   public private(set) var lost = DataLoss.nothing
 
   public init(next: LogIndex, match: LogIndex = 0, heardAt: Instant = .zero) {
@@ -46,7 +46,7 @@ public struct Progress: Hashable, Sendable {
     self.heardAt = heardAt
   }
 
-  /// Entries that were sent and not acknowledged.
+  /// The number of entries that were sent but not yet acknowledged.
   public var entriesInFlight: LogIndex { next - 1 - match }
 
   public func maySend(_ limits: Limits) -> Bool {
@@ -59,7 +59,7 @@ public struct Progress: Hashable, Sendable {
   }
 
   /// How many entries may be sent in the next message.
-  public func room(_ limits: Limits) -> Int {
+  public func maxBatchSize(_ limits: Limits) -> Int {
     guard mode == .replicate else { return limits.entriesPerMessage }
     return min(limits.entriesPerMessage, limits.entriesInFlight - Int(entriesInFlight))
   }
@@ -77,24 +77,24 @@ public struct Progress: Hashable, Sendable {
     }
   }
 
-  /// The follower has answered a message of `round`. If that message was sent after the probe and the probe is still
-  /// unanswered, the probe or its answer was lost, because connections keep the order of messages. With datagrams it
-  /// may only be late; a follower ignores a probe that it receives twice.
+  /// Records a response to a message of `round`. If that message was sent after a probe that is still outstanding,
+  /// the probe or its response was lost, because connections preserve message order. With datagrams the probe may
+  /// only be delayed, but followers ignore duplicate probes.
   public mutating func answered(round: UInt64) {
     if mode == .probe, round > probedInRound { probed = 0 }
   }
 
-  /// A heartbeat round begins. A probe that was not answered for two complete rounds counts as lost.
+  /// Starts a heartbeat round. A probe without a response for two full rounds is considered lost.
   public mutating func beginRound() {
     guard mode != .snapshot, probed > 0 else { return }
     probeRounds += 1
     if probeRounds > Self.probeRoundLimit { probed = 0 }
   }
 
-  /// The follower has stored everything up to `index`. Returns whether the leader did not know this yet.
+  /// Records that the follower stored the log up to `index`. Returns true if `match` advanced.
   ///
   /// - Parameters:
-  ///   - bytes: of the commands after the former match, up to `index`.
+  ///   - bytes: the size of the commands after the previous `match`, up to `index`.
   ///   - base: the last compacted entry. A follower that has it can continue with entries.
   public mutating func acknowledge(upTo index: LogIndex, bytes: Int = 0, base: LogIndex = .max) -> Bool {
     let isNew = index > match
@@ -120,13 +120,13 @@ public struct Progress: Hashable, Sendable {
     return isNew
   }
 
-  /// The follower does not have the entry `previous`; `retry` is the leader's next guess for `next`. A stale rejection,
-  /// of another probe or of an entry that is known to match, changes nothing.
+  /// Handles a rejection because the follower lacks entry `previous`. `retry` is the leader's new guess for `next`.
+  /// A stale rejection (for another probe, or for an entry that is known to match) is ignored.
   ///
-  /// If the follower lacks an entry in a later `round` than the one in which it had acknowledged it, its disk has lost the
-  /// entry. None of its acknowledgments counts any more, and it is sent the entries again.
+  /// If the follower lacks an entry that it acknowledged in an earlier `round`, its disk lost the entry. All of its
+  /// acknowledgments are then discarded, and the entries are resent.
   ///
-  /// Returns whether `next` has changed.
+  /// Returns true if `next` changed.
   public mutating func reject(previous: LogIndex, retry: LogIndex, round: UInt64 = 0) -> Bool {
     if mode == .snapshot { return false }
     if round > learnedInRound, previous > 0, previous <= match {
@@ -139,14 +139,14 @@ public struct Progress: Hashable, Sendable {
     return true
   }
 
-  /// The index that counts towards a majority. It is 0 for a server that has lost its vote, because it may have
-  /// acknowledged something else before.
+  /// The match index that counts toward a quorum. Always 0 for a server that lost its vote, because it may have
+  /// acknowledged conflicting entries before.
   var quorumMatch: LogIndex { lost == .vote ? 0 : match }
 
-  /// Records the incarnation that answers. Returns false if the answer comes from an earlier incarnation. If the
-  /// follower has restarted and lost entries, earlier acknowledgements no longer hold.
+  /// Records the incarnation of a response. Returns false if the response comes from an earlier incarnation. If the
+  /// follower restarted and lost entries, its earlier acknowledgments are discarded.
   ///
-  /// A follower that was restored from a backup counts its incarnations from a lower number again.
+  /// The incarnation number decreases when a follower is restored from a backup.
   mutating func accepts(_ stamp: Stamp, in round: UInt64) -> Bool {
     guard stamp.incarnation >= incarnation || stamp.round > learnedInRound else { return false }
     if stamp.incarnation != incarnation, stamp.lost != .nothing {
@@ -160,13 +160,13 @@ public struct Progress: Hashable, Sendable {
     return true
   }
 
-  /// The connection was lost, and every message in flight with it. An unreachable follower is probed again with the
-  /// next round and not with every proposal.
+  /// Handles a lost connection, which drops all in-flight messages. An unreachable follower is probed again in the
+  /// next round, not on every proposal.
   public mutating func connectionLost() {
     if mode == .probe, probed > 0 { probeRounds = Self.probeRoundLimit } else { forgetInFlight() }
   }
 
-  /// Everything in flight was lost, and may be sent again at once.
+  /// Treats all in-flight entries as lost, so that they can be resent immediately.
   mutating func forgetInFlight() {
     switch mode {
     case .replicate: probe(from: match + 1)
@@ -175,7 +175,7 @@ public struct Progress: Hashable, Sendable {
     }
   }
 
-  /// The follower needs the snapshot up to `index`, and the log after it.
+  /// Switches to snapshot mode: the follower needs the snapshot up to `index`, then the log after it.
   mutating func awaitSnapshot(upTo index: LogIndex) {
     mode = .snapshot
     next = index + 1

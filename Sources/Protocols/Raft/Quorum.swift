@@ -1,28 +1,28 @@
 import FaultlinePrimitives
 
-/// Majorities among the members of a group, which are identified by their indices.
+/// Computes majorities among the members of a group, which are identified by their indices.
 public struct Quorum: Hashable, Sendable {
-  /// One set of voters, of which a majority decides.
-  private struct Half: Hashable, Sendable {
+  /// A set of voters that decides by majority. A joint configuration has two.
+  private struct VoterSet: Hashable, Sendable {
     let count: Int
-    /// Their indices; nil for 0..<count, as in nearly every group.
-    let places: [Int]?
+    /// The voters' member indices, or nil for the common case of `0..<count`.
+    let memberIndices: [Int]?
 
     var majority: Int { Quorum.majority(of: count) }
 
-    func place(_ number: Int) -> Int { places.map { $0[number] } ?? number }
+    func memberIndex(_ number: Int) -> Int { memberIndices.map { $0[number] } ?? number }
 
     func reached(_ reached: (Int) -> UInt64) -> UInt64 {
-      // Without an allocation for small groups, because this is called for every acknowledgement.
+      // Avoid allocating for small groups, because this runs for every acknowledgment.
       guard count <= 16 else {
-        return (0..<count).map { reached(place($0)) }.sorted(by: >)[majority - 1]
+        return (0..<count).map { reached(memberIndex($0)) }.sorted(by: >)[majority - 1]
       }
       var best: UInt64 = 0
       for voter in 0..<count {
-        let value = reached(place(voter))
+        let value = reached(memberIndex(voter))
         guard value > best else { continue }
         var reaching = 0
-        for other in 0..<count where reached(place(other)) >= value { reaching += 1 }
+        for other in 0..<count where reached(memberIndex(other)) >= value { reaching += 1 }
         if reaching >= majority { best = value }
       }
       return best
@@ -30,22 +30,22 @@ public struct Quorum: Hashable, Sendable {
 
     func isMet(_ agrees: (Int) -> Bool) -> Bool {
       var agreeing = 0
-      for voter in 0..<count where agrees(place(voter)) { agreeing += 1 }
+      for voter in 0..<count where agrees(memberIndex(voter)) { agreeing += 1 }
       return agreeing >= majority
     }
   }
 
-  private let incoming: Half
+  private let incoming: VoterSet
   /// The old voters while the configuration is joint.
-  private let outgoing: Half?
+  private let outgoing: VoterSet?
 
-  /// - Parameter members: of the configuration, in ascending order.
+  /// - Parameter members: the members of the configuration, in ascending order.
   public init(_ configuration: Configuration, among members: [NodeID]) {
-    func half(_ voters: [NodeID]) -> Half {
-      Half(count: voters.count, places: voters == members ? nil : voters.map { members.firstIndex(of: $0)! })
+    func voterSet(_ voters: [NodeID]) -> VoterSet {
+      VoterSet(count: voters.count, memberIndices: voters == members ? nil : voters.map { members.firstIndex(of: $0)! })
     }
-    incoming = half(configuration.voters)
-    outgoing = configuration.isJoint ? half(configuration.outgoing) : nil
+    incoming = voterSet(configuration.voters)
+    outgoing = configuration.isJoint ? voterSet(configuration.outgoing) : nil
   }
 
   /// The smallest number of voters such that any two such sets overlap: ⌊n/2⌋ + 1.
@@ -69,25 +69,25 @@ public struct Quorum: Hashable, Sendable {
   }
 }
 
-/// The votes of an election. Each member counts once, even if the network duplicates its answer.
+/// The votes of an election. Each member counts once, even if the network duplicates its response.
 public struct VoteTally: Hashable, Sendable {
-  private(set) var answers: [Bool?]
+  private(set) var votes: [Bool?]
 
-  public init(members: Int) { answers = Array(repeating: nil, count: members) }
+  public init(members: Int) { votes = Array(repeating: nil, count: members) }
 
-  /// Only the first answer of a member counts.
+  /// Records a member's vote. Only its first response counts.
   public mutating func record(member: Int, granted: Bool) {
-    if answers[member] == nil { answers[member] = granted }
+    if votes[member] == nil { votes[member] = granted }
   }
 
-  public func isWon(_ quorum: Quorum) -> Bool { quorum.isMet { answers[$0] == true } }
+  public func isWon(_ quorum: Quorum) -> Bool { quorum.isMet { votes[$0] == true } }
 
-  var refusing: Int { answers.count { $0 == false } }
+  var rejectionCount: Int { votes.count { $0 == false } }
 
   /// Moves the votes to the indices of a new list of members.
   mutating func move(from before: [NodeID], to after: [NodeID]) {
     // This is the usual case when a server starts, and the search below is slow in a large group.
     guard before != after else { return }
-    answers = after.map { node in before.firstIndex(of: node).flatMap { answers[$0] } }
+    votes = after.map { node in before.firstIndex(of: node).flatMap { votes[$0] } }
   }
 }

@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 
-/// Leader election (section 5.2) with the election restriction (section 5.4.1). Against unnecessary elections the
-/// dissertation adds pre-votes (9.6), and servers that ignore candidates while they hear from a leader (4.2.3).
+/// Leader election (section 5.2) with the election restriction (section 5.4.1). Two extensions from the
+/// dissertation prevent unnecessary elections: pre-vote (9.6) and leader stickiness (4.2.3).
 extension Raft {
   // MARK: Candidates
 
@@ -19,7 +19,7 @@ extension Raft {
     if let position { count(voteOf: position, granted: true, now, &actions) }
   }
 
-  /// - Parameter isLeadershipTransfer: whether the leader has asked for this election.
+  /// - Parameter isLeadershipTransfer: whether the leader requested this election.
   mutating func campaign(isLeadershipTransfer: Bool = false, _ now: Instant, _ actions: inout Outbox<Action>) {
     state = HardState(term: term + 1, vote: id, lost: state.lost)
     role = .candidate
@@ -31,12 +31,12 @@ extension Raft {
     actions.append(.becameCandidate)
     let request = RequestVote(
       term: term, lastIndex: log.lastIndex, lastTerm: log.lastTerm, isLeadershipTransfer: isLeadershipTransfer)
-    // The candidate votes for itself, and this vote must be durable before the request leaves.
+    // The candidate's vote for itself must be durable before the request is sent.
     for voter in otherVoters { actions.append(.send(.requestVote(request), to: voter, after: writes.latest)) }
   }
 
-  /// Repeats the request for a voter that could not decode it. The older version cannot say that the leader asked for
-  /// the election.
+  /// Resends the vote request to a voter that could not decode it. The older wire version has no leadership
+  /// transfer flag.
   mutating func repeatVoteRequest(to voter: NodeID, _ actions: inout Outbox<Action>) {
     guard configuration.isVoter(voter) else { return }
     let isPreVote = role == .preCandidate
@@ -48,19 +48,19 @@ extension Raft {
   /// The distribution of the next election timeout, which depends on whether this server is a candidate.
   public var electionTimeout: Distribution {
     guard role == .candidate || role == .preCandidate else { return rules.timing.electionTimeout }
-    guard refusals > 0, case .uniform(let low, let high) = rules.timing.candidateTimeout else {
+    guard rejections > 0, case .uniform(let low, let high) = rules.timing.candidateTimeout else {
       return rules.timing.candidateTimeout
     }
-    return .uniform(low * (1 << Int64(refusals)), high * (1 << Int64(refusals)))
+    return .uniform(low * (1 << Int64(rejections)), high * (1 << Int64(rejections)))
   }
 
   /// Counts elections in which at least half of the others rejected this server. Rejected pre-votes do not count.
-  mutating func countRefusals() {
+  mutating func countRejections() {
     switch role {
     // Ten doublings make the timeout a thousand times as long, which is enough.
-    case .candidate: if tally.refusing * 2 >= members.count - 1, refusals < 10 { refusals += 1 }
+    case .candidate: if tally.rejectionCount * 2 >= members.count - 1, rejections < 10 { rejections += 1 }
     case .preCandidate: break
-    case .follower, .leader: refusals = 0
+    case .follower, .leader: rejections = 0
     }
   }
 
@@ -87,7 +87,7 @@ extension Raft {
   }
 
   private mutating func becomeLeader(_ now: Instant, _ actions: inout Outbox<Action>) {
-    precondition(role == .candidate && state.vote == id, "a leader has voted for itself in this term")
+    precondition(role == .candidate && state.vote == id, "a new leader must have voted for itself")
     role = .leader
     leader = id
     progress = ContiguousArray(repeating: Progress(next: log.lastIndex + 1, heardAt: now), count: members.count)
@@ -111,16 +111,16 @@ extension Raft {
     _ request: RequestVote, from candidate: NodeID, _ now: Instant, _ actions: inout Outbox<Action>
   ) {
     precondition(
-      !request.isPreVote && request.term <= term, "a higher term is entered before its request is handled")
+      !request.isPreVote && request.term <= term, "must enter a higher term before handling its request")
     let isCurrent = request.term == term
     // A server has one vote in a term. It repeats that vote, because the first reply may be lost (section 5.2).
     let isRepetition = state.vote == candidate
     let hasVoteLeft = state.vote == nil || isRepetition
     // A server that has lost its vote or its log in a crash must not decide an election.
     let isEntitled = role != .leader && mayVote
-    // A server that hears from a leader keeps it, unless that leader has asked for the election (dissertation, 4.2.3).
+    // Leader stickiness applies unless the leader itself requested the election (dissertation, 4.2.3).
     let keepsLeader = ignoresCandidates(now) && !isRepetition && !request.isLeadershipTransfer
-    // The winner then has every committed entry (section 5.4.1).
+    // This guarantees that the winner has every committed entry (section 5.4.1).
     let hasCompleteLog = log.isUpToDate(lastIndex: request.lastIndex, term: request.lastTerm)
     let granted = isCurrent && hasVoteLeft && isEntitled && !keepsLeader && hasCompleteLog
     if granted {
@@ -134,8 +134,8 @@ extension Raft {
     actions.append(.send(.voteReply(reply), to: candidate, after: writes.latest))
   }
 
-  /// Tells the sender whether it would get this server's vote. Nothing changes here: neither the term, nor the vote,
-  /// nor the election timer. A rejection carries the current term, so that a server in an older term catches up.
+  /// Tells the sender whether it would get this server's vote, without changing the term, the vote or the election
+  /// timer. A rejection carries the current term, so that a server in an older term catches up.
   mutating func handlePreVote(
     _ request: RequestVote, candidate: NodeID, _ now: Instant, _ actions: inout Outbox<Action>
   ) {
@@ -152,19 +152,19 @@ extension Raft {
 
   // MARK: Recent contact
 
-  /// Whether this server ignores vote requests because it heard from a leader recently, except those of a leadership
-  /// transfer. Leases depend on this. It is also checked if the request has the server's own term, because another message may have moved the server to
-  /// that term.
+  /// Whether this server ignores vote requests (except for leadership transfers) because it recently heard from a
+  /// leader. Leases depend on this rule. It also applies to requests in the server's own term, because another
+  /// message may have moved the server to that term.
   func ignoresCandidates(_ now: Instant) -> Bool { rules.leaderStickiness && hasRecentLeader(now) }
 
   /// Whether this server is the leader, or heard from one within the minimum election timeout.
   func hasRecentLeader(_ now: Instant) -> Bool {
     if role == .leader { return true }
-    guard let leaderHeard else { return false }
-    return now - leaderHeard < rules.timing.minElectionTimeout
+    guard let lastLeaderContact else { return false }
+    return now - lastLeaderContact < rules.timing.minElectionTimeout
   }
 
-  /// The number of followers that answered the leader within the minimum election timeout; 0 on other servers.
+  /// The number of followers that responded within the minimum election timeout, or 0 if this is not the leader.
   public func followers(at now: Instant) -> Int {
     guard role == .leader else { return 0 }
     var heard = 0
@@ -172,8 +172,8 @@ extension Raft {
     return heard
   }
 
-  /// When a majority had last answered this leader, on its own clock; `Instant.never` for the only voter of a group,
-  /// and nil on other servers.
+  /// The last time this leader heard from a majority, on its own clock. `Instant.never` if it is the only voter,
+  /// and nil if this server is not the leader.
   public var majorityHeardAt: Instant? {
     guard role == .leader else { return nil }
     if quorum.isMet({ $0 == position }) { return .never }
@@ -186,7 +186,7 @@ extension Raft {
     return latest
   }
 
-  /// Whether the leader can still commit entries. Its own disk counts like a follower's answer: if the disk hangs, the
+  /// Whether the leader can still commit entries. Its own disk counts like a follower's reply: if the disk hangs, the
   /// leader needs a majority of the other voters. The only voter of a group never steps down, because no other server
   /// could take over.
   func hasActiveQuorum(_ now: Instant) -> Bool {

@@ -7,14 +7,16 @@ extension Raft {
   struct LeadershipTransfer: Hashable, Sendable {
     let to: NodeID
     let since: Instant
-    var isAsked = false
+    var sentTimeoutNow = false
   }
 
-  /// The server to which clients are referred: the successor during a transfer, and otherwise the leader.
+  /// The server to redirect clients to: the successor during a transfer, and otherwise the leader.
   public var referral: NodeID? { leadershipTransfer?.to ?? leader }
 
-  /// - Parameter successor: a voter; if it is nil, the voter with the longest log.
-  /// - Throws: the reason for which the transfer cannot begin. Nothing has changed then.
+  /// Starts a leadership transfer.
+  ///
+  /// - Parameter successor: a voter, or nil to choose the voter with the longest log.
+  /// - Throws: `LeadershipTransferRefusal` if the transfer cannot start. The state is unchanged in that case.
   public mutating func transferLeadership(
     to successor: NodeID? = nil, at now: Instant, _ actions: inout Outbox<Action>
   ) throws(LeadershipTransferRefusal) {
@@ -22,10 +24,10 @@ extension Raft {
     guard leadershipTransfer == nil else { throw .underWay }
     guard let successor = successor ?? bestSuccessor(now) else { throw .noOtherVoter }
     guard successor != id else { return }
-    guard configuration.voters.contains(successor), let place = position(of: successor) else {
+    guard configuration.voters.contains(successor), let memberIndex = position(of: successor) else {
       throw .notAVoter(successor)
     }
-    guard isResponsive(place, now) else { throw .unresponsive(successor) }
+    guard isResponsive(memberIndex, now) else { throw .unresponsive(successor) }
     leadershipTransfer = LeadershipTransfer(to: successor, since: now)
     continueLeadershipTransfer(&actions)
     flush(&actions)
@@ -41,27 +43,27 @@ extension Raft {
   }
 
   mutating func continueLeadershipTransfer(_ actions: inout Outbox<Action>) {
-    guard let open = leadershipTransfer, !open.isAsked, let place = position(of: open.to),
-      progress[place].match == log.lastIndex
+    guard let open = leadershipTransfer, !open.sentTimeoutNow, let memberIndex = position(of: open.to),
+      progress[memberIndex].match == log.lastIndex
     else { return }
-    leadershipTransfer!.isAsked = true
-    ask(open.to, &actions)
+    leadershipTransfer!.sentTimeoutNow = true
+    sendTimeoutNow(open.to, &actions)
   }
 
-  private mutating func ask(_ successor: NodeID, _ actions: inout Outbox<Action>) {
-    // Voters accept the successor although they hear from this leader, so the lease no longer holds, however late the
-    // message arrives.
+  private mutating func sendTimeoutNow(_ successor: NodeID, _ actions: inout Outbox<Action>) {
+    // Voters accept the successor even if they recently heard from this leader, so the lease is invalid from now
+    // on, no matter how late the message arrives.
     hasGivenUpLease = true
     actions.append(.send(.timeoutNow(TimeoutNow(term: term)), to: successor, after: nil))
   }
 
-  /// The leader steps down because the configuration that removes it is committed.
+  /// Steps down after the configuration that removes this leader is committed.
   mutating func stepDownAfterRemoval(_ now: Instant, _ actions: inout Outbox<Action>) {
-    if let successor = bestSuccessor(now) { ask(successor, &actions) }
+    if let successor = bestSuccessor(now) { sendTimeoutNow(successor, &actions) }
     becomeFollower(term: term, leader: nil, now, &actions)
   }
 
-  /// Campaigns at once, as a server that the leader has asked to take over.
+  /// Starts an election immediately, as the target of a leadership transfer.
   public mutating func campaignNow(at now: Instant, _ actions: inout Outbox<Action>) {
     guard role == .follower, mayVote, mayCampaign else { return }
     campaign(isLeadershipTransfer: true, now, &actions)

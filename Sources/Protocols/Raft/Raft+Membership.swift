@@ -10,7 +10,7 @@ extension Raft {
   /// group may need this server because its log may be the longest (dissertation, 4.2.2).
   var mayCampaign: Bool { configurations.isVoter(id, sinceCommit: commit) }
 
-  /// The configuration that a snapshot up to `index` must contain; nil for the first configuration of the group.
+  /// The configuration that a snapshot up to `index` must contain, or nil for the group's initial configuration.
   ///
   /// - Precondition: `index` is not before the last snapshot's.
   public func configuration(at index: LogIndex) -> Configuration? { configurations.configuration(at: index) }
@@ -18,18 +18,18 @@ extension Raft {
   /// Whether the active configuration is committed and no change is in progress.
   public var isMembershipSettled: Bool { configuration.isSettled && configurations.latestIndex <= commit }
 
-  /// The last index up to which the leader knows that the member's log equals its own; nil if `member` is none, and on
-  /// other servers.
+  /// The match index of `member`: the last index at which its log is known to equal the leader's. Returns nil if it
+  /// is not a member or this server is not the leader.
   public func match(of member: NodeID) -> LogIndex? {
     guard role == .leader else { return nil }
     return position(of: member).map { progress[$0].match }
   }
 
-  /// Begins a membership change, which this leader and later ones complete by themselves. The caller must call
-  /// `replicate` afterwards.
+  /// Starts a membership change, which this leader or a later one completes automatically. The caller must then
+  /// call `replicate`.
   ///
   /// - Returns: the index of the change's first entry; nil if the membership is already as requested.
-  /// - Throws: the reason for which the change cannot begin. Nothing has changed then.
+  /// - Throws: `MembershipRefusal` if the change cannot start. The state is unchanged in that case.
   @discardableResult
   public mutating func change(
     _ change: MembershipChange, _ actions: inout Outbox<Action>
@@ -45,8 +45,8 @@ extension Raft {
     return log.lastIndex
   }
 
-  /// Takes the next step of a membership change: to the joint configuration once the learners have caught up, and to
-  /// the new one once the joint one is committed. A leader that is no member of the new one steps down (dissertation,
+  /// Advances a membership change: to the joint configuration once the learners have caught up, and to the final
+  /// configuration once the joint one is committed. A leader that was removed then steps down (dissertation,
   /// 4.2.2).
   mutating func continueMembershipChange(_ now: Instant, _ actions: inout Outbox<Action>) {
     guard isChanging, role == .leader, configurations.latestIndex <= commit, hasCommittedInTerm else { return }
@@ -62,14 +62,14 @@ extension Raft {
   private func hasCaughtUp(_ learner: NodeID, _ now: Instant) -> Bool {
     // The leader may be one of the joining servers. It has the whole log, and sends itself no messages.
     if learner == id { return true }
-    guard let place = position(of: learner) else { return false }
-    return progress[place].mode == .replicate && progress[place].quorumMatch >= lastRoundEnd
-      && isResponsive(place, now)
+    guard let memberIndex = position(of: learner) else { return false }
+    return progress[memberIndex].mode == .replicate && progress[memberIndex].quorumMatch >= lastRoundEnd
+      && isResponsive(memberIndex, now)
   }
 
-  /// Whether a member responds and has everything that it acknowledged.
-  func isResponsive(_ place: Int, _ now: Instant) -> Bool {
-    progress[place].lost == .nothing && now - progress[place].heardAt < rules.timing.minElectionTimeout
+  /// Whether a member responded recently and has not lost acknowledged data.
+  func isResponsive(_ memberIndex: Int, _ now: Instant) -> Bool {
+    progress[memberIndex].lost == .nothing && now - progress[memberIndex].heardAt < rules.timing.minElectionTimeout
   }
 
   private mutating func append(_ configuration: Configuration, _ actions: inout Outbox<Action>) {

@@ -1,11 +1,11 @@
 import FaultlinePrimitives
 
-/// Reads without a log entry (dissertation, 6.4): the state that a server has applied is current as of a moment at
-/// which no other server can have been the leader.
+/// Linearizable reads that bypass the log (dissertation, 6.4). A read reflects the state that was committed at a
+/// time when no other server could have been the leader.
 extension Raft {
   /// Requests a read of everything that is committed now. The leader confirms it itself; a follower asks its leader.
   /// The caller must call `replicate` afterwards.
-  public mutating func read() -> ReadAnswer {
+  public mutating func read() -> ReadRequestResult {
     guard role == .leader || (role == .follower && leader != nil) else { return .notLeader }
     guard reads.open < rules.limits.reads else { return .overloaded }
     let ticket = reads.issue()
@@ -14,9 +14,9 @@ extension Raft {
     return .waiting(ticket)
   }
 
-  /// Whether the leader holds a lease and may answer reads at once: a majority answered a round that began less than
-  /// `Rules.lease` ago, and elects no other server before the lease has expired. This needs `grantsLeases`, and a
-  /// committed entry of the leader's own term.
+  /// Whether the leader holds a lease and may serve reads immediately. A majority must have responded to a round
+  /// that began less than `Rules.lease` ago; it elects no other server until the lease expires. Requires
+  /// `grantsLeases` and a committed entry from the leader's own term.
   public func holdsLease(at now: Instant) -> Bool { leaseEnd.map { now < $0 } ?? false }
 
   /// When the lease expires, on the server's monotonic clock; nil if there is none.
@@ -25,10 +25,11 @@ extension Raft {
     return reads.beginning(of: confirmedRound).map { $0 + rules.lease }
   }
 
-  /// Before that, a leader does not know which entries earlier leaders have committed.
+  /// Whether an entry of the current term is committed. Until then, a leader does not know which entries earlier
+  /// leaders committed.
   var hasCommittedInTerm: Bool { log.contains(index: commit, term: term) }
 
-  /// The latest round that a majority has answered, counting the leader.
+  /// The latest round that a majority responded to, including the leader.
   private var confirmedRound: UInt64 { quorum.reached { $0 == position ? reads.round : progress[$0].round } }
 
   mutating func confirmReads(_ actions: inout Outbox<Action>) {
@@ -59,7 +60,7 @@ extension Raft {
 
   // MARK: Followers
 
-  /// Sends one request for all reads since the last one.
+  /// Forwards all new reads to the leader in a single ReadIndex request.
   mutating func forwardReads(_ actions: inout Outbox<Action>) {
     guard let leader, reads.forwarded < reads.issued, reads.finished < reads.issued else { return }
     reads.forwarded = reads.issued
@@ -67,7 +68,7 @@ extension Raft {
   }
 
   mutating func handleReadIndex(_ ticket: ReadTicket, from follower: NodeID, _ actions: inout Outbox<Action>) {
-    // A server that is no member might never be told of the index that it would wait for.
+    // A non-member might never receive the entry that it would have to wait for.
     guard role == .leader, position(of: follower) != nil, reads.waiting.count < rules.limits.reads else {
       reply(to: follower, ticket, index: nil, &actions)
       return

@@ -1,17 +1,17 @@
 import FaultlinePrimitives
 
-/// Recovery of a server whose disk has lost data that the server had acknowledged. After "Protocol-Aware Recovery for
-/// Consensus-Based Storage", Alagappan and others, 2018: a record that was torn while it was written is removed, but a
-/// record that was damaged after it was durable is never mistaken for a torn one. The server keeps its log up to the
-/// damage, follows its leader, and grants no vote until it has recovered.
+/// Recovery of a server whose disk lost acknowledged data. Based on "Protocol-Aware Recovery for Consensus-Based
+/// Storage" (Alagappan et al., 2018): a torn write is removed, but a record that was corrupted after it became
+/// durable is never mistaken for a torn write. The server keeps its log up to the corruption, follows its leader,
+/// and grants no votes until it has recovered.
 ///
-/// A voter must have every committed entry that it acknowledged. The leader may count acknowledgements from before the
+/// A voter must have every committed entry that it acknowledged. The leader may count acknowledgments from before the
 /// restart until it hears from the restarted server. Once it has, and has committed an entry of its own term, its
-/// commit index covers every entry that was committed with the help of those acknowledgements.
+/// commit index covers every entry that was committed with the help of those acknowledgments.
 extension Raft {
   var mayVote: Bool { state.lost == .nothing }
 
-  /// Called after a message of the leader was stored, with the answer that it gets.
+  /// Advances the repair of lost entries after an AppendEntries request was processed with `result`.
   mutating func recordRepair(
     _ request: AppendEntries, _ result: AppendReply.Result, _ actions: inout Outbox<Action>
   ) {
@@ -22,14 +22,14 @@ extension Raft {
     continueRepair(&actions)
   }
 
-  /// Called after a write. If the loss is recorded on disk, the damaged records can be removed; if all lost entries are
-  /// durable again, the server has recovered.
+  /// Continues the repair after a write. Removes the damaged records once the loss is persisted, and clears the
+  /// loss once all lost entries are durable again.
   mutating func continueRepair(_ actions: inout Outbox<Action>) {
     if isStoringLoss, writes.isIdle {
       isStoringLoss = false
       removeLeftoverRecords(&actions)
     }
-    // This must not share a write with the last of the entries: a crash could keep the one and lose the other.
+    // Clearing the loss must not share a write with the last entries: a crash could persist only the former.
     if let repairGoal, writes.durable >= repairGoal, state.lost == .entries {
       state.lost = .nothing
       self.repairGoal = nil
@@ -40,7 +40,7 @@ extension Raft {
   /// Records on disk that are not part of the log.
   enum LeftoverRecords: Hashable, Sendable {
     case none
-    /// Records after its end, which were torn or follow a lost one.
+    /// Records after the end of the log, which were torn or follow a lost record.
     case afterLog
     /// All records, because they do not continue from the snapshot.
     case all

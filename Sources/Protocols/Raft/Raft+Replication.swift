@@ -1,13 +1,13 @@
 import FaultlinePrimitives
 
-/// Log replication (section 5.3) and the commit rule of section 5.4.2. Entries are pipelined: the leader sends more of
-/// them before the follower has answered, up to the limits (dissertation, 10.2).
+/// Log replication (section 5.3) and the commit rule of section 5.4.2. Entries are pipelined: the leader keeps
+/// sending without waiting for responses, up to the in-flight limits (dissertation, 10.2).
 extension Raft {
   /// Entries that were copied from the log, cached for the next follower that needs the same ones.
   struct Slice: Hashable, Sendable {
     var first: LogIndex = 0
     var limit = 0
-    /// The last index of the log at that time.
+    /// The last index of the log when the entries were copied.
     var end: LogIndex = 0
     var entries: ContiguousArray<Entry> = []
     var bytes = 0
@@ -23,18 +23,18 @@ extension Raft {
     writes.isDirty = true
   }
 
-  /// Begins a round: every member is sent a message, and each answer confirms that this server was still the leader
-  /// when the round began.
+  /// Starts a heartbeat round by sending a message to every member. Each response confirms that this server was
+  /// still the leader when the round began.
   mutating func beginRound(_ now: Instant, _ actions: inout Outbox<Action>) {
     reads.beginRound(at: now)
     for peer in peers { sendEntries(to: peer, evenIfEmpty: true, &actions) }
-    // The only voter confirms itself.
+    // A single voter needs no confirmation from others.
     if isOnlyVoter { confirmReads(&actions) }
   }
 
   /// Sends the entries that the peer needs, as far as the limits allow.
   ///
-  /// - Parameter evenIfEmpty: sends a heartbeat if there are none.
+  /// - Parameter evenIfEmpty: whether to send a heartbeat if there are no entries to send.
   mutating func sendEntries(to peer: Int, evenIfEmpty: Bool, _ actions: inout Outbox<Action>) {
     if progress[peer].next <= log.base || progress[peer].mode == .snapshot {
       return sendSnapshot(to: peer, evenIfEmpty: evenIfEmpty, &actions)
@@ -42,7 +42,7 @@ extension Raft {
     var needsHeartbeat = evenIfEmpty
     while rules.replicates, progress[peer].next <= log.lastIndex, progress[peer].maySend(rules.limits) {
       let previous = progress[peer].next - 1
-      let slice = slice(from: previous + 1, limit: progress[peer].room(rules.limits))
+      let slice = slice(from: previous + 1, limit: progress[peer].maxBatchSize(rules.limits))
       progress[peer].sent(upTo: previous + LogIndex(slice.entries.count), bytes: slice.bytes, in: reads.round)
       send(slice.entries, after: previous, to: peer, &actions)
       needsHeartbeat = false
@@ -50,7 +50,7 @@ extension Raft {
     if needsHeartbeat { send([], after: progress[peer].next - 1, to: peer, &actions) }
   }
 
-  // Mutating although nothing changes: the program lends the server for writing in place, but for reading as a copy.
+  // Marked mutating to avoid a copy: the program accesses the server in place for writes, but copies it for reads.
   private mutating func send(
     _ entries: ContiguousArray<Entry>, after previous: LogIndex, to peer: Int, _ actions: inout Outbox<Action>
   ) {
@@ -73,7 +73,7 @@ extension Raft {
   mutating func handleAppendReply(
     _ reply: AppendReply, from peer: Int, _ now: Instant, _ actions: inout Outbox<Action>
   ) {
-    precondition(role == .leader && reply.term == term, "replies of other terms are dropped before")
+    precondition(role == .leader && reply.term == term, "replies from other terms must be dropped first")
     guard recordReply(reply.stamp, from: peer, now, &actions) else { return }
     switch reply.result {
     case .matched(let index):
@@ -91,9 +91,9 @@ extension Raft {
         let member = members[peer]
         continueLeadershipTransfer(&actions)
         continueMembershipChange(now, &actions)
-        // Its place may be another one now.
-        if role == .leader, let place = position(of: member) {
-          sendEntries(to: place, evenIfEmpty: false, &actions)
+        // The member's index may have changed.
+        if role == .leader, let memberIndex = position(of: member) {
+          sendEntries(to: memberIndex, evenIfEmpty: false, &actions)
         }
         return
       }
@@ -110,15 +110,15 @@ extension Raft {
     sendEntries(to: peer, evenIfEmpty: false, &actions)
   }
 
-  /// Records an answer of a follower. Returns false if the answer must be ignored.
+  /// Records a follower's response. Returns false if the response must be ignored.
   mutating func recordReply(
     _ stamp: Stamp, from peer: Int, _ now: Instant, _ actions: inout Outbox<Action>
   ) -> Bool {
-    // No follower answers a round that has not begun. Such a message was corrupted in transit.
+    // A response to a round that has not started must have been corrupted in transit.
     let known = progress[peer].incarnation
     guard stamp.round <= reads.round, progress[peer].accepts(stamp, in: reads.round) else { return false }
-    if stamp.incarnation != known, stamp.lost != .nothing, let place = transfer(to: peer) {
-      transfers[place].restart()
+    if stamp.incarnation != known, stamp.lost != .nothing, let transferIndex = transfer(to: peer) {
+      transfers[transferIndex].restart()
     }
     guard stamp.lost != .vote else { return true }
     progress[peer].heardAt = now
@@ -131,7 +131,7 @@ extension Raft {
 
   /// Commits an entry of the leader's own term once a majority has stored it. Earlier entries are committed with it.
   ///
-  /// - Parameter index: the index that a member has newly stored. Nothing is counted if it is committed already.
+  /// - Parameter index: the index that a member just stored. The call does nothing if it is already committed.
   mutating func advanceCommit(to index: LogIndex, _ actions: inout Outbox<Action>) {
     guard index > commit else { return }
     let agreed = quorum.reached { progress[$0].quorumMatch }
@@ -147,7 +147,7 @@ extension Raft {
   mutating func handleAppendEntries(
     _ request: AppendEntries, from sender: NodeID, _ now: Instant, _ actions: inout Outbox<Action>
   ) {
-    precondition(request.term <= term, "a higher term is entered before its request is handled")
+    precondition(request.term <= term, "must enter a higher term before handling its request")
     guard request.term == term else {
       reply(.stale, to: request, from: sender, &actions)
       return
@@ -155,7 +155,7 @@ extension Raft {
     // There cannot be two leaders in one term. If there were, following the other one would hide the defect.
     guard role != .leader else { return }
     recordContact(withLeader: sender, now, &actions)
-    // Not in one expression: the write that the answer must wait for is known only after the entries were stored.
+    // Separate statements: the write that the response must wait for is known only after the entries are stored.
     let result = store(request, &actions)
     recordRepair(request, result, &actions)
     reply(result, to: request, from: sender, &actions)
@@ -164,8 +164,8 @@ extension Raft {
   mutating func recordContact(withLeader sender: NodeID, _ now: Instant, _ actions: inout Outbox<Action>) {
     let isNew = leader != sender || role != .follower
     becomeFollower(term: term, leader: sender, now, &actions)
-    leaderHeard = now
-    // The election timeout is drawn once for each leader. Later messages only move the moment from which it counts.
+    lastLeaderContact = now
+    // The election timeout is chosen once per leader. Later messages only reset its start time.
     if isNew { setElectionTimer(now, &actions) } else { electionTimerResetAt = now }
   }
 
@@ -207,21 +207,21 @@ extension Raft {
       known += 1
     }
     if known < request.entries.count {
-      var isOther = false
+      var configurationChanged = false
       if index < log.lastIndex {
         log.truncate(after: index)
         writes.durable = min(writes.durable, index)
         actions.append(.truncate(after: index))
-        isOther = configurations.truncate(after: index)
+        configurationChanged = configurations.truncate(after: index)
       }
       for position in known..<request.entries.count {
         log.append(request.entries[position])
         if let configuration = request.entries[position].configuration {
           configurations.append(configuration, at: log.lastIndex)
-          isOther = true
+          configurationChanged = true
         }
       }
-      if isOther { activate(configuration) }
+      if configurationChanged { activate(configuration) }
       actions.append(.append(first: index + 1, count: request.entries.count - known))
       writes.isDirty = true
     }

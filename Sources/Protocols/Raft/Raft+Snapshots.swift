@@ -35,7 +35,7 @@ extension Raft {
     guard snapshot.lastIndex > (self.snapshot?.lastIndex ?? 0) else { return }
     self.snapshot = snapshot
     if let incoming, incoming.value.name.lastIndex <= snapshot.lastIndex { self.incoming = nil }
-    // It replaces all entries up to its last one, whether or not their writes have completed.
+    // The snapshot replaces all entries up to its last index, whether or not their writes completed.
     if log.lastIndex >= snapshot.lastIndex { writes.durable = max(writes.durable, snapshot.lastIndex) }
     if snapshot.lastIndex > commit {
       install(snapshot, &actions)
@@ -62,23 +62,23 @@ extension Raft {
 
   // MARK: Leader
 
-  /// Sends the next pieces of the snapshot that the peer needs, as far as the limits allow.
+  /// Sends the peer the next snapshot chunks, as far as the limits allow.
   ///
-  /// - Parameter evenIfEmpty: sends a heartbeat if there are none.
+  /// - Parameter evenIfEmpty: whether to send a heartbeat if there are no chunks to send.
   mutating func sendSnapshot(to peer: Int, evenIfEmpty: Bool, _ actions: inout Outbox<Action>) {
-    // A transfer that makes no progress is replaced by one of a newer snapshot.
-    if let place = transfer(to: peer), !transfers[place].makesProgress,
-      transfers[place].snapshot.lastIndex < snapshot?.lastIndex ?? 0
+    // Restart a stalled transfer if a newer snapshot is available.
+    if let transferIndex = transfer(to: peer), !transfers[transferIndex].makesProgress,
+      transfers[transferIndex].snapshot.lastIndex < snapshot?.lastIndex ?? 0
     {
-      transfers.remove(at: place)
+      transfers.remove(at: transferIndex)
     }
-    guard let place = transfer(to: peer) ?? beginTransfer(to: peer) else { return }
+    guard let transferIndex = transfer(to: peer) ?? beginTransfer(to: peer) else { return }
     var needsHeartbeat = evenIfEmpty
-    while let piece = transfers[place].piece(rules.limits) {
-      send(transfers[place], piece, &actions)
+    while let chunk = transfers[transferIndex].nextChunk(rules.limits) {
+      send(transfers[transferIndex], chunk, &actions)
       needsHeartbeat = false
     }
-    if needsHeartbeat { send(transfers[place], nil, &actions) }
+    if needsHeartbeat { send(transfers[transferIndex], nil, &actions) }
   }
 
   func transfer(to peer: Int) -> Int? { transfers.firstIndex { $0.peer == peer } }
@@ -86,25 +86,25 @@ extension Raft {
   private mutating func beginTransfer(to peer: Int) -> Int? {
     guard let snapshot else { return nil }
     progress[peer].awaitSnapshot(upTo: snapshot.lastIndex)
-    transfers.append(Transfer(snapshot, to: peer))
+    transfers.append(SnapshotTransfer(snapshot, to: peer))
     return transfers.count - 1
   }
 
-  private func send(_ transfer: Transfer, _ piece: Range<Int>?, _ actions: inout Outbox<Action>) {
+  private func send(_ transfer: SnapshotTransfer, _ chunk: Range<Int>?, _ actions: inout Outbox<Action>) {
     let message = InstallSnapshot(
       term: term, round: reads.round, name: transfer.snapshot.name,
-      offset: piece.map { UInt64($0.lowerBound) } ?? transfer.acknowledged,
-      piece: piece.map { Array(transfer.snapshot.content[$0]) } ?? [])
+      offset: chunk.map { UInt64($0.lowerBound) } ?? transfer.acknowledged,
+      chunk: chunk.map { Array(transfer.snapshot.content[$0]) } ?? [])
     actions.append(.send(.installSnapshot(message), to: members[transfer.peer], after: nil))
   }
 
   mutating func handleSnapshotReply(
     _ reply: SnapshotReply, from peer: Int, _ now: Instant, _ actions: inout Outbox<Action>
   ) {
-    precondition(role == .leader && reply.term == term, "replies of other terms are dropped before")
+    precondition(role == .leader && reply.term == term, "replies from other terms must be dropped first")
     guard recordReply(reply.stamp, from: peer, now, &actions) else { return }
-    if let place = transfer(to: peer), transfers[place].snapshot.lastIndex == reply.lastIndex {
-      transfers[place].handle(reply.result)
+    if let transferIndex = transfer(to: peer), transfers[transferIndex].snapshot.lastIndex == reply.lastIndex {
+      transfers[transferIndex].handle(reply.result)
     }
     sendEntries(to: peer, evenIfEmpty: false, &actions)
   }
@@ -114,12 +114,12 @@ extension Raft {
   mutating func handleInstallSnapshot(
     _ request: InstallSnapshot, from sender: NodeID, _ now: Instant, _ actions: inout Outbox<Action>
   ) {
-    precondition(request.term <= term, "a higher term is entered before its request is handled")
+    precondition(request.term <= term, "must enter a higher term before handling its request")
     guard request.term == term else { return reply(.stale, to: request, from: sender, &actions) }
     guard role != .leader else { return }
     recordContact(withLeader: sender, now, &actions)
     let name = request.name
-    // The snapshot covers nothing that is not committed here already.
+    // Everything that the snapshot covers is already committed on this server.
     if name.lastIndex <= commit {
       incoming = nil
       return acknowledge(name.lastIndex, request.round, to: sender, after: writes.latest, &actions)
@@ -127,7 +127,7 @@ extension Raft {
     guard name.size <= UInt64(rules.limits.snapshotBytes) else {
       return reply(.refused, to: request, from: sender, &actions)
     }
-    // This snapshot is being stored. The follower answers once it is durable.
+    // This snapshot is being stored. The follower acknowledges it once it is durable.
     if writes.snapshot?.name == name || writes.underWay?.snapshot?.name == name {
       return reply(.holds(name.size), to: request, from: sender, &actions)
     }
@@ -136,7 +136,7 @@ extension Raft {
     guard incoming!.value.isComplete else {
       return reply(.holds(UInt64(incoming!.value.content.count)), to: request, from: sender, &actions)
     }
-    // Only one snapshot is stored at a time. The leader repeats the request.
+    // Only one snapshot is stored at a time. The leader will retry.
     guard maySaveSnapshot else { return reply(.holds(name.size), to: request, from: sender, &actions) }
     guard let snapshot = incoming!.value.snapshot() else {
       incoming = nil
@@ -146,7 +146,7 @@ extension Raft {
     actions.append(.examine(snapshot))
   }
 
-  /// The program accepts the snapshot of the last `examine` action.
+  /// Accepts and stores the snapshot from the last `examine` action.
   public mutating func accept(_ snapshot: Snapshot, _ actions: inout Outbox<Action>) {
     guard let request = incoming?.value.examined, request.name == snapshot.name else { return }
     incoming = nil
@@ -155,18 +155,18 @@ extension Raft {
     flush(&actions)
   }
 
-  /// The program cannot decode the snapshot of the last `examine` action.
-  public mutating func refuse(_ actions: inout Outbox<Action>) {
+  /// Rejects the snapshot from the last `examine` action, because the program cannot decode it.
+  public mutating func reject(_ actions: inout Outbox<Action>) {
     guard let request = incoming?.value.examined else { return }
     incoming = nil
     if let leader { reply(.refused, to: request, from: leader, &actions) }
     flush(&actions)
   }
 
-  /// Replaces the log by the snapshot, but keeps entries that continue from it.
+  /// Replaces the log with the snapshot, but keeps entries that continue from it.
   private mutating func install(_ snapshot: Snapshot, _ actions: inout Outbox<Action>) {
     let index = snapshot.lastIndex
-    // The answer waits only for the snapshot's own write, and not for writes that follow.
+    // The response waits only for the snapshot's own write, and not for writes that follow.
     let after = writes.latest
     if log.contains(index: index, term: snapshot.lastTerm) {
       log.compact(to: index)
@@ -206,7 +206,7 @@ extension Raft {
       term: term, round: request.round, incarnation: incarnation, lost: state.lost,
       lastIndex: request.name.lastIndex,
       result: result)
-    // The answer reveals the term, which must therefore be durable.
+    // The response reveals the term, which must therefore be durable.
     actions.append(.send(.snapshotReply(reply), to: sender, after: writes.latest))
   }
 }

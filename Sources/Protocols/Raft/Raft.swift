@@ -1,8 +1,8 @@
 import FaultlinePrimitives
 
-/// One server of a Raft group, after "In Search of an Understandable Consensus Algorithm (Extended Version)",
-/// Ongaro and Ousterhout, 2014; section numbers are that paper's. "Dissertation" is Ongaro's "Consensus: Bridging
-/// Theory and Practice", 2014.
+/// One server of a Raft group, based on "In Search of an Understandable Consensus Algorithm (Extended Version)"
+/// (Ongaro and Ousterhout, 2014). Section numbers refer to that paper. "Dissertation" refers to Ongaro's
+/// "Consensus: Bridging Theory and Practice" (2014).
 ///
 /// A pure state machine: each method handles one event and appends actions. Methods that depend on time are given the
 /// server's monotonic clock. The caller carries out the actions in order, reports completed writes, and fires the
@@ -14,14 +14,14 @@ public struct Raft: Hashable, Sendable {
   public private(set) var members: [NodeID]
   public let rules: Rules
   private(set) var quorum: Quorum
-  /// This server's index in `members`; nil if it is no member.
+  /// This server's index in `members`, or nil if it is not a member.
   private(set) var position: Int?
   private(set) var isOnlyVoter = false
-  /// Whether a membership change is in progress, or this server is no voter.
+  /// Whether a membership change is in progress or this server is not a voter.
   private(set) var isChanging = false
   var configurations: Configurations
 
-  /// This server's incarnation: how often it has started, this time included.
+  /// The number of times this server has started, including the current start.
   let incarnation: UInt64
   public internal(set) var state: HardState
   public internal(set) var log: Log
@@ -36,53 +36,53 @@ public struct Raft: Hashable, Sendable {
   public internal(set) var electionTimerResetAt = Instant.zero
   /// When this server last heard from a leader. With leader stickiness, every start but the first counts as contact
   /// with a leader, because the server may have acknowledged one before it restarted.
-  var leaderHeard: Instant?
+  var lastLeaderContact: Instant?
   var tally: VoteTally
   /// Consecutive elections in which at least half of the other members rejected this server.
-  var refusals: UInt8 = 0
+  var rejections: UInt8 = 0
   /// The leader's view of each member, in the order of `members`. Its own `match` is what is durable on its disk.
   public internal(set) var progress: ContiguousArray<Progress> = []
-  /// Snapshots that the leader is sending, one for each follower in snapshot mode. Kept apart because there is rarely
-  /// one.
-  var transfers: ContiguousArray<Transfer> = []
+  /// Outgoing snapshot transfers, one per follower in snapshot mode. Stored outside `progress` because they are
+  /// rare.
+  var transfers: ContiguousArray<SnapshotTransfer> = []
   /// Bytes of uncommitted commands in the leader's log.
   var bytesUncommitted = 0
   var writes = Writes()
   var leftoverRecords: LeftoverRecords
-  /// The state must be stored again when the server starts.
+  /// Whether the hard state must be rewritten when the server starts.
   private var mustSaveState: Bool
   var isStoringLoss = false
   /// A snapshot that is being received from the leader.
   var incoming: Boxed<IncomingSnapshot>?
-  /// Once entries up to this index are durable, the server has recovered what it lost.
+  /// The index up to which the log must be durable for the server to have recovered its lost entries.
   var repairGoal: LogIndex?
   var reads: Reads
   var leadershipTransfer: LeadershipTransfer?
-  /// The leader has asked another server to campaign. That server may be elected at any time, so the lease no longer
-  /// holds.
+  /// Whether the leader told another server to campaign. That server may be elected at any time, which invalidates
+  /// the lease.
   var hasGivenUpLease = false
-  /// Where the leader's log ended at most one minimum election timeout ago, and when. A learner that has this much of
-  /// the log has caught up (dissertation, 4.2.1).
+  /// The leader's last index at `lastRoundAt`, at most one minimum election timeout ago. A learner that reaches
+  /// this index has caught up (dissertation, 4.2.1).
   var lastRoundEnd: LogIndex = 0
   var lastRoundAt = Instant.zero
   /// Whether the caller must call `replicate`.
   public internal(set) var mustReplicate = false
-  /// The entries that were sent last. Most followers are sent the same ones.
+  /// A cache of the most recently sent entries, because most followers need the same ones.
   var lastSlice = Slice()
 
   public var term: Term { state.term }
 
   /// - Parameters:
-  ///   - members: the first voters of the group, in any order, without repeats; empty for a server that will be added
-  ///     to a group later.
+  ///   - members: the group's initial voters, in any order and without duplicates; empty for a server that will
+  ///     join a group later.
   ///   - state, snapshot, entries: what was recovered from disk. The entries follow the snapshot, or overlap with it
   ///     and agree with it.
   ///   - first: the index of the first entry, or of the next one if there are none.
   ///   - lacksCopy: whether only one of the two copies on the disk has `state`.
   ///   - hasLeftoverRecords: whether there are more records on disk after the entries.
-  ///   - lost: what recovery found missing that the server may have acknowledged; `state` may record a greater loss.
+  ///   - lost: the data loss that recovery detected; `state` may record a greater loss.
   ///   - incarnations: how often the server has started before, with this disk or another.
-  /// - Precondition: the above, and `incarnations` below 2²².
+  /// - Precondition: the parameters meet these requirements, and `incarnations` is below 2²².
   public init(
     id: NodeID, members: [NodeID], rules: Rules = .standard, state: HardState = HardState(),
     lacksCopy: Bool = false, snapshot: Snapshot? = nil, from first: LogIndex = 1,
@@ -90,7 +90,7 @@ public struct Raft: Hashable, Sendable {
     incarnations: UInt64 = 0
   ) {
     let initial = Configuration(voters: members)
-    precondition(zip(initial.voters, initial.voters.dropFirst()).allSatisfy { $0 < $1 }, "no member is named twice")
+    precondition(zip(initial.voters, initial.voters.dropFirst()).allSatisfy { $0 < $1 }, "duplicate member")
     self.id = id
     self.rules = rules
     configurations = Configurations(initial: initial)
@@ -103,7 +103,7 @@ public struct Raft: Hashable, Sendable {
     commit = snapshot?.lastIndex ?? 0
     reads = Reads(incarnations: incarnations)
     incarnation = incarnations + 1
-    leftoverRecords = found.isUnfit ? .all : hasLeftoverRecords ? .afterLog : .none
+    leftoverRecords = found.isUnusable ? .all : hasLeftoverRecords ? .afterLog : .none
     mustSaveState = lacksCopy
     let lost = found.hasHole && lost == .nothing ? .entries : lost
     self.state = state
@@ -121,9 +121,9 @@ public struct Raft: Hashable, Sendable {
 
   // MARK: Events
 
-  /// The server starts.
+  /// Starts the server: sets the election timer and issues the writes that recovery requires.
   public mutating func start(at now: Instant, _ actions: inout Outbox<Action>) {
-    leaderHeard = rules.leaderStickiness && incarnation > 1 ? now : nil
+    lastLeaderContact = rules.leaderStickiness && incarnation > 1 ? now : nil
     setElectionTimer(now, &actions)
     if mustSaveState { save(&actions) }
     mustSaveState = false
@@ -131,16 +131,17 @@ public struct Raft: Hashable, Sendable {
     flush(&actions)
   }
 
-  /// The election timer has expired: no message from a leader, no vote granted and no leader elected (section 5.2).
+  /// Handles an election timeout, which expires if the server neither heard from a leader, granted a vote nor won
+  /// an election (section 5.2).
   public mutating func electionTimerFired(at now: Instant, _ actions: inout Outbox<Action>) {
     guard role != .leader else { return }
     guard mayVote, mayCampaign else {
-      // It must not refer clients to a leader that it does not hear itself.
+      // Do not redirect clients to a leader that this server no longer hears from.
       becomeFollower(term: term, leader: nil, now, &actions)
       setElectionTimer(now, &actions)
       return
     }
-    if rules.backsOff { countRefusals() }
+    if rules.backsOff { countRejections() }
     if rules.preVote { startPreVote(now, &actions) } else { campaign(now, &actions) }
     flush(&actions)
   }
@@ -154,7 +155,7 @@ public struct Raft: Hashable, Sendable {
       return
     }
     for peer in peers { progress[peer].beginRound() }
-    for place in transfers.indices { transfers[place].beginRound() }
+    for index in transfers.indices { transfers[index].beginRound() }
     beginRound(now, &actions)
     actions.append(.setHeartbeatTimer)
     if let leadershipTransfer, now - leadershipTransfer.since >= rules.timing.minElectionTimeout {
@@ -169,7 +170,7 @@ public struct Raft: Hashable, Sendable {
   }
 
   /// Appends a command to the leader's log. The caller must call `replicate` afterwards, which stores and sends the
-  /// entry. Commands that are proposed before one call travel together.
+  /// entry. All commands proposed before that call are sent as one batch.
   public mutating func propose(_ command: [UInt8], _ actions: inout Outbox<Action>) -> Proposal {
     guard role == .leader, leadershipTransfer == nil else { return .notLeader }
     guard rules.replicates else { return .overloaded }
@@ -198,7 +199,7 @@ public struct Raft: Hashable, Sendable {
     flush(&actions)
   }
 
-  /// All writes up to this one are durable.
+  /// Notifies the server that all writes up to `number` are durable.
   public mutating func writeCompleted(_ number: WriteNumber, at now: Instant, _ actions: inout Outbox<Action>) {
     if let write = writes.complete(number) {
       if let snapshot = write.snapshot { snapshotStored(snapshot, now, &actions) }
@@ -222,24 +223,24 @@ public struct Raft: Hashable, Sendable {
     flush(&actions)
   }
 
-  /// The connection to `peer` was lost, and every message in flight with it. The leader probes the follower's log once
-  /// with the next proposal, and otherwise resends with the next heartbeat. Resending at once would repeat as fast as a
-  /// dead host refuses connections.
+  /// Handles a lost connection to `peer`, which drops all in-flight messages. The leader probes the follower once
+  /// on the next proposal, and otherwise resends on the next heartbeat. Resending immediately would spin as fast as
+  /// a dead host refuses connections.
   public mutating func connectionLost(to peer: NodeID) {
     guard role == .leader, let peer = position(of: peer) else { return }
     progress[peer].connectionLost()
-    if let place = transfer(to: peer) { transfers[place].connectionLost() }
+    if let index = transfer(to: peer) { transfers[index].connectionLost() }
   }
 
-  /// `peer` could not decode a message, and will be sent an older version from now on. Since it is reachable, the
-  /// request is repeated at once.
+  /// Handles a wire version rejection by `peer`, which is sent an older version from now on. The peer is reachable,
+  /// so the request is resent immediately.
   public mutating func versionRefused(by peer: NodeID, _ actions: inout Outbox<Action>) {
     switch role {
     case .leader:
-      guard let place = position(of: peer) else { return }
-      progress[place].forgetInFlight()
-      if let transfer = transfer(to: place) { transfers[transfer].forgetInFlight() }
-      sendEntries(to: place, evenIfEmpty: false, &actions)
+      guard let memberIndex = position(of: peer) else { return }
+      progress[memberIndex].forgetInFlight()
+      if let transfer = transfer(to: memberIndex) { transfers[transfer].forgetInFlight() }
+      sendEntries(to: memberIndex, evenIfEmpty: false, &actions)
     case .candidate, .preCandidate: repeatVoteRequest(to: peer, &actions)
     case .follower: break
     }
@@ -288,7 +289,7 @@ public struct Raft: Hashable, Sendable {
     return members.indices.lazy.filter { $0 != own }
   }
 
-  /// The active configuration has changed. State that is indexed by member moves to the new indices.
+  /// Makes `configuration` active, and moves per-member state to the new member indices.
   mutating func activate(_ configuration: Configuration) {
     let before = members
     members = configuration.members
@@ -306,9 +307,9 @@ public struct Raft: Hashable, Sendable {
       })
     transfers = ContiguousArray(
       transfers.compactMap { transfer in
-        guard let place = position(of: before[transfer.peer]) else { return nil }
+        guard let memberIndex = position(of: before[transfer.peer]) else { return nil }
         var moved = transfer
-        moved.peer = place
+        moved.peer = memberIndex
         return moved
       })
   }

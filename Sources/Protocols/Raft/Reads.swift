@@ -6,27 +6,28 @@ struct Reads: Hashable, Sendable {
   struct Waiting: Hashable, Sendable {
     var ticket: ReadTicket
     let round: UInt64
-    /// The follower that requested them; nil for this server's own reads.
+    /// The follower that requested the reads, or nil for this server's own reads.
     let origin: NodeID?
   }
 
-  /// Ascending across restarts, so that an answer to a read from before a restart cannot confirm a later one.
+  /// The last issued ticket. Tickets increase across restarts, so a response from before a restart cannot confirm a
+  /// later read.
   private(set) var issued: ReadTicket
-  /// This server's reads up to this one are finished: confirmed or failed.
+  /// The last ticket of this server's reads that was confirmed or failed.
   var finished: ReadTicket
-  /// This server's reads up to this one were forwarded to the leader.
+  /// The last ticket of this server's reads that was forwarded to the leader.
   var forwarded: ReadTicket
   /// The latest round. Numbers are never reused, not even in another term.
   private(set) var round: UInt64 = 0
   /// Whether a read waits for a round that has not begun.
   private(set) var wantsRound = false
-  /// In order of rounds.
+  /// The unconfirmed reads, ordered by round.
   var waiting: ContiguousArray<Waiting> = []
-  /// When the latest rounds began. The last element belongs to `round`.
+  /// The start times of the most recent rounds. The last element belongs to `round`.
   private(set) var begun: ContiguousArray<Instant> = []
 
   init(incarnations: UInt64) {
-    precondition(incarnations < 1 << 32, "a server lives fewer than 2³² times")
+    precondition(incarnations < 1 << 32, "the incarnation count must be below 2³²")
     issued = incarnations << 32
     finished = issued
     forwarded = issued
@@ -50,10 +51,10 @@ struct Reads: Hashable, Sendable {
     begun.append(now)
   }
 
-  /// When a round began; nil for old rounds.
+  /// The start time of a round, or nil if the round is too old to be tracked.
   func beginning(of number: UInt64) -> Instant? {
-    let place = begun.count - 1 - Int(round - number)
-    return place >= 0 && place < begun.count ? begun[place] : nil
+    let offset = begun.count - 1 - Int(round - number)
+    return offset >= 0 && offset < begun.count ? begun[offset] : nil
   }
 
   mutating func issue() -> ReadTicket {

@@ -3,7 +3,7 @@
 struct RecoveredLog {
   private(set) var log: Log
   /// Whether the stored entries cannot be used.
-  private(set) var isUnfit = false
+  private(set) var isUnusable = false
   /// Whether entries are missing between the snapshot and the stored ones. This means that data was lost, because
   /// entries are only discarded after their snapshot is durable.
   private(set) var hasHole = false
@@ -19,7 +19,7 @@ struct RecoveredLog {
     let isSame = base < end && base + LogIndex(entries.count) >= end && entries[Int(end - base) - 1].term == term
     guard base == end || isSame else {
       hasHole = base > end
-      isUnfit = true
+      isUnusable = true
       log.reset(to: end, term: term)
       return
     }

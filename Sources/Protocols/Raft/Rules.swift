@@ -1,23 +1,23 @@
 import FaultlinePrimitives
 
-/// How the servers of a group behave: timeouts, limits, and extensions of the protocol in the paper. They are the same
-/// for all servers of a group.
+/// The timeouts, limits and protocol extensions of a Raft group. All servers in a group use the same rules.
 public struct Rules: Hashable, Sendable {
   public var timing: Timing
-  /// A server asks whether it could win an election before it enters a new term (dissertation, 9.6).
+  /// Whether a server checks that it could win an election before it enters a new term (dissertation, 9.6).
   public var preVote: Bool
-  /// A leader that has not heard from a majority for the minimum election timeout steps down (dissertation, 6.2). If
-  /// its own disk has been writing for as long, it needs a majority of the other voters.
+  /// Whether a leader steps down if it has not heard from a majority for the minimum election timeout
+  /// (dissertation, 6.2). If its own disk write has been pending for that long, it needs a majority without itself.
   public var checkQuorum: Bool
-  /// A server that heard from a leader within the minimum election timeout rejects vote requests (dissertation, 4.2.3).
+  /// Whether a server that heard from a leader within the minimum election timeout rejects vote requests
+  /// (dissertation, 4.2.3).
   public var leaderStickiness: Bool
-  /// A candidate that at least half of the others rejected waits twice as long before it campaigns again, and doubles
-  /// that time with each further rejection (Howard et al., "Raft Refloated", 2015).
+  /// Whether a candidate doubles its election timeout each time at least half of the other members reject it
+  /// (Howard et al., "Raft Refloated", 2015).
   public var backsOff: Bool
-  /// Leaders append and send entries. Without this they only send heartbeats and logs never change, as in models of
-  /// elections alone.
+  /// Whether leaders append and send entries. If false, they send only heartbeats and logs never change, as in
+  /// election-only models.
   public var replicates: Bool
-  /// How fast or slow any server's clock may run, in parts per million. Leases allow for it.
+  /// The maximum clock drift of any server, in parts per million. Leases are shortened to allow for it.
   public var clockError: Int64
   public var limits: Limits
 
@@ -26,7 +26,7 @@ public struct Rules: Hashable, Sendable {
     timing: Timing = .standard, preVote: Bool = true, checkQuorum: Bool = true, leaderStickiness: Bool = true,
     backsOff: Bool = false, replicates: Bool = true, clockError: Int64 = 1_000, limits: Limits = .standard
   ) {
-    precondition((0..<1_000_000).contains(clockError), "a clock error is from 0 to 999,999 parts per million")
+    precondition((0..<1_000_000).contains(clockError), "the clock error must be 0 to 999,999 parts per million")
     self.timing = timing
     self.preVote = preVote
     self.checkQuorum = checkQuorum
@@ -42,15 +42,15 @@ public struct Rules: Hashable, Sendable {
   /// The protocol of the paper without extensions.
   public static let paper = Rules(preVote: false, checkQuorum: false, leaderStickiness: false)
 
-  /// Whether leaders hold leases. This needs voters that elect no other server meanwhile, and leaders that notice when
-  /// they have lost their majority.
+  /// Whether leaders hold leases. Leases require leader stickiness, so that no other server is elected meanwhile,
+  /// and quorum checks, so that a leader notices when it loses its majority.
   public var grantsLeases: Bool { checkQuorum && leaderStickiness }
 
-  /// How long a leader may answer reads without asking the others, on its own clock, counted from the beginning of a
-  /// round that a majority has answered.
+  /// The lease duration: how long a leader may serve reads locally, measured on its own clock from the start of a
+  /// round that a majority responded to.
   ///
-  /// A follower that answered grants no vote for `timing.minElectionTimeout` on its own clock. If clocks err by up to ε, the
-  /// leader's may run slow and the follower's fast: t (1 − ε) / (1 + ε) on the first has passed before t on the second.
+  /// A follower that responded grants no vote for t = `timing.minElectionTimeout` on its own clock. With a drift of
+  /// up to ε, t (1 − ε) / (1 + ε) elapses on a slow leader clock before t elapses on a fast follower clock.
   public var lease: Nanoseconds {
     let million: Int64 = 1_000_000
     let (high, low) = timing.minElectionTimeout.count.multipliedFullWidth(by: million - clockError)
@@ -58,41 +58,41 @@ public struct Rules: Hashable, Sendable {
   }
 }
 
-/// Limits of messages, queues and logs.
+/// Size limits for messages, queues and logs.
 public struct Limits: Hashable, Sendable {
-  /// Entries in one AppendEntries.
+  /// The maximum number of entries in one AppendEntries.
   public var entriesPerMessage: Int
-  /// Bytes of commands in one AppendEntries. A single entry may be larger.
+  /// The maximum command bytes in one AppendEntries. A single entry may exceed this limit.
   public var bytesPerMessage: Int
-  /// Entries sent to one follower and not acknowledged.
+  /// The maximum number of unacknowledged entries per follower.
   public var entriesInFlight: Int
   public var bytesInFlight: Int
-  /// Uncommitted entries in the leader's log. Further proposals are rejected.
+  /// The maximum number of uncommitted entries in the leader's log. Further proposals are rejected.
   public var entriesUncommitted: Int
   public var bytesUncommitted: Int
-  /// Reads that wait for a confirmation. Further reads are rejected.
+  /// The maximum number of unconfirmed reads. Further reads are rejected.
   public var reads: Int
-  /// Entries in a segment of the log, 1 to 65,536.
+  /// The number of entries per log segment, 1 to 65,536.
   public var segment: Int
-  /// Bytes of a snapshot in one InstallSnapshot, and bytes sent to one follower and not acknowledged.
-  public var snapshotPiece: Int
+  /// The maximum size in bytes of the snapshot chunk in one InstallSnapshot.
+  public var snapshotChunkBytes: Int
   public var snapshotBytesInFlight: Int
-  /// Bytes of a snapshot. A follower rejects a larger one.
+  /// The maximum snapshot size in bytes. A follower rejects larger snapshots.
   public var snapshotBytes: Int
-  /// Entries that stay in the log although a snapshot covers them, for followers that are slightly behind.
+  /// The number of entries to keep although a snapshot covers them, for followers that are slightly behind.
   public var trailing: Int
 
-  /// - Precondition: every limit at least 1; `segment` at most 65,536.
+  /// - Precondition: every limit except `trailing` is at least 1, and `segment` is at most 65,536.
   public init(
     entriesPerMessage: Int = 100, bytesPerMessage: Int = 1 << 20, entriesInFlight: Int = 1_000,
     bytesInFlight: Int = 4 << 20, entriesUncommitted: Int = 10_000, bytesUncommitted: Int = 64 << 20,
-    reads: Int = 10_000, segment: Int = 1_024, snapshotPiece: Int = 256 << 10, snapshotBytesInFlight: Int = 1 << 20,
+    reads: Int = 10_000, segment: Int = 1_024, snapshotChunkBytes: Int = 256 << 10, snapshotBytesInFlight: Int = 1 << 20,
     snapshotBytes: Int = 4 << 30, trailing: Int = 5_000
   ) {
     let least = min(
       entriesPerMessage, bytesPerMessage, entriesInFlight, bytesInFlight, entriesUncommitted, bytesUncommitted,
-      reads, segment, snapshotPiece, snapshotBytesInFlight, snapshotBytes)
-    precondition(least >= 1 && segment <= 65_536 && trailing >= 0, "limits are at least 1")
+      reads, segment, snapshotChunkBytes, snapshotBytesInFlight, snapshotBytes)
+    precondition(least >= 1 && segment <= 65_536 && trailing >= 0, "limit out of range")
     self.entriesPerMessage = entriesPerMessage
     self.bytesPerMessage = bytesPerMessage
     self.entriesInFlight = entriesInFlight
@@ -101,7 +101,7 @@ public struct Limits: Hashable, Sendable {
     self.bytesUncommitted = bytesUncommitted
     self.reads = reads
     self.segment = segment
-    self.snapshotPiece = snapshotPiece
+    self.snapshotChunkBytes = snapshotChunkBytes
     self.snapshotBytesInFlight = snapshotBytesInFlight
     self.snapshotBytes = snapshotBytes
     self.trailing = trailing

@@ -15,7 +15,7 @@ public struct Snapshot: Hashable, Sendable {
     }
   }
 
-  /// - Parameter configuration: the active one at `lastIndex`; nil for the first configuration of the group.
+  /// - Parameter configuration: the configuration active at `lastIndex`, or nil for the group's initial one.
   public init(lastIndex: LogIndex, lastTerm: Term, configuration: Configuration? = nil, content: [UInt8]) {
     var digest = Digest()
     // The fingerprint covers the index and the term too, so that damage to them is detected.
@@ -42,7 +42,7 @@ public struct Snapshot: Hashable, Sendable {
   public struct Name: Hashable, Sendable {
     public let lastIndex: LogIndex
     public let lastTerm: Term
-    /// nil for the first configuration of the group.
+    /// The configuration active at `lastIndex`, or nil for the group's initial configuration.
     public let configuration: Configuration?
     /// The size of the content in bytes.
     public let size: UInt64
@@ -71,27 +71,27 @@ public struct Snapshot: Hashable, Sendable {
   public func hash(into hasher: inout Hasher) { hasher.combine(name) }
 }
 
-/// A snapshot that a follower receives in pieces.
+/// A snapshot that a follower is receiving in chunks.
 struct IncomingSnapshot: Hashable, Sendable {
   let name: Snapshot.Name
-  /// The message with the last piece, while the program examines the snapshot.
+  /// The request that carried the last chunk. Set while the program validates the snapshot.
   var examined: InstallSnapshot?
-  /// The content received so far, from its beginning.
+  /// The prefix of the content received so far.
   private(set) var content: [UInt8] = []
 
   init(_ name: Snapshot.Name) { self.name = name }
 
-  /// Appends the piece if it continues the content. Repeated pieces, and pieces after a gap, are ignored.
-  mutating func take(_ piece: InstallSnapshot) {
-    guard piece.offset == UInt64(content.count), UInt64(piece.piece.count) <= name.size - piece.offset else {
+  /// Appends the chunk if it continues the content. Duplicate chunks and chunks after a gap are ignored.
+  mutating func take(_ request: InstallSnapshot) {
+    guard request.offset == UInt64(content.count), UInt64(request.chunk.count) <= name.size - request.offset else {
       return
     }
-    content += piece.piece
+    content += request.chunk
   }
 
   var isComplete: Bool { UInt64(content.count) == name.size }
 
-  /// nil if the content does not match the name, because a piece was corrupted in transit.
+  /// Returns the assembled snapshot, or nil if it does not match `name` because a chunk was corrupted in transit.
   func snapshot() -> Snapshot? {
     let snapshot = Snapshot(
       lastIndex: name.lastIndex, lastTerm: name.lastTerm, configuration: name.configuration, content: content)
@@ -100,21 +100,22 @@ struct IncomingSnapshot: Hashable, Sendable {
 }
 
 /// A snapshot that the leader is sending to a follower.
-struct Transfer: Hashable, Sendable {
+struct SnapshotTransfer: Hashable, Sendable {
   /// The follower's index in `members`.
   var peer: Int
   let snapshot: Snapshot
   /// How many bytes were sent, and how many of them the follower has acknowledged.
   private(set) var sent: UInt64 = 0
   private(set) var acknowledged: UInt64 = 0
-  /// Complete rounds after which unanswered pieces count as lost.
+  /// The number of full heartbeat rounds after which unacknowledged chunks are considered lost.
   private static let silentRoundLimit: UInt8 = 2
-  /// Heartbeat rounds since the last loss or answer, and since the last progress.
+  /// Heartbeat rounds since the last retransmission or response. `idleRounds` counts rounds since the last
+  /// progress.
   private var silentRounds: UInt8 = 0
   private var idleRounds: UInt8 = 0
-  /// The follower has rejected the snapshot. Nothing is sent for some rounds.
+  /// Whether the follower rejected the snapshot, which pauses the transfer for a few rounds.
   private var isRefused = false
-  /// The connection was lost. Nothing is sent before the follower answers or the next round begins.
+  /// Whether the connection was lost, which pauses the transfer until the next response or round.
   private var isDisconnected = false
 
   init(_ snapshot: Snapshot, to peer: Int) {
@@ -124,21 +125,21 @@ struct Transfer: Hashable, Sendable {
 
   private var size: UInt64 { UInt64(snapshot.content.count) }
 
-  /// The next piece, if one may be sent.
-  mutating func piece(_ limits: Limits) -> Range<Int>? {
+  /// Returns the byte range of the next chunk and marks it as sent, or nil if no chunk may be sent.
+  mutating func nextChunk(_ limits: Limits) -> Range<Int>? {
     guard !isRefused, !isDisconnected, sent < size, sent - acknowledged < UInt64(limits.snapshotBytesInFlight)
     else { return nil }
     let start = Int(sent)
-    let end = min(start + limits.snapshotPiece, snapshot.content.count)
+    let end = min(start + limits.snapshotChunkBytes, snapshot.content.count)
     sent = UInt64(end)
     return start..<end
   }
 
-  /// Whether the transfer makes progress, or the follower is storing the snapshot. The log keeps the entries after it
-  /// meanwhile.
+  /// Whether the transfer is advancing or the follower is storing the snapshot. While true, the leader keeps the
+  /// log entries after the snapshot.
   var makesProgress: Bool { idleRounds < 10 || acknowledged == size }
 
-  /// Pieces that were not answered for some complete rounds count as lost.
+  /// Starts a heartbeat round. Chunks unacknowledged for `silentRoundLimit` full rounds are considered lost.
   mutating func beginRound() {
     idleRounds = min(idleRounds + 1, 10)
     isDisconnected = false
@@ -148,7 +149,7 @@ struct Transfer: Hashable, Sendable {
     forgetInFlight()
   }
 
-  /// The follower has lost the part that it had received.
+  /// Restarts the transfer from offset 0, because the follower lost the chunks it had received.
   mutating func restart() {
     acknowledged = 0
     forgetInFlight()
@@ -162,7 +163,7 @@ struct Transfer: Hashable, Sendable {
         silentRounds = 0
         idleRounds = 0
       }
-      // If it has less than before, it has restarted.
+      // A lower offset means that the follower restarted.
       sent = offset < acknowledged ? offset : max(sent, offset)
       acknowledged = offset
     case .refused:
@@ -174,7 +175,7 @@ struct Transfer: Hashable, Sendable {
     }
   }
 
-  /// The connection was lost, and the pieces in flight with it. They are sent again with the next round.
+  /// Handles a lost connection. In-flight chunks are resent in the next round.
   mutating func connectionLost() {
     forgetInFlight()
     isDisconnected = true

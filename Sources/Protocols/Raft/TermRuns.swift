@@ -1,4 +1,4 @@
-/// The terms of a log's entries as runs of equal terms. Even a log of millions of entries has few of them.
+/// The run-length encoded terms of a log's entries. Even a log with millions of entries has few runs.
 public struct TermRuns: Hashable, Sendable {
   public struct Run: Hashable, Sendable {
     public let term: Term
@@ -15,7 +15,7 @@ public struct TermRuns: Hashable, Sendable {
   /// The term of the last entry; 0 if there is none.
   public var lastTerm: Term { runs.last?.term ?? 0 }
 
-  /// - Precondition: `index` follows the last one.
+  /// - Precondition: `index` follows the last appended index.
   public mutating func append(_ term: Term, at index: LogIndex) {
     if runs.isEmpty || term != lastTerm { runs.append(Run(term: term, first: index)) }
   }
@@ -28,7 +28,7 @@ public struct TermRuns: Hashable, Sendable {
   /// Removes the entries before `index`. The term at `index` is still known.
   public mutating func forget(before index: LogIndex) {
     guard index > 0, !runs.isEmpty else { return }
-    let kept = place(of: index)
+    let kept = runIndex(of: index)
     if kept > 0 { runs.removeFirst(kept) }
   }
 
@@ -36,14 +36,14 @@ public struct TermRuns: Hashable, Sendable {
   /// most.
   ///
   /// - Precondition: there is an entry at `index`.
-  public func place(of index: LogIndex) -> Int {
-    var place = runs.count - 1
-    while runs[place].first > index { place -= 1 }
-    return place
+  public func runIndex(of index: LogIndex) -> Int {
+    var runIndex = runs.count - 1
+    while runs[runIndex].first > index { runIndex -= 1 }
+    return runIndex
   }
 
   /// The term at `index`; 0 at index 0.
   ///
-  /// - Precondition: as for `place`.
-  public func term(at index: LogIndex) -> Term { index == 0 ? 0 : runs[place(of: index)].term }
+  /// - Precondition: `index` is 0, or there is an entry at `index`.
+  public func term(at index: LogIndex) -> Term { index == 0 ? 0 : runs[runIndex(of: index)].term }
 }

@@ -4,38 +4,38 @@ import FaultlinePrimitives
 public struct Timing: Hashable, Sendable {
   /// The range from which a follower's election timeout is drawn.
   public package(set) var election: Range<Nanoseconds>
-  /// The same for candidates; nil if it is the same range.
+  /// The election timeout range for candidates, or nil to use `election`.
   public package(set) var candidate: Range<Nanoseconds>?
-  /// The time between two heartbeats of a leader.
+  /// The leader's heartbeat interval.
   public package(set) var heartbeat: Nanoseconds
 
   /// The distribution of a follower's election timeout.
   public var electionTimeout: Distribution { .uniform(election.lowerBound, election.upperBound) }
-  /// The same for candidates.
+  /// The distribution of a candidate's election timeout.
   public var candidateTimeout: Distribution {
     candidate.map { .uniform($0.lowerBound, $0.upperBound) } ?? electionTimeout
   }
   /// The minimum election timeout.
   public var minElectionTimeout: Nanoseconds { election.lowerBound }
-  /// The upper end of the range, which is never reached.
+  /// The exclusive upper bound of the election timeout.
   public var maxElectionTimeout: Nanoseconds { election.upperBound }
 
-  /// - Parameter candidate: the election timeout of candidates; as that of followers if it is nil.
+  /// - Parameter candidate: the election timeout range for candidates, or nil to use the followers' range.
   /// - Throws: if a range is empty, or the heartbeat is not above 0 and below `low`.
   public init(
     electionTimeout low: Nanoseconds = .milliseconds(150), _ high: Nanoseconds = .milliseconds(300),
     candidate: Range<Nanoseconds>? = nil, heartbeat: Nanoseconds = .milliseconds(50)
   ) throws(InvalidTiming) {
     guard low < high else {
-      throw InvalidTiming(detail: "the election time-out's range \(low.count)..\(high.count) ns is empty")
+      throw InvalidTiming(detail: "the election timeout range \(low.count)..\(high.count) ns is empty")
     }
     guard heartbeat > .zero, heartbeat < low else {
       throw InvalidTiming(
-        detail: "a heartbeat of \(heartbeat.count) ns is not between 0 and the election time-out, \(low.count) ns")
+        detail: "a heartbeat of \(heartbeat.count) ns is not between 0 and the election timeout, \(low.count) ns")
     }
     if let candidate, candidate.isEmpty || candidate.lowerBound <= .zero {
       throw InvalidTiming(
-        detail: "a candidate's time-out of \(candidate.lowerBound.count)..\(candidate.upperBound.count) ns is none")
+        detail: "the candidate timeout \(candidate.lowerBound.count)..\(candidate.upperBound.count) ns is invalid")
     }
     election = low..<high
     self.candidate = candidate == election ? nil : candidate

@@ -1,6 +1,6 @@
 import FaultlinePrimitives
 
-/// The server's write that is in flight, and what was stored since.
+/// Tracks a server's in-flight write and the changes made since it was issued.
 struct Writes: Hashable, Sendable {
   struct Pending: Hashable, Sendable {
     var number: WriteNumber
@@ -19,7 +19,7 @@ struct Writes: Hashable, Sendable {
   /// Whether anything was stored since the last sync was issued.
   var isDirty = false
   private var issued: WriteNumber = 0
-  /// Only one write is in flight at a time. What is stored meanwhile shares the next one.
+  /// The in-flight write. There is at most one; changes made meanwhile are batched into the next write.
   private(set) var underWay: Pending?
 
   /// The write that a message must wait for if it depends on the current state. It may not have been issued yet. nil if
@@ -41,7 +41,7 @@ struct Writes: Hashable, Sendable {
     return issued
   }
 
-  /// Returns what has become durable with write `number`; nil if it was known already.
+  /// Completes write `number` and returns the state that it made durable, or nil if it was already completed.
   mutating func complete(_ number: WriteNumber) -> Pending? {
     guard let write = underWay, write.number <= number else { return nil }
     underWay = nil

@@ -2,20 +2,20 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
 
-/// What a program keeps beside a Raft server: the actions that are still to be carried out, and the state of its timers
-/// and files. It turns the actions that concern those into effects, in the same way for all programs.
+/// Embeds a Raft server in a program. Holds the pending actions and the timer and file state, and converts timer
+/// and storage actions into effects in the same way for all programs.
 @usableFromInline package struct RaftHost: Sendable {
-  /// Passed to Raft in each step; empty between steps.
+  /// The buffer to which Raft appends actions during a step. Empty between steps.
   @usableFromInline package var actions = Outbox<Action>()
-  /// The server has this timer for elections, the next one for heartbeats, and the one after that for replication.
+  /// The first of three consecutive timer IDs: election, heartbeat and replication.
   @usableFromInline let firstTimer: UInt8
-  /// The slot of the random choices of election timeouts.
+  /// The random choice slot used for election timeouts.
   @usableFromInline let slot: Int
   /// The election timeout that was chosen last.
   @usableFromInline var electionTimeout = Nanoseconds.zero
   @usableFromInline var replicationIsDue = false
   /// Whether files may have been created or replaced since the last sync, so that their directory must be synced too.
-  @usableFromInline var namesFiles = false
+  @usableFromInline var needsDirectorySync = false
 
   package init(firstTimer: TimerID, slot: Int) {
     self.firstTimer = firstTimer.rawValue
@@ -41,13 +41,13 @@ import FaultlineRaft
     }
   }
 
-  /// Carries out Raft's actions up to the first one that is left to the program. Those are all that concern messages,
-  /// syncs, reads and the program's state, and the reports of elections.
+  /// Performs Raft's actions until it reaches one that the program must handle: a send, a sync, a read result, a
+  /// state machine update or a role change.
   ///
   /// - Parameters:
-  ///   - raft: is not changed. It is lent for writing, because lending it for reading would copy it.
-  ///   - record: the program's record for one of Raft's.
-  /// - Returns: the action for the program; nil if no action is left.
+  ///   - raft: the server. Not modified, but passed `inout` to avoid a copy.
+  ///   - record: wraps a Raft record in the program's record type.
+  /// - Returns: the action for the program, or nil if no actions remain.
   @inlinable @inline(__always)
   package mutating func next<P: Program>(
     _ raft: inout Raft, _ context: inout StepContext, _ effects: inout Effects<P>,
@@ -56,7 +56,7 @@ import FaultlineRaft
     while let action = actions.popFirst() {
       // Messages are the most frequent actions, and the switch would copy them.
       if case .send = action { return action }
-      guard carryOut(action, &raft, &context, &effects, record: record) else { return action }
+      guard perform(action, &raft, &context, &effects, record: record) else { return action }
     }
     if raft.mustReplicate, !replicationIsDue {
       replicationIsDue = true
@@ -66,10 +66,10 @@ import FaultlineRaft
     return nil
   }
 
-  /// - Returns: false if the action is left to the program.
+  /// Performs a timer or storage action. Returns false if the program must handle the action.
   // Not inlined: the compiler inlines `next`, which every step of a server calls, only while it is small.
   @inlinable @inline(never)
-  mutating func carryOut<P: Program>(
+  mutating func perform<P: Program>(
     _ action: Action, _ raft: inout Raft, _ context: inout StepContext, _ effects: inout Effects<P>,
     record: (RaftRecord) -> P.Record
   ) -> Bool {
@@ -77,10 +77,10 @@ import FaultlineRaft
     case .save(let state):
       effects.append(.replace(RaftRecord.hardStateFile, with: record(.hardState(state))))
       effects.append(.replace(RaftRecord.hardStateCopyFile, with: record(.hardState(state))))
-      namesFiles = true
+      needsDirectorySync = true
     case .append(let first, let count):
       // The file may be new.
-      if first == raft.log.base + 1 { namesFiles = true }
+      if first == raft.log.base + 1 { needsDirectorySync = true }
       for index in first..<(first + LogIndex(count)) {
         effects.append(.append(record(.entry(raft.log[index])), to: RaftRecord.logFile))
       }
@@ -88,7 +88,7 @@ import FaultlineRaft
     case .discard(let last): effects.append(.discard(RaftRecord.logFile, before: Int(last)))
     case .saveSnapshot(let snapshot):
       effects.append(.replace(RaftRecord.snapshotFile, with: record(.snapshot(snapshot))))
-      namesFiles = true
+      needsDirectorySync = true
     case .setElectionTimer:
       electionTimeout = context.choose(.electionTimeout, slot: slot, from: raft.electionTimeout)
       effects.append(.setTimer(timer(0), after: electionTimeout))
@@ -105,15 +105,15 @@ import FaultlineRaft
 
   @inlinable
   package mutating func sync<P: Program>(_ token: WriteToken, _ effects: inout Effects<P>) {
-    effects.append(.sync(token, directory: namesFiles))
-    namesFiles = false
+    effects.append(.sync(token, directory: needsDirectorySync))
+    needsDirectorySync = false
   }
 }
 
 extension Raft {
-  /// The same member of the group after a restart, which continues with what it finds on its disk.
+  /// Returns this server after a restart, initialized from the state recovered from its disk.
   ///
-  /// - Parameter restarts: how often it has started before.
+  /// - Parameter restarts: the number of times the server started before.
   package func restarted(with disk: RecoveredRaft, restarts: UInt64) -> Raft {
     Raft(
       id: id, members: configuration.voters, rules: rules, state: disk.state, lacksCopy: disk.lacksCopy,

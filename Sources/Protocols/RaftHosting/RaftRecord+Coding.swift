@@ -2,7 +2,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
 
-/// The bytes of a record on a real disk: its kind, followed by its fields.
+/// The on-disk encoding of a record: a kind byte followed by the fields.
 extension RaftRecord: EncodableRecord {
   package static let unreadable = RaftRecord.entry(.noop(term: 0))
 
@@ -46,7 +46,7 @@ extension RaftRecord: EncodableRecord {
     case 0:
       let term = try reader.word64()
       let vote = try reader.word32()
-      let lost: DataLoss = try reader.value(expected: "a kind of data loss")
+      let lost: DataLoss = try reader.value(expected: "a data loss kind")
       return .hardState(HardState(term: term, vote: vote == .max ? nil : NodeID(vote), lost: lost))
     case 1: return .entry(try Entry.decode(from: &reader))
     case 2:
@@ -55,7 +55,7 @@ extension RaftRecord: EncodableRecord {
       let configuration = try reader.flag() ? try Configuration.decode(from: &reader) : nil
       return .snapshot(
         Snapshot(lastIndex: index, lastTerm: term, configuration: configuration, content: try reader.string()))
-    default: throw WireError(position: reader.position - 1, expected: "a kind of record from 0 to 2")
+    default: throw WireError(position: reader.position - 1, expected: "a record kind from 0 to 2")
     }
   }
 }

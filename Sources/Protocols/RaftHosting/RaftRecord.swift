@@ -50,11 +50,12 @@ extension RaftRecord {
   }
 }
 
-/// The content of a server's disk, as far as it is readable.
+/// The Raft state recovered from the readable part of a server's disk.
 package struct RecoveredRaft: Sendable {
   package var state = HardState()
-  /// What remains of `state` if a readable copy is damaged. It is older if a crash came between the writes of the two.
-  package var certainState = HardState()
+  /// The hard state that is guaranteed to survive the corruption of one copy. Older than `state` if the server
+  /// crashed between writing the two copies.
+  package var guaranteedState = HardState()
   /// Whether only one copy has `state`, because the other one is older or cannot be read.
   package var lacksCopy: Bool
   package var snapshot: Snapshot?
@@ -90,12 +91,12 @@ package struct RecoveredRaft: Sendable {
       copies += 1
       // One copy may be older than the last write. In that case this write was not durable.
       if found.isNewer(than: state) { state = found }
-      if copies == 1 || certainState.isNewer(than: found) { certainState = found }
+      if copies == 1 || guaranteedState.isNewer(than: found) { guaranteedState = found }
     }
-    lacksCopy = copies == 1 || certainState != state
+    lacksCopy = copies == 1 || guaranteedState != state
     let forgotState =
       copies == 0 && disk[RaftRecord.hardStateFile].count + disk[RaftRecord.hardStateCopyFile].count > 0
-    lost = disk.isNewDisk || forgotState ? .vote : log.hasLost || forgotSnapshot ? .entries : .nothing
+    lost = disk.isNewDisk || forgotState ? .vote : log.hasDataLoss || forgotSnapshot ? .entries : .nothing
   }
 }
 

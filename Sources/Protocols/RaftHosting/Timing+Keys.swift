@@ -10,7 +10,7 @@ extension Timing {
     if candidate == election { candidate = nil }
     guard heartbeat >= minElectionTimeout else { return }
     throw ScenarioError(
-      at: (fields.optional("heartbeat") ?? fields.optional("election_timeout"))?.value.place ?? fields.place,
+      at: (fields.optional("heartbeat") ?? fields.optional("election_timeout"))?.value.location ?? fields.location,
       "\(fields.name): the heartbeat, \(Units.text(heartbeat)), is not shorter than the shortest election timeout, "
         + "\(Units.text(minElectionTimeout)); expected a heartbeat below it")
   }

@@ -1,46 +1,49 @@
 import FaultlineCRDT
 
-/// How replicas exchange their changes, and when they forget tombstones.
+/// Settings for synchronization between replicas and for tombstone garbage collection.
 public struct ReplicatorSettings: Hashable, Sendable {
   /// How a peer is brought up to date if it is new, has restarted, or lacks deltas that are no longer kept.
   public enum CatchUp: String, CaseIterable, Sendable {
-    /// It is asked for a digest of its state, and is sent the difference.
+    /// Requests a digest of the peer's state, then sends the difference.
     case digest
-    /// It is sent the whole state, which saves a round trip.
+    /// Sends the full state, which saves a round trip.
     case state
   }
 
-  /// The number of recent deltas that are kept; not negative.
+  /// The number of recent deltas to retain. Must not be negative.
   public var deltas = 64
   public var catchUp = CatchUp.digest
-  /// How long `collect` waits for the other members once a majority has confirmed a tombstone. With nil it waits forever.
+  /// How long `collect` waits for the remaining members after a majority confirms a tombstone; nil to wait
+  /// indefinitely.
   public var evictAfter: Nanoseconds?
-  /// With this, `collect` forgets tombstones of this age without any confirmation, as Cassandra does after `gc_grace_seconds`.
+  /// The age at which `collect` discards tombstones without confirmation, like Cassandra's `gc_grace_seconds`; nil
+  /// to require confirmation.
   public var collectAfter: Nanoseconds?
 
-  /// The defaults.
+  /// Creates the default settings with an optional eviction timeout.
   public init(evictAfter: Nanoseconds? = nil) { self.evictAfter = evictAfter }
 }
 
-/// One replica of a CRDT in a group with fixed members. It numbers the changes, decides what each peer is sent, and collects
-/// tombstones. It has no clock, disk or network: you pass the time, store the deltas that it returns, and carry its messages.
+/// One replica of a CRDT in a group with fixed membership. The replicator numbers changes, decides what to send to
+/// each peer, and collects tombstones. It performs no I/O: the caller supplies the time, persists the returned
+/// deltas, and delivers the messages.
 ///
-/// If replicas can restart, store each delta before you send another message. Otherwise a peer would rely on a confirmation that a
-/// crash can undo.
+/// If replicas can restart, persist each delta before sending another message. Otherwise a peer could rely on a
+/// confirmation that a crash undoes.
 public struct Replicator<State: CRDT>: Sendable {
-  /// A state whose tombstones can be forgotten once the members have confirmed it.
+  /// A snapshot whose tombstones can be discarded once the members confirm it.
   private struct Candidate {
     let snapshot: Versioned<State>
-    /// The members that have not confirmed it.
+    /// The members that have not confirmed the snapshot yet.
     var waiting: [NodeID]
     let since: Instant
-    /// When this replica first found that a majority has confirmed it.
+    /// The time at which this replica first saw that a majority confirmed the snapshot.
     var majoritySince: Instant?
   }
 
-  /// The author of this replica's changes.
+  /// The replica ID that local changes are attributed to.
   public let id: ReplicaID
-  /// The state with its version. Storing it replaces all deltas that were stored before.
+  /// The full state with its version. A persisted snapshot supersedes all previously persisted deltas.
   @inlinable public var snapshot: Versioned<State> { current }
   @usableFromInline var current = Versioned<State>()
   @usableFromInline let members: [NodeID]
@@ -49,15 +52,17 @@ public struct Replicator<State: CRDT>: Sendable {
   @usableFromInline var sync: DeltaSync<Versioned<State>>
   private var candidate: Candidate?
 
+  /// Creates a replica and restores its persisted state.
+  ///
   /// - Parameters:
-  ///   - id: has a higher incarnation each time that the node starts.
+  ///   - id: the replica ID. Its incarnation must increase each time the node starts.
   ///   - members: all nodes of the group, including this one.
-  ///   - stored: the last snapshot that was stored and all later deltas, or a part of them without a gap.
+  ///   - stored: the last persisted snapshot and all later deltas, or a prefix of them.
   @inlinable public init(
     _ id: ReplicaID, members: [NodeID], settings: ReplicatorSettings = ReplicatorSettings(),
     stored: [Versioned<State>] = []
   ) {
-    precondition(members.contains(id.node) && Set(members).count == members.count, "each member is listed once")
+    precondition(members.contains(id.node) && Set(members).count == members.count, "members must be unique and include this node")
     self.id = id
     self.members = members
     self.settings = settings
@@ -66,7 +71,7 @@ public struct Replicator<State: CRDT>: Sendable {
     if let latest = current.latest { clock.receive(latest) }
   }
 
-  /// The value with all changes that this replica knows.
+  /// The current value, including all changes that this replica has observed.
   @inlinable public var state: State { current.state }
 
   // MARK: Changes
@@ -74,9 +79,10 @@ public struct Replicator<State: CRDT>: Sendable {
   /// Changes the state.
   ///
   /// - Parameters:
-  ///   - wall: the time of day.
-  ///   - body: is given the state and the timestamp of the change, whose `replica` is `id`. It returns the delta of all that it has done.
-  /// - Returns: the delta to store; nil if nothing has changed.
+  ///   - wall: the wall-clock time.
+  ///   - body: a closure that receives the state and the change's timestamp, whose `replica` is `id`. It must
+  ///     return a delta that covers all of its mutations.
+  /// - Returns: the delta to store; nil if nothing changed.
   @discardableResult
   @inlinable public mutating func change(at wall: Instant, _ body: (inout State, HybridTimestamp) -> State)
     -> Versioned<
@@ -98,7 +104,9 @@ public struct Replicator<State: CRDT>: Sendable {
   @inlinable mutating func record(_ change: State, at timestamp: HybridTimestamp?) -> Versioned<State>? {
     guard change != State() else { return nil }
     var delta = Versioned<State>()
-    (delta.state, delta.latest, current.latest) = (change, timestamp, timestamp ?? current.latest)
+    delta.state = change
+    delta.latest = timestamp
+    current.latest = timestamp ?? current.latest
     delta.known[id] = current.known.next(id).number
     sync.record(delta)
     return delta
@@ -106,14 +114,15 @@ public struct Replicator<State: CRDT>: Sendable {
 
   // MARK: Messages
 
-  /// The next message for a peer. Send one to each peer from time to time, even if nothing has changed: it also confirms tombstones.
+  /// Returns the next message for a peer. Send one to each peer periodically, even if nothing changed, because
+  /// messages also confirm tombstones.
   @inlinable public func message(for peer: NodeID) -> SyncMessage<State> {
     let parcel = sync.parcel(for: peer, of: current)
     return message(
       to: peer, parcel.receiver == nil && settings.catchUp == .digest ? .digestRequest : .parcel(parcel))
   }
 
-  /// Handles a peer's message. It is ignored if its sender is no member, or if it is for another node.
+  /// Handles a peer's message. Ignores messages from nonmembers and messages addressed to another node.
   ///
   /// - Returns: the delta to store if the state has changed, and the message to send back if there is one.
   @discardableResult
@@ -157,25 +166,27 @@ public struct Replicator<State: CRDT>: Sendable {
 
   // MARK: Garbage collection
 
-  /// The members that the next collection waits for.
+  /// The members whose confirmation the next garbage collection is waiting for.
   public var unconfirmed: [NodeID] { candidate?.waiting ?? [] }
 
-  /// A member confirms a state if it knows that state, and if this replica has all changes that the member had by then. Its other
-  /// changes are made after it learned of the tombstones, so that they need none (causal stability: Baquero, Almeida and Shoker, "Pure
-  /// operation-based replicated data types", 2017, section 5.2).
+  /// Records a member's confirmation of the candidate snapshot if the member has observed the snapshot and this
+  /// replica has all of the member's changes so far. The member's later changes causally follow the removals, so
+  /// they do not need the tombstones (causal stability: Baquero, Almeida and Shoker, "Pure operation-based
+  /// replicated data types", 2017, section 5.2).
   @usableFromInline mutating func confirm(by member: NodeID, knowing known: VersionVector) {
     guard let wanted = candidate?.snapshot.known, known.covers(wanted), current.known.covers(known) else { return }
     candidate?.waiting.removeAll { $0 == member }
   }
 
-  /// Forgets the tombstones that all members have confirmed, and begins to collect confirmations for newer ones. Call it from time to
-  /// time. No value changes.
+  /// Discards the tombstones that all members confirmed, and starts gathering confirmations for newer ones. Call
+  /// this method periodically. The observable value does not change.
   ///
-  /// A member is *evicted* from a collection if it has not confirmed within `evictAfter` after a majority has. When it returns, it gets
-  /// all changes, and all of its own are kept. But the forgotten removals can no longer win over those of its changes that were concurrent.
+  /// A member is *evicted* from a collection if it does not confirm within `evictAfter` of the majority. When the
+  /// member returns, it receives all changes and keeps its own. However, the collected removals no longer win over
+  /// its concurrent changes.
   ///
   /// - Parameter now: the time of a monotonic clock.
-  /// - Returns: the delta to store; nil if nothing was forgotten.
+  /// - Returns: the delta to persist; nil if nothing was collected.
   @discardableResult
   public mutating func collect(at now: Instant) -> Versioned<State>? {
     var delta: Versioned<State>?

@@ -4,20 +4,20 @@ import FaultlineCompression
 /// A message from one `Replicator` to another. It may be lost, duplicated, delayed and reordered.
 public struct SyncMessage<State: CRDT>: Hashable, Sendable {
   @usableFromInline package enum Content: Hashable, Sendable {
-    /// Changes that the receiver may lack, or the whole state.
+    /// Changes that the receiver may lack, or the full state.
     case parcel(DeltaSync<Versioned<State>>.Parcel)
     /// The sender has stored all deltas up to `number` of the receiver's incarnation `of`.
     case acknowledgement(number: UInt64, of: UInt32)
-    /// The sender does not know which deltas the receiver lacks, or no longer has them.
+    /// Requests a digest, because the sender does not know which deltas the receiver lacks or no longer has them.
     case digestRequest
     case digest([UInt8])
   }
 
-  /// The replica that sent it.
+  /// The replica that sent the message.
   public let sender: ReplicaID
-  /// The node that it is for. Any other one ignores it, because it may lack the deltas before those in the message.
+  /// The destination node. Other nodes ignore the message, because they may lack the preceding deltas.
   public let receiver: NodeID
-  /// All changes that the sender has stored.
+  /// The version vector of all changes that the sender has persisted.
   @usableFromInline package let known: VersionVector
   @usableFromInline package let content: Content
 
@@ -28,7 +28,8 @@ public struct SyncMessage<State: CRDT>: Hashable, Sendable {
     self.content = content
   }
 
-  /// 0 for deltas, 1 for a whole state, and then the other cases in their order.
+  /// The wire tag: 0 for deltas, 1 for a full state, 2 for an acknowledgment, 3 for a digest request, and 4 for a
+  /// digest.
   @inlinable package var kind: UInt8 {
     switch content {
     case .parcel(let parcel): parcel.receiver == nil ? 1 : 0
@@ -65,21 +66,23 @@ public struct SyncMessage<State: CRDT>: Hashable, Sendable {
 
   /// Decodes a message, whether it is compressed or not.
   ///
-  /// - Parameter limit: the most bytes to which it may be decompressed.
-  /// - Throws: if the bytes are no message. Damage within a value can go unnoticed, so the transport needs a checksum.
+  /// - Parameter limit: the maximum decompressed size in bytes.
+  /// - Throws: if the bytes are not a valid message. Corruption inside a value can go undetected, so the transport
+  ///   needs a checksum.
   public init(decoding bytes: [UInt8], limit: Int = 1 << 28) throws(WireError) {
     guard let plain = bytes.first == UInt8(ascii: "S") ? try? Frame.unwrap(bytes, as: "SYNC", limit: limit) : bytes
     else { throw WireError(position: 0, expected: "an intact compressed message within the limit") }
     var reader = WireReader(plain)
     let kind = try reader.byte()
-    (sender, receiver) = (try ReplicaID.decode(from: &reader), NodeID(try reader.word32()))
+    sender = try ReplicaID.decode(from: &reader)
+    receiver = NodeID(try reader.word32())
     known = try VersionVector.decode(from: &reader)
     switch kind {
-    case 0, 1: content = .parcel(try .decode(isWhole: kind == 1, from: &reader))
+    case 0, 1: content = .parcel(try .decode(isFullState: kind == 1, from: &reader))
     case 2: content = .acknowledgement(number: try reader.word64(), of: try reader.word32())
     case 3: content = .digestRequest
     case 4: content = .digest(try reader.string())
-    default: throw WireError(position: 0, expected: "a kind of replica message")
+    default: throw WireError(position: 0, expected: "a replica message kind")
     }
     try reader.end()
   }

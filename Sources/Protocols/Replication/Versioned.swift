@@ -1,11 +1,13 @@
 @_exported import FaultlineCRDT
 
-/// A state or a delta, with the changes that it contains. This is what a `Replicator` stores and sends.
+/// A state or delta together with its version vector. A `Replicator` stores and sends values of this type.
 public struct Versioned<State: CRDT>: CRDT {
   public var state = State()
-  /// A replica that merges a delta must have all earlier changes of the delta's origin.
+  /// The version vector of the included changes. A replica that merges a delta must already have all earlier
+  /// changes from the delta's origin.
   public var known = VersionVector()
-  /// The timestamp of the latest change, which a restarted replica needs even if that change has left nothing behind.
+  /// The timestamp of the latest change. A restarted replica needs it to restore its clock, even if the change left
+  /// no trace in the state.
   @usableFromInline package var latest: HybridTimestamp?
 
   @inlinable public init() {}

@@ -1,6 +1,7 @@
 import FaultlinePrimitives
 
-/// What a node's routing asks its caller to do, and what it reports, in order.
+/// An output of the routing protocol: a request to the caller or a notification. The caller must process actions in
+/// order.
 public enum Action: Hashable, Sendable {
   /// Sends a message to a neighbor. It may be lost, delayed or duplicated.
   case send(Message, to: NodeID)
@@ -10,11 +11,11 @@ public enum Action: Hashable, Sendable {
   case routesChanged
 }
 
-/// A change that a node has noticed on one of its own links.
+/// A change that a node detected on one of its own links.
 public enum LinkChange: Hashable, Sendable {
   case down(NodeID)
-  /// The link is up, at its former cost.
+  /// The link is up, at its previous cost.
   case up(NodeID)
-  /// The new cost of sending to that neighbor, from 1 to `Topology.highestCost`.
+  /// The new cost of sending to that neighbor, from 1 to `Topology.maxCost`.
   case cost(NodeID, UInt32)
 }

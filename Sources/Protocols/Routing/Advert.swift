@@ -2,35 +2,35 @@ import FaultlinePrimitives
 
 /// A node's report on one of its links that differs from the topology.
 public struct LinkReport: Hashable, Sendable {
-  public let neighbour: NodeID
-  /// The cost of sending over the link from this end, from 1 to `Topology.highestCost`. It is the topology's cost
-  /// unless it has changed.
+  public let neighbor: NodeID
+  /// The cost of sending over the link from this end, from 1 to `Topology.maxCost`. It is the topology's cost
+  /// unless it changed.
   public let cost: UInt32
   public let isDown: Bool
 
-  public init(neighbour: NodeID, cost: UInt32, isDown: Bool) {
-    self.neighbour = neighbour
+  public init(neighbor: NodeID, cost: UInt32, isDown: Bool) {
+    self.neighbor = neighbor
     self.cost = cost
     self.isDown = isDown
   }
 }
 
-/// Everything that a node reports about its links. It replaces the node's earlier advert. This is the link-state
-/// advertisement of RFC 2328, section 12, without what the topology already says.
+/// A link-state advertisement (RFC 2328, section 12) that lists only a node's deviations from the configured
+/// topology. Replaces the node's previous advert.
 ///
 /// Deviation: adverts do not age. An outdated advert is kept until its origin sends a newer one. At most one is kept
 /// for each node.
 public struct Advert: Hashable, Sendable {
-  /// Sequence numbers are below this bound. It leaves room for higher numbers after a damaged message.
+  /// The exclusive upper bound for sequence numbers. Leaves headroom to supersede a corrupted message.
   static let sequenceBound: UInt64 = 1 << 62
 
   public let origin: NodeID
-  /// Starts at 1 and grows with each advert of the origin. After a restart, the origin continues above its earlier
-  /// numbers once it has heard of them.
+  /// The sequence number, which starts at 1 and increases with each advert from the origin. After a restart, the
+  /// origin continues above its earlier numbers once it receives one of its old adverts.
   public let sequence: UInt64
-  /// In ascending order of neighbors.
+  /// The links that deviate from the topology, sorted by neighbor.
   public let links: ContiguousArray<LinkReport>
-  /// A hash of all fields above.
+  /// A hash of `origin`, `sequence` and `links`.
   let fingerprint: UInt64
 
   public init(origin: NodeID, sequence: UInt64, links: ContiguousArray<LinkReport>) {
@@ -39,7 +39,7 @@ public struct Advert: Hashable, Sendable {
     self.links = links
     var digest = Digest()
     digest.fold(UInt64(origin.rawValue), sequence)
-    for link in links { digest.fold(UInt64(link.neighbour.rawValue), link.words) }
+    for link in links { digest.fold(UInt64(link.neighbor.rawValue), link.packed) }
     fingerprint = digest.words.high
   }
 
@@ -51,5 +51,5 @@ public struct Advert: Hashable, Sendable {
 }
 
 extension LinkReport {
-  var words: UInt64 { UInt64(cost) << 1 | (isDown ? 1 : 0) }
+  var packed: UInt64 { UInt64(cost) << 1 | (isDown ? 1 : 0) }
 }

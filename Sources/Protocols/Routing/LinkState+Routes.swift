@@ -16,10 +16,10 @@ extension LinkState {
     return paths.unsafelyUnwrapped.firstHop(to: destination.index)
   }
 
-  /// Starts to load what `nextHop(to:)` reads into the processor's cache.
+  /// Prefetches the data that `nextHop(to:)` reads into the CPU cache.
   public func prefetchHop(to destination: NodeID) { paths?.hops.prefetch(destination.index, withCount: false) }
 
-  /// Like `nextHop(to:)`, but nil if the routes would have to be computed first.
+  /// Returns the cached result of `nextHop(to:)`, or nil if the routes must be recomputed first.
   public func knownHop(to destination: NodeID) -> NodeID? {
     destination.index < topology.nodes ? paths?.firstHop(to: destination.index) : nil
   }
@@ -29,7 +29,7 @@ extension LinkState {
       switch topology.links {
       case .full: ShortestPaths(full: topology.nodes, but: exceptions(), from: id.index)
       case .rows(let rows):
-        // Distances only tell whether a change affects a path, and in most runs no link ever changes.
+        // Distances are only needed to test whether a change affects a path, and in most runs no link ever changes.
         ShortestPaths(rows: rows, costs: costs(over: rows), from: id.index, needsDistances: !adverts.isEmpty)
       }
   }
@@ -43,11 +43,11 @@ extension LinkState {
     let cost: UInt32
   }
 
-  /// The present costs of all links in the two adverts, in both directions.
+  /// The current costs of all links in the two adverts, in both directions.
   func costs(ofLinksIn first: Advert, _ second: Advert) -> ContiguousArray<DirectedCost> {
     var costs: ContiguousArray<DirectedCost> = []
     for link in first.links + second.links {
-      for (from, to) in [(first.origin, link.neighbour), (link.neighbour, first.origin)] {
+      for (from, to) in [(first.origin, link.neighbor), (link.neighbor, first.origin)] {
         costs.append(DirectedCost(from: from, to: to, cost: cost(from: from, to: to)))
       }
     }
@@ -56,13 +56,13 @@ extension LinkState {
 
   private func cost(from: NodeID, to: NodeID) -> UInt32 {
     guard isUp(link: from, to) else { return 0 }
-    return advert(of: from)?.links.first { $0.neighbour == to }?.cost ?? topology.cost(of: from, to) ?? 0
+    return advert(of: from)?.links.first { $0.neighbor == to }?.cost ?? topology.cost(of: from, to) ?? 0
   }
 
   /// Whether changed costs affect a shortest path from this node. Most links are on no shortest path of most nodes. A
   /// change of such a link matters only if it creates a path that is at most as long as the shortest one.
   ///
-  /// - Parameter before, after: the costs of the same links.
+  /// - Parameter before, after: the costs of the same links before and after the change.
   func changesPaths(_ before: ContiguousArray<DirectedCost>, _ after: ContiguousArray<DirectedCost>) -> Bool {
     guard let distances = paths?.distances, !distances.isEmpty else { return true }
     for (old, new) in zip(before, after) where old.cost != new.cost {
@@ -82,28 +82,28 @@ extension LinkState {
     var costs = rows.costs
     for advert in adverts {
       for link in advert.links {
-        guard let there = rows.position(of: link.neighbour.index, in: advert.origin.index) else { continue }
+        guard let there = rows.position(of: link.neighbor.index, in: advert.origin.index) else { continue }
         if !link.isDown {
           // The cost stays 0 if the other end has already reported the link as down.
           if costs[there] > 0 { costs[there] = UInt16(link.cost) }
           continue
         }
         costs[there] = 0
-        if let back = rows.position(of: advert.origin.index, in: link.neighbour.index) { costs[back] = 0 }
+        if let back = rows.position(of: advert.origin.index, in: link.neighbor.index) { costs[back] = 0 }
       }
     }
     return costs
   }
 
-  /// The same for a full mesh: only the links that do not cost 1, in ascending order of senders.
+  /// Returns the links of a full mesh whose cost is not 1 in this node's view, sorted by sender.
   private func exceptions() -> ContiguousArray<LinkException> {
     var exceptions: ContiguousArray<LinkException> = []
     for advert in adverts {
       for link in advert.links {
         let origin = UInt16(advert.origin.rawValue)
-        let neighbour = UInt16(link.neighbour.rawValue)
-        exceptions.append(LinkException(from: origin, to: neighbour, cost: link.isDown ? 0 : UInt16(link.cost)))
-        if link.isDown { exceptions.append(LinkException(from: neighbour, to: origin, cost: 0)) }
+        let neighbor = UInt16(link.neighbor.rawValue)
+        exceptions.append(LinkException(from: origin, to: neighbor, cost: link.isDown ? 0 : UInt16(link.cost)))
+        if link.isDown { exceptions.append(LinkException(from: neighbor, to: origin, cost: 0)) }
       }
     }
     exceptions.sort()

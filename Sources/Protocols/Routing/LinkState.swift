@@ -4,16 +4,17 @@ import FaultlinePrimitives
 /// the node's view of the links in a mesh, exchanges changes with the neighbors, and determines the next hop to each
 /// node.
 ///
-/// All nodes know the planned topology. If a link deviates from it, because it is down or has another cost, the nodes
+/// All nodes know the configured topology. If a link deviates from it, because it is down or has another cost, the nodes
 /// at its ends advertise that. Each advert is flooded over the whole mesh (section 13.3). A link counts as up unless
 /// one of its ends reports it as down. Its cost is the one reported by the sending end (section 16.1).
 ///
-/// Deviations: messages are not acknowledged. Instead of section 13.5, each node periodically sends a summary of its
-/// adverts to one neighbor after another, and also to a neighbor when their link comes up. A neighbor with different
-/// adverts answers with all of them and with its own summary, and the node may then send all of its adverts in return.
-/// This makes up for lost messages, and the recovered adverts are flooded further.
+/// Deviation: messages are not acknowledged. Instead of the retransmission of section 13.5, each node periodically
+/// sends a summary of its adverts to its neighbors in round-robin order, and also when a link comes up. A neighbor
+/// with different adverts responds with all of them and with its own summary, and the node may then send all of its
+/// adverts in return. This anti-entropy exchange repairs message loss, and the recovered adverts are flooded
+/// onward.
 ///
-/// A pure state machine: each method handles one event and appends actions, which the caller carries out in order. It
+/// A pure state machine: each method handles one event and appends actions, which the caller executes in order. It
 /// has one timer and no clock, and stores nothing on disk. After a restart it begins with the topology and learns the
 /// rest from its neighbors. Apart from data that can be computed again, its size depends on the number of deviations so
 /// far.
@@ -27,12 +28,14 @@ public struct LinkState: Sendable {
   var sum: UInt64 = 0
   /// The index, among this node's neighbors, of the next one to send a summary to.
   var turn = 0
-  /// The shortest paths in the present view; nil if they have not been computed since it changed.
+  /// The shortest paths in the current view; nil if they have not been computed since it changed.
   var paths: ShortestPaths?
 
+  /// Creates a routing node whose initial view is the configured topology.
+  ///
   /// - Precondition: `id` is a node of the topology.
   public init(id: NodeID, topology: Topology, settings: RoutingSettings = .standard) {
-    precondition(id.index < topology.nodes, "a node is one of the topology's")
+    precondition(id.index < topology.nodes, "the node must be part of the topology")
     self.id = id
     self.topology = topology
     self.settings = settings
@@ -43,16 +46,17 @@ public struct LinkState: Sendable {
   /// Starts the node. It may have run before, in which case its neighbors may still know its adverts. The caller should
   /// report changes of the node's links first, so that the node sends its summaries only over links that are up.
   public mutating func start(_ actions: inout Outbox<Action>) {
-    for _ in 0..<min(settings.greetings, topology.degree(of: id)) { sendNextSummary(&actions) }
-    // Spreads the nodes over the interval. Otherwise all nodes that start together would always send at the same time.
+    for _ in 0..<min(settings.startupSummaries, topology.degree(of: id)) { sendNextSummary(&actions) }
+    // Staggers the timers over the interval. Otherwise nodes that start together would always send at the same
+    // time.
     let share = settings.refreshInterval.count / Int64(topology.nodes)
     actions.append(.setTimer(after: Nanoseconds(share * Int64(id.index + 1))))
   }
 
-  /// Reports changes of the node's own links. All changes of one call travel in one advert. A change to the present
-  /// state has no effect.
+  /// Reports changes to the node's own links. All changes in one call are sent in one advert. A change that matches
+  /// the current state has no effect.
   ///
-  /// - Precondition: the links belong to this node, and costs are from 1 to `Topology.highestCost`.
+  /// - Precondition: the links belong to this node, and costs are from 1 to `Topology.maxCost`.
   public mutating func linksChanged(_ changes: [LinkChange], _ actions: inout Outbox<Action>) {
     let before = ownLinks
     var links = before
@@ -62,8 +66,8 @@ public struct LinkState: Sendable {
     install(advert)
     flood([], own: [advert], from: nil, overDownLinks: true, &actions)
     // The other end may have missed many adverts while the link was down (section 10.3).
-    for report in before where report.isDown && maySend(to: report.neighbour) {
-      actions.append(.send(.summary(summary(isAnswer: false)), to: report.neighbour))
+    for report in before where report.isDown && maySend(to: report.neighbor) {
+      actions.append(.send(.summary(summary(isResponse: false)), to: report.neighbor))
     }
     actions.append(.routesChanged)
   }
@@ -72,12 +76,12 @@ public struct LinkState: Sendable {
   public mutating func receive(_ message: Message, from sender: NodeID, _ actions: inout Outbox<Action>) {
     guard topology.contains(link: id, sender) else { return }
     switch message {
-    case .adverts(let heard): learn(heard, from: sender, &actions)
-    case .summary(let theirs): answer(theirs, of: sender, &actions)
+    case .adverts(let received): learn(received, from: sender, &actions)
+    case .summary(let theirs): handleSummary(theirs, of: sender, &actions)
     }
   }
 
-  /// The time given by the last `setTimer` has passed.
+  /// Handles the expiry of the timer set by the last `setTimer` action.
   public mutating func timerFired(_ actions: inout Outbox<Action>) {
     sendNextSummary(&actions)
     // An advert that was sent over a link that is down may have been lost, and no summary is sent over that link.
@@ -87,52 +91,52 @@ public struct LinkState: Sendable {
 
   // MARK: Own links
 
-  /// This node's own links that differ from the topology, whether or not other nodes know of it.
+  /// This node's own links that differ from the topology, including changes that other nodes have not received yet.
   var ownLinks: ContiguousArray<LinkReport> { advert(of: id)?.links ?? [] }
 
   /// Whether this node may send to the neighbor. The neighbor's advert does not count, because it may be outdated.
-  func maySend(to neighbour: NodeID) -> Bool {
+  func maySend(to neighbor: NodeID) -> Bool {
     guard let advert = advert(of: id) else { return true }
-    return !advert.reportsDown(neighbour)
+    return !advert.reportsDown(neighbor)
   }
 
   private func apply(_ change: LinkChange, to links: inout ContiguousArray<LinkReport>) {
-    let neighbour = change.neighbour
-    guard let planned = topology.cost(of: id, neighbour) else { preconditionFailure("there is no such link") }
-    let place = links.firstIndex { $0.neighbour >= neighbour } ?? links.count
-    let isListed = place < links.count && links[place].neighbour == neighbour
-    var cost = isListed ? links[place].cost : planned
-    var isDown = isListed && links[place].isDown
+    let neighbor = change.neighbor
+    guard let planned = topology.cost(of: id, neighbor) else { preconditionFailure("there is no such link") }
+    let index = links.firstIndex { $0.neighbor >= neighbor } ?? links.count
+    let isListed = index < links.count && links[index].neighbor == neighbor
+    var cost = isListed ? links[index].cost : planned
+    var isDown = isListed && links[index].isDown
     switch change {
     case .down: isDown = true
     case .up: isDown = false
     case .cost(_, let new):
-      precondition((1...Topology.highestCost).contains(new), "a cost is from 1 to 65,535")
+      precondition((1...Topology.maxCost).contains(new), "a link cost must be from 1 to 65,535")
       cost = new
     }
-    if isListed { links.remove(at: place) }
+    if isListed { links.remove(at: index) }
     guard isDown || cost != planned else { return }
-    links.insert(LinkReport(neighbour: neighbour, cost: cost, isDown: isDown), at: place)
+    links.insert(LinkReport(neighbor: neighbor, cost: cost, isDown: isDown), at: index)
   }
 }
 
 extension LinkChange {
-  fileprivate var neighbour: NodeID {
+  fileprivate var neighbor: NodeID {
     switch self {
-    case .down(let neighbour), .up(let neighbour), .cost(let neighbour, _): neighbour
+    case .down(let neighbor), .up(let neighbor), .cost(let neighbor, _): neighbor
     }
   }
 }
 
-/// The settings of the routing protocol; the same for all nodes of a mesh.
+/// The routing protocol settings, shared by all nodes of a mesh.
 public struct RoutingSettings: Hashable, Sendable {
-  /// The time between two summaries of a node, each sent to its next neighbor in turn. An advert that was lost on a
-  /// link is recovered within n intervals, if one of the link's ends has n neighbors.
+  /// The interval at which a node sends a summary to its next neighbor, in round-robin order. An advert lost on a
+  /// link is recovered within n intervals if one of the link's endpoints has n neighbors.
   public package(set) var refreshInterval = Nanoseconds.seconds(5)
   /// The maximum number of adverts in one message.
   public package(set) var advertsPerMessage = 64
-  /// The number of neighbors to which a node sends a summary when it starts, since it may have run before.
-  public package(set) var greetings = 4
+  /// The number of neighbors to which a node sends a summary at startup, to recover the adverts lost in a restart.
+  public package(set) var startupSummaries = 4
 
   public static let standard = RoutingSettings()
 }

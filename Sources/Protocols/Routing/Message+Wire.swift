@@ -1,6 +1,6 @@
 import FaultlinePrimitives
 
-/// The wire form of each message: fixed-width fields in the order of their declaration. The program that embeds the
+/// The wire format of each message: fixed-width fields in the order of their declaration. The program that embeds the
 /// protocol encodes the message kind separately, together with its own kinds.
 extension Message {
   public static let kinds: [StaticString] = ["Adverts", "Summary"]
@@ -12,7 +12,7 @@ extension Message {
     }
   }
 
-  /// Exactly the number of bytes that `encode` writes.
+  /// The exact number of bytes that `encode` writes.
   public var wireSize: Int {
     switch self {
     case .adverts(let adverts): adverts.reduce(4) { $0 + 16 + $1.links.count * 9 }
@@ -29,7 +29,7 @@ extension Message {
         writer.write(advert.sequence)
         writer.write(UInt32(advert.links.count))
         for link in advert.links {
-          writer.write(link.neighbour.rawValue)
+          writer.write(link.neighbor.rawValue)
           writer.write(link.cost)
           writer.write(UInt8(link.isDown ? 1 : 0))
         }
@@ -37,7 +37,7 @@ extension Message {
     case .summary(let summary):
       writer.write(summary.count)
       writer.write(summary.sum)
-      writer.write(UInt8(summary.isAnswer ? 1 : 0))
+      writer.write(UInt8(summary.isResponse ? 1 : 0))
     }
   }
 
@@ -50,9 +50,9 @@ extension Message {
       for _ in 0..<count { adverts.append(try advert(from: &reader)) }
       return .adverts(adverts)
     case 1:
-      return .summary(Summary(count: try reader.word32(), sum: try reader.word64(), isAnswer: try reader.flag()))
+      return .summary(Summary(count: try reader.word32(), sum: try reader.word64(), isResponse: try reader.flag()))
     default:
-      throw WireError(position: reader.position, expected: "a kind of routing message")
+      throw WireError(position: reader.position, expected: "a routing message kind")
     }
   }
 
@@ -61,22 +61,22 @@ extension Message {
     let position = reader.position
     let sequence = try reader.word64()
     guard sequence > 0, sequence < Advert.sequenceBound else {
-      throw WireError(position: position, expected: "a sequence number from 1, below 2⁶²")
+      throw WireError(position: position, expected: "a sequence number from 1 to 2⁶² − 1")
     }
     let count = try reader.word32()
     var links: ContiguousArray<LinkReport> = []
     for _ in 0..<count {
       let position = reader.position
-      let neighbour = NodeID(try reader.word32())
-      guard links.last.map({ $0.neighbour < neighbour }) ?? true else {
-        throw WireError(position: position, expected: "neighbours in ascending order")
+      let neighbor = NodeID(try reader.word32())
+      guard links.last.map({ $0.neighbor < neighbor }) ?? true else {
+        throw WireError(position: position, expected: "neighbors in ascending order")
       }
       let costPosition = reader.position
       let cost = try reader.word32()
-      guard (1...Topology.highestCost).contains(cost) else {
+      guard (1...Topology.maxCost).contains(cost) else {
         throw WireError(position: costPosition, expected: "a cost from 1 to 65,535")
       }
-      links.append(LinkReport(neighbour: neighbour, cost: cost, isDown: try reader.flag()))
+      links.append(LinkReport(neighbor: neighbor, cost: cost, isDown: try reader.flag()))
     }
     return Advert(origin: origin, sequence: sequence, links: links)
   }
@@ -87,7 +87,7 @@ extension Message {
       digest.fold(0, UInt64(adverts.count))
       for advert in adverts { advert.fold(into: &digest) }
     case .summary(let summary):
-      digest.fold(summary.isAnswer ? 2 : 1, UInt64(summary.count))
+      digest.fold(summary.isResponse ? 2 : 1, UInt64(summary.count))
       digest.fold(summary.sum)
     }
   }

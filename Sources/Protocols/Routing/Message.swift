@@ -1,8 +1,8 @@
 import FaultlinePrimitives
 
-/// The messages between neighbors. The sender is known from the envelope.
+/// A routing message between neighbors. The envelope identifies the sender.
 public enum Message: Hashable, Sendable {
-  /// New adverts, or all adverts of the sender in answer to a summary.
+  /// New adverts, or all of the sender's adverts in response to a summary.
   case adverts(ContiguousArray<Advert>)
   case summary(Summary)
 }
@@ -13,33 +13,33 @@ public struct Summary: Hashable, Sendable {
   public var count: UInt32
   /// The sum of the adverts' fingerprints, which does not depend on the order in which they arrived.
   public var sum: UInt64
-  /// Whether this is the answer to another summary. An answer is not answered with a third summary.
-  public var isAnswer: Bool
+  /// Whether this summary is a response to another summary. A response never triggers a third summary.
+  public var isResponse: Bool
 
-  public init(count: UInt32, sum: UInt64, isAnswer: Bool) {
+  public init(count: UInt32, sum: UInt64, isResponse: Bool) {
     self.count = count
     self.sum = sum
-    self.isAnswer = isAnswer
+    self.isResponse = isResponse
   }
 }
 
-/// Messages as readable text.
+/// Human-readable message descriptions.
 extension Message {
-  /// The content of the message. It is printed after the kind.
+  /// A description of the payload, printed after the message kind.
   public var summary: String {
     switch self {
     case .adverts(let adverts):
       adverts.map(\.summary).joined(separator: "; ")
     case .summary(let summary):
       HumanFormat.count(UInt64(summary.count), "advert") + ", sum \(Digest.hexadecimal(summary.sum))"
-        + (summary.isAnswer ? ", an answer" : "")
+        + (summary.isResponse ? ", response" : "")
     }
   }
 }
 
 extension Advert {
   fileprivate var summary: String {
-    let reports = links.map { "\($0.neighbour.name) \($0.isDown ? "down" : "costs \($0.cost)")" }
+    let reports = links.map { "\($0.neighbor.name) \($0.isDown ? "down" : "costs \($0.cost)")" }
     return "\(origin.name) no. \(sequence): " + (reports.isEmpty ? "as planned" : reports.joined(separator: ", "))
   }
 }

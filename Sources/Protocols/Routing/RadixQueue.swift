@@ -1,7 +1,8 @@
-/// A priority queue of nodes in which no new key is below the last one taken. It is the one-level radix heap of Ahuja,
-/// Mehlhorn, Orlin and Tarjan, "Faster algorithms for the shortest path problem", 1990. The bucket of a node is the
-/// highest bit in which its key differs from the last key taken, so that a node moves to a lower bucket at most once
-/// for each bit. The buckets are doubly linked lists in arrays, so that lowering a key takes O(1).
+/// A monotone priority queue of nodes: no inserted key may be less than the last popped key. Implements the
+/// one-level radix heap of Ahuja, Mehlhorn, Orlin and Tarjan, "Faster algorithms for the shortest path problem",
+/// 1990. A node's bucket is the highest bit in which its key differs from the last popped key, so a node moves to a
+/// lower bucket at most once per bit. The buckets are doubly linked lists stored in arrays, so decreasing a key
+/// takes O(1).
 struct RadixQueue {
   private static let none = UInt16.max
   private static let buckets = 33
@@ -18,19 +19,19 @@ struct RadixQueue {
 
   /// Calls `body` with an empty queue that uses these keys, all of which must be `UInt32.max`.
   static func with(keys: UnsafeMutableBufferPointer<UInt32>, _ body: (RadixQueue) -> Void) {
-    withUnsafeTemporaryAllocation(of: UInt16.self, capacity: 2 * keys.count + buckets) { room in
-      room.initialize(repeating: none)
+    withUnsafeTemporaryAllocation(of: UInt16.self, capacity: 2 * keys.count + buckets) { buffer in
+      buffer.initialize(repeating: none)
       body(
         RadixQueue(
-          keys: keys, next: .init(rebasing: room[..<keys.count]),
-          previous: .init(rebasing: room[keys.count..<(2 * keys.count)]),
-          heads: .init(rebasing: room[(2 * keys.count)...])))
+          keys: keys, next: .init(rebasing: buffer[..<keys.count]),
+          previous: .init(rebasing: buffer[keys.count..<(2 * keys.count)]),
+          heads: .init(rebasing: buffer[(2 * keys.count)...])))
     }
   }
 
   /// Adds the node, or lowers its key if it is already in the queue.
   ///
-  /// - Precondition: `key` is not below the last one taken, and is below the node's present key.
+  /// - Precondition: `key` is at least the last popped key and less than the node's current key.
   @inline(__always)
   mutating func insert(_ node: Int, key: UInt32) {
     if keys[node] != .max { unlink(node, bucket: bucket(of: keys[node])) }
@@ -57,8 +58,8 @@ struct RadixQueue {
   @inline(__always)
   private func bucket(of key: UInt32) -> Int { 32 &- (key ^ last).leadingZeroBitCount }
 
-  /// Makes the lowest key of the bucket the last one taken, and moves the nodes to lower buckets: their keys now agree
-  /// with the last one taken in at least one more bit.
+  /// Sets `last` to the bucket's lowest key and redistributes the bucket's nodes to lower buckets. Their keys now
+  /// share at least one more leading bit with `last`.
   private mutating func spread(_ bucket: Int) {
     let first = heads[bucket]
     var lowest = UInt32.max

@@ -16,7 +16,7 @@ struct RandomPlane {
     }
   }
 
-  /// Two points and their distance, in the order in which points are linked.
+  /// Two points and their squared distance. Pairs sort in the order in which they are linked.
   private struct Pair: Comparable {
     let squaredLength: UInt64
     let first, second: UInt32
@@ -38,23 +38,24 @@ struct RandomPlane {
       })
   }
 
-  /// The `wished` closest pairs, and then the closest pairs that connect two components, until the graph is connected.
+  /// Returns edges for the `targetCount` closest pairs, plus the shortest edges needed to make the graph connected.
   ///
-  /// - Parameter wished: the number of links, at most the number of pairs. Connecting the components may add more.
-  func edges(wished: Int) -> [Edge] {
+  /// - Parameter targetCount: the number of links, at most the number of pairs. Connecting the components may add
+  ///   more.
+  func edges(targetCount: Int) -> [Edge] {
     // Chooses the width of a cell so that enough pairs are at most that far apart. A circle with this radius contains
     // about π times as many points as a cell. This gives about n² · π / (2 · m) such pairs for m cells in the square.
-    var cells = max(1, Self.squareRoot(points.count * points.count / max(wished, points.count)))
+    var cells = max(1, Self.squareRoot(points.count * points.count / max(targetCount, points.count)))
     var pairs = self.pairs(cells: cells) { _, _ in true }
-    while pairs.count < wished {
+    while pairs.count < targetCount {
       cells = cells * 3 / 4
       pairs = self.pairs(cells: cells) { _, _ in true }
     }
     pairs.sort()
     var components = Components(points.count)
-    for pair in pairs.prefix(wished) { components.join(Int(pair.first), Int(pair.second)) }
-    var taken = ContiguousArray(pairs.prefix(wished))
-    var rest = ContiguousArray(pairs.dropFirst(wished))
+    for pair in pairs.prefix(targetCount) { components.join(Int(pair.first), Int(pair.second)) }
+    var taken = ContiguousArray(pairs.prefix(targetCount))
+    var rest = ContiguousArray(pairs.dropFirst(targetCount))
     while true {
       for pair in rest where components.join(Int(pair.first), Int(pair.second)) { taken.append(pair) }
       guard components.count > 1 else { break }
@@ -63,13 +64,13 @@ struct RandomPlane {
       rest = self.pairs(cells: cells) { components.root($0) != components.root($1) }
       rest.sort()
     }
-    let radius = wished == 0 ? 0 : taken[wished - 1].squaredLength
+    let radius = targetCount == 0 ? 0 : taken[targetCount - 1].squaredLength
     return taken.map { pair in
       Edge(NodeID(pair.first), NodeID(pair.second), cost: Self.cost(pair.squaredLength, squaredRadius: radius))
     }
   }
 
-  /// The quarter of the radius in which the length lies, from 1 to 4.
+  /// Returns the link cost, from 1 to 4: the link's length in quarters of the radius, rounded up.
   private static func cost(_ squaredLength: UInt64, squaredRadius: UInt64) -> UInt32 {
     let sixteenth = squaredRadius / 16
     if squaredLength <= sixteenth { return squaredRadius == 0 ? 4 : 1 }
@@ -83,27 +84,27 @@ struct RandomPlane {
   ///   - cells: the number of cells in each direction; at least 1.
   ///   - isWanted: whether to include a pair; called with the lower point first.
   private func pairs(cells: Int, where isWanted: (Int, Int) -> Bool) -> ContiguousArray<Pair> {
-    let longest = cells == 1 ? UInt64.max : (Self.side / UInt64(cells)) * (Self.side / UInt64(cells))
-    let place = points.map { (Self.cell($0.x, of: cells), Self.cell($0.y, of: cells)) }
+    let maxSquaredLength = cells == 1 ? UInt64.max : (Self.side / UInt64(cells)) * (Self.side / UInt64(cells))
+    let cellPositions = points.map { (Self.cell($0.x, of: cells), Self.cell($0.y, of: cells)) }
     // The points sorted by cell, in ascending order within each cell.
     var offsets = ContiguousArray(repeating: 0, count: cells * cells + 1)
-    for (column, row) in place { offsets[row * cells + column + 1] += 1 }
+    for (column, row) in cellPositions { offsets[row * cells + column + 1] += 1 }
     for cell in 0..<(cells * cells) { offsets[cell + 1] += offsets[cell] }
     var order = ContiguousArray(repeating: 0, count: points.count)
     var filled = offsets
-    for (number, (column, row)) in place.enumerated() {
+    for (number, (column, row)) in cellPositions.enumerated() {
       order[filled[row * cells + column]] = number
       filled[row * cells + column] += 1
     }
     var found: ContiguousArray<Pair> = []
-    for (number, (column, row)) in place.enumerated() {
+    for (number, (column, row)) in cellPositions.enumerated() {
       for near in max(0, row - 1)...min(cells - 1, row + 1) {
         // The points of neighboring cells in a row are consecutive in `order`.
         let from = near * cells + max(0, column - 1)
         let to = near * cells + min(cells - 1, column + 1)
         for other in order[offsets[from]..<offsets[to + 1]] where other > number {
           let squaredLength = points[number].squaredDistance(to: points[other])
-          guard squaredLength <= longest, isWanted(number, other) else { continue }
+          guard squaredLength <= maxSquaredLength, isWanted(number, other) else { continue }
           found.append(Pair(squaredLength: squaredLength, first: UInt32(number), second: UInt32(other)))
         }
       }

@@ -1,13 +1,15 @@
-/// A graph in compressed sparse rows: for each node its neighbors, in ascending order, and the costs of the links to
-/// them. Each link is in two rows.
+/// A graph in compressed sparse row format. Each node's row holds its sorted neighbors and the link costs. Every
+/// link appears in two rows.
 struct Rows: Hashable, Sendable {
   /// The start of each node's row, followed by the end of the last row.
   let offsets: ContiguousArray<UInt32>
-  let neighbours: ContiguousArray<UInt16>
+  let neighbors: ContiguousArray<UInt16>
   let costs: ContiguousArray<UInt16>
 
-  /// - Parameter edges: links between existing nodes, without loops, in any order. Duplicates are kept, next to each
-  ///   other.
+  /// Builds the rows from an edge list.
+  ///
+  /// - Parameter edges: links between existing nodes, in any order, without self-loops. Duplicates are kept and end
+  ///   up adjacent.
   init(nodes: Int, edges: some Sequence<Edge>) {
     // Each direction of a link is packed into one word, which sorts by row and then by neighbor.
     var halves: ContiguousArray<UInt64> = []
@@ -23,7 +25,7 @@ struct Rows: Hashable, Sendable {
     for half in halves { offsets[Int(half >> 32) + 1] += 1 }
     for node in 0..<nodes { offsets[node + 1] += offsets[node] }
     self.offsets = offsets
-    neighbours = ContiguousArray(halves.lazy.map { UInt16(truncatingIfNeeded: $0 >> 16) })
+    neighbors = ContiguousArray(halves.lazy.map { UInt16(truncatingIfNeeded: $0 >> 16) })
     costs = ContiguousArray(halves.lazy.map { UInt16(truncatingIfNeeded: $0) })
   }
 
@@ -31,17 +33,17 @@ struct Rows: Hashable, Sendable {
   func row(_ node: Int) -> Range<Int> { Int(offsets[node])..<Int(offsets[node + 1]) }
 
   /// The index of the link from `node` to `neighbour` in `neighbours` and `costs`; nil if there is none. O(log degree).
-  func position(of neighbour: Int, in node: Int) -> Int? {
-    neighbours.position(of: neighbour, in: row(node))
+  func position(of neighbor: Int, in node: Int) -> Int? {
+    neighbors.position(of: neighbor, in: row(node))
   }
 }
 
 extension ContiguousArray<UInt16> {
-  /// The index of the value in an ascending part of the array; nil if it is not there. This runs twice for each message of a mesh. The
-  /// loop has no branch that depends on the values, because the processor would mispredict half of them.
+  /// Returns the index of `value` in a sorted subrange, or nil if it is absent. The binary search is branchless,
+  /// because it runs twice per mesh message and the CPU would mispredict half of the branches.
   func position(of value: Int, in part: Range<Int>) -> Int? {
     guard !part.isEmpty else { return nil }
-    precondition(part.lowerBound >= 0 && part.upperBound <= count, "the part is within the array")
+    precondition(part.lowerBound >= 0 && part.upperBound <= count, "the range must be within the array")
     return withUnsafeBufferPointer { values in
       var first = part.lowerBound
       var length = part.count

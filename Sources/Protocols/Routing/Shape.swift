@@ -13,20 +13,22 @@ public enum Shape: Hashable, Sendable {
   /// with ties broken by the lower node numbers. If the graph is not connected, the shortest links between its
   /// components are added, as in Kruskal's algorithm. The actual mean degree can therefore be higher than `meanDegree`.
   ///
-  /// A link costs from 1 to 4: the quarter of the radius in which its length lies. The radius is the length of the
-  /// longest link before components are connected. The links that connect them are at least as long and cost 4.
+  /// A link costs from 1 to 4: its length in quarters of the radius, rounded up. The radius is the length of the
+  /// longest link before components are connected. The links that connect components are at least as long and cost
+  /// 4.
   ///
   /// - `meanDegree`: from 0, which gives a spanning tree, to the lower of 256 and the number of nodes minus 1.
   case randomGeometric(meanDegree: Int, seed: UInt64)
   /// Each node but the first is linked to its parent, at cost 1. The tree is filled level by level. `children` is at least 1.
   case tree(children: Int)
-  /// A ring in which each node is also linked to the next but one, and to `shortcuts` random others, at cost 1 (Newman and Watts,
-  /// "Renormalization group analysis of the small-world network model", 1999). A shortcut that exists already is left out.
+  /// A ring in which each node is also linked to its second-nearest neighbors and to `shortcuts` random nodes, at
+  /// cost 1 (Newman and Watts, "Renormalization group analysis of the small-world network model", 1999). Duplicate
+  /// shortcuts are skipped.
   case smallWorld(shortcuts: Int, seed: UInt64)
-  /// Each node is linked to `links` earlier ones, at cost 1, which are chosen in proportion to their degrees (Barabási and Albert,
-  /// "Emergence of scaling in random networks", 1999). `links` is at least 1.
+  /// Preferential attachment: each node is linked at cost 1 to `links` earlier nodes, chosen in proportion to their
+  /// degrees (Barabási and Albert, "Emergence of scaling in random networks", 1999). `links` must be at least 1.
   case scaleFree(links: Int, seed: UInt64)
-  /// Exactly these links. The graph need not be connected.
+  /// An explicit list of links. The graph need not be connected.
   case listed([Edge])
 }
 
@@ -34,7 +36,7 @@ public enum Shape: Hashable, Sendable {
 public struct Edge: Hashable, Sendable {
   public let first: NodeID
   public let second: NodeID
-  /// The cost of the link, from 1 to `Topology.highestCost`.
+  /// The cost of the link, from 1 to `Topology.maxCost`.
   public let cost: UInt32
 
   public init(_ first: NodeID, _ second: NodeID, cost: UInt32 = 1) {
@@ -44,26 +46,26 @@ public struct Edge: Hashable, Sendable {
   }
 }
 
-/// Why a topology cannot be created: the invalid value, and in `description` what is allowed.
+/// A topology validation error. Each case carries the invalid value.
 public enum InvalidTopology: Error, Hashable, Sendable, CustomStringConvertible {
   case nodes(Int)
   case columns(Int, nodes: Int)
   case meanDegree(Int, nodes: Int)
   case outOfRange(Edge, nodes: Int)
   case loop(Edge)
-  case doubled(Edge)
+  case duplicate(Edge)
   case cost(Edge)
 
   public var description: String {
     switch self {
-    case .nodes(let count): "\(count) nodes are not from 1 to \(Topology.mostNodes)"
-    case .columns(let columns, let nodes): "\(columns) columns of a grid are not from 1 to its \(nodes) nodes"
+    case .nodes(let count): "found \(count) nodes; expected 1 to \(Topology.maxNodes)"
+    case .columns(let columns, let nodes): "found \(columns) grid columns; expected 1 to \(nodes)"
     case .meanDegree(let degree, let nodes):
-      "a mean degree of \(degree) is not from 0 to \(Topology.highestMeanDegree(nodes: nodes))"
-    case .outOfRange(let edge, let nodes): "\(edge.summary) ends outside of the nodes 0 to \(nodes - 1)"
-    case .loop(let edge): "\(edge.summary) ends where it begins"
-    case .doubled(let edge): "\(edge.summary) is listed twice"
-    case .cost(let edge): "\(edge.summary) costs \(edge.cost), not from 1 to \(Topology.highestCost)"
+      "found a mean degree of \(degree); expected 0 to \(Topology.maxMeanDegree(nodes: nodes))"
+    case .outOfRange(let edge, let nodes): "\(edge.summary) has an endpoint outside nodes 0 to \(nodes - 1)"
+    case .loop(let edge): "\(edge.summary) connects a node to itself"
+    case .duplicate(let edge): "\(edge.summary) is listed twice"
+    case .cost(let edge): "\(edge.summary) costs \(edge.cost); expected 1 to \(Topology.maxCost)"
     }
   }
 }

@@ -16,7 +16,8 @@ extension ShortestPaths {
   /// Dijkstra's algorithm for a full mesh in which all links cost 1, with exceptions. A node is final once a settled
   /// node has a link of cost 1 to it: nodes that are settled later are not closer, so their links need not be checked.
   ///
-  /// - Parameter exceptions: in ascending order. If there are several for one link, the first one counts.
+  /// - Parameter exceptions: the sorted links whose cost is not 1. If a link has several entries, the first one
+  ///   applies.
   /// - Complexity: O(n log n + n · d), if the source has no link of cost 1 to d nodes.
   init(full nodes: Int, but exceptions: ContiguousArray<LinkException>, from source: Int) {
     // The nodes to which no link of cost 1 has been found yet, in ascending order.

@@ -2,26 +2,28 @@ import FaultlinePrimitives
 
 /// The first hops, and the distances, of the shortest paths from one node to all others.
 struct ShortestPaths: Sendable {
-  /// Stands for no node.
+  /// The sentinel value for "no node".
   static let unreached = UInt16.max
   /// The distance of a node to which there is no path.
   static let unreachable = UInt32.max
 
   /// The first hop to each destination.
   let hops: ContiguousArray<UInt16>
-  /// The distance to each destination; empty for a full mesh, and if they were not asked for.
+  /// The distance to each destination. Empty for a full mesh, and possibly empty if distances were not requested.
   let distances: ContiguousArray<UInt32>
 
-  /// - Precondition: the destination exists. Release builds do not check this again: in a large mesh the table's count is on another
-  ///   page of memory than most hops, which would be a second cache miss.
+  /// Returns the first hop toward `destination`, or nil if there is no path.
+  ///
+  /// - Precondition: the destination exists. Release builds skip the bounds check: in a large mesh, the array's
+  ///   count is on a different memory page than most hops, so reading it would cost a second cache miss.
   func firstHop(to destination: Int) -> NodeID? {
     let hop = hops.withUnsafeBufferPointer { $0[destination] }
     return hop == Self.unreached ? nil : NodeID(UInt32(hop))
   }
 
-  /// Dijkstra's algorithm. If several shortest paths lead to a node, the lowest of their first hops is used. It is
-  /// known in time: every link costs at least 1, so all earlier nodes on these paths are closer and have been settled
-  /// with their own lowest first hops.
+  /// Runs Dijkstra's algorithm. If several shortest paths lead to a node, the lowest first hop wins. That hop is
+  /// known when the node is settled: every link costs at least 1, so all predecessors are closer and already
+  /// settled with their own lowest first hops.
   ///
   /// - Parameter costs: the costs of the links, in the order of the rows; 0 if a link is down.
   /// - Parameter needsDistances: if false, the distances may be left out. They take twice the memory of the hops.
@@ -38,8 +40,8 @@ struct ShortestPaths: Sendable {
           let distance = search.distances[Int(node)]
           let hop = search.hops[Int(node)]
           for position in rows.row(Int(node)) where costs[position] > 0 {
-            let neighbour = rows.neighbours[position]
-            search.reach(neighbour, by: node == source ? neighbour : hop, at: distance + UInt32(costs[position]))
+            let neighbor = rows.neighbors[position]
+            search.reach(neighbor, by: node == source ? neighbor : hop, at: distance + UInt32(costs[position]))
           }
           node = search.queue.following(node)
         }
@@ -47,8 +49,9 @@ struct ShortestPaths: Sendable {
     }
   }
 
-  /// The same if all links cost 1, without a priority queue. The source's neighbors are visited in ascending order, so each level is
-  /// in ascending order of first hops, and a node is first reached over its lowest one.
+  /// Computes shortest paths by breadth-first search, for graphs in which all links cost 1. The source's neighbors
+  /// are visited in ascending order, so each level is sorted by first hop, and a node is first reached through its
+  /// lowest first hop.
   private static func breadthFirst(
     rows: Rows, costs: ContiguousArray<UInt16>, from source: Int, needsDistances: Bool
   )
@@ -62,18 +65,21 @@ struct ShortestPaths: Sendable {
         var level = 0..<1
         var end = 1
         var distance = UInt32(0)
-        (queue[0], hops[source]) = (UInt16(source), UInt16(source))
+        queue[0] = UInt16(source)
+        hops[source] = UInt16(source)
         while !level.isEmpty {
           for node in queue[level] where end < nodes {
             for position in rows.row(Int(node)) {
-              let neighbour = rows.neighbours[position]
-              guard hops[Int(neighbour)] == unreached, costs[position] > 0 else { continue }
-              (hops[Int(neighbour)], queue[end]) = (distance == 0 ? neighbour : hops[Int(node)], neighbour)
+              let neighbor = rows.neighbors[position]
+              guard hops[Int(neighbor)] == unreached, costs[position] > 0 else { continue }
+              hops[Int(neighbor)] = distance == 0 ? neighbor : hops[Int(node)]
+              queue[end] = neighbor
               end += 1
             }
           }
           if needsDistances { for node in queue[level] { distances[Int(node)] = distance } }
-          (level, distance) = (level.upperBound..<end, distance + 1)
+          level = level.upperBound..<end
+          distance += 1
         }
         hops[source] = unreached
       }
@@ -106,7 +112,7 @@ struct PathSearch {
     return (hops, distances)
   }
 
-  /// There is a path to `node` with this first hop and this length.
+  /// Relaxes `node` with a path that has the given first hop and length.
   @inline(__always)
   mutating func reach(_ node: UInt16, by hop: UInt16, at distance: UInt32) {
     if distance < distances[Int(node)] {

@@ -3,11 +3,11 @@ import FaultlinePrimitives
 /// The links between the nodes of a mesh, and their costs: an undirected graph that never changes. Copies share their
 /// storage, so that each node of a cluster can hold one.
 public struct Topology: Hashable, Sendable {
-  /// The maximum number of nodes. Their numbers fit into two bytes, with some values left for other uses.
-  public static let mostNodes = 10_000
+  /// The maximum number of nodes. Node indices fit in two bytes, with room for sentinel values.
+  public static let maxNodes = 10_000
   /// The maximum cost of a link, which is the widest metric in OSPF (RFC 2328, section A.4.2). The cost of any path
-  /// over `mostNodes` nodes fits into 32 bits.
-  public static let highestCost: UInt32 = 65_535
+  /// over `maxNodes` nodes fits into 32 bits.
+  public static let maxCost: UInt32 = 65_535
 
   enum Links: Hashable, Sendable {
     /// All possible links, at cost 1. They are not listed, since there are about n² / 2 of them.
@@ -19,10 +19,12 @@ public struct Topology: Hashable, Sendable {
   public let nodes: Int
   let links: Links
 
-  /// - Parameter nodes: the number of nodes, from 1 to `mostNodes`.
+  /// Creates a topology with the given shape.
+  ///
+  /// - Parameter nodes: the number of nodes, from 1 to `maxNodes`.
   /// - Complexity: O(1) for `full`, O(e log e) for all others with e links.
   public init(nodes: Int, shape: Shape) throws(InvalidTopology) {
-    guard (1...Self.mostNodes).contains(nodes) else { throw .nodes(nodes) }
+    guard (1...Self.maxNodes).contains(nodes) else { throw .nodes(nodes) }
     self.nodes = nodes
     switch shape {
     case .full: links = .full
@@ -31,11 +33,11 @@ public struct Topology: Hashable, Sendable {
       guard (1...nodes).contains(columns) else { throw .columns(columns, nodes: nodes) }
       links = .rows(Rows(nodes: nodes, edges: Self.grid(nodes, columns: columns)))
     case .randomGeometric(let degree, let seed):
-      guard (0...Self.highestMeanDegree(nodes: nodes)).contains(degree) else {
+      guard (0...Self.maxMeanDegree(nodes: nodes)).contains(degree) else {
         throw .meanDegree(degree, nodes: nodes)
       }
       let plane = RandomPlane(points: nodes, seed: seed)
-      links = .rows(Rows(nodes: nodes, edges: plane.edges(wished: (nodes * degree + 1) / 2)))
+      links = .rows(Rows(nodes: nodes, edges: plane.edges(targetCount: (nodes * degree + 1) / 2)))
     case .tree(let children):
       links = .rows(Rows(nodes: nodes, edges: (1..<nodes).map { Self.edge(($0 - 1) / children, $0) }))
     case .smallWorld(let shortcuts, let seed):
@@ -47,8 +49,8 @@ public struct Topology: Hashable, Sendable {
       let rows = Rows(nodes: nodes, edges: edges)
       for node in 0..<nodes {
         let row = rows.row(node)
-        for position in row.dropFirst() where rows.neighbours[position] == rows.neighbours[position - 1] {
-          throw .doubled(Self.second(of: edges, node, Int(rows.neighbours[position])))
+        for position in row.dropFirst() where rows.neighbors[position] == rows.neighbors[position - 1] {
+          throw .duplicate(Self.second(of: edges, node, Int(rows.neighbors[position])))
         }
       }
       links = .rows(rows)
@@ -86,7 +88,7 @@ public struct Topology: Hashable, Sendable {
       var targets = node <= links ? Array(0..<node) : []
       var draws = UInt64(0)
       while targets.count < min(links, node) {
-        // A random end of a random link is a node in proportion to its degree.
+        // Picking a random endpoint of a random link selects a node with probability proportional to its degree.
         let end = Int(choices.choose(.topologyPoint, Entities(UInt64(node)), draws, below: UInt64(2 * edges.count)))
         let target = (end % 2 == 0 ? edges[end / 2].first : edges[end / 2].second).index
         if !targets.contains(target) { targets.append(target) }
@@ -97,16 +99,16 @@ public struct Topology: Hashable, Sendable {
     return edges
   }
 
-  /// Checks each link separately: its nodes, and its cost. Does not find duplicates.
+  /// Validates the endpoints and cost of each link. Does not detect duplicates.
   private static func check(_ edges: [Edge], nodes: Int) throws(InvalidTopology) {
     for edge in edges {
       guard edge.first.index < nodes, edge.second.index < nodes else { throw .outOfRange(edge, nodes: nodes) }
       guard edge.first != edge.second else { throw .loop(edge) }
-      guard (1...highestCost).contains(edge.cost) else { throw .cost(edge) }
+      guard (1...maxCost).contains(edge.cost) else { throw .cost(edge) }
     }
   }
 
-  /// The second of the listed links between these two nodes.
+  /// Returns the second occurrence in `edges` of the link between two nodes.
   private static func second(of edges: [Edge], _ first: Int, _ second: Int) -> Edge {
     let ends = [first, second]
     return edges.filter {
@@ -118,15 +120,15 @@ public struct Topology: Hashable, Sendable {
     Edge(NodeID(UInt32(first)), NodeID(UInt32(second)))
   }
 
-  static func highestMeanDegree(nodes: Int) -> Int { min(nodes - 1, 256) }
+  static func maxMeanDegree(nodes: Int) -> Int { min(nodes - 1, 256) }
 
   // MARK: Queries
 
   /// The neighbors of a node, in ascending order.
-  public func neighbours(of node: NodeID) -> Neighbours {
+  public func neighbors(of node: NodeID) -> Neighbors {
     switch links {
-    case .full: Neighbours(allBut: node.index, of: nodes)
-    case .rows(let rows): Neighbours(rows.neighbours, rows.row(node.index))
+    case .full: Neighbors(allBut: node.index, of: nodes)
+    case .rows(let rows): Neighbors(rows.neighbors, rows.row(node.index))
     }
   }
 
@@ -151,10 +153,10 @@ public struct Topology: Hashable, Sendable {
 }
 
 /// The neighbors of one node, in ascending order.
-public struct Neighbours: RandomAccessCollection, Sendable {
+public struct Neighbors: RandomAccessCollection, Sendable {
   private let listed: ContiguousArray<UInt16>
   private let row: Range<Int>
-  /// For a full mesh, instead of a list: all nodes but this one are neighbors.
+  /// The only node that is not a neighbor in a full mesh; nil if the neighbors are listed explicitly.
   private let missing: Int?
 
   init(_ listed: ContiguousArray<UInt16>, _ row: Range<Int>) {
@@ -172,7 +174,7 @@ public struct Neighbours: RandomAccessCollection, Sendable {
   public var startIndex: Int { 0 }
   public var endIndex: Int { row.count }
 
-  /// Starts to load the first neighbors into the processor's cache.
+  /// Prefetches the first neighbors into the CPU cache.
   public func prefetch() { listed.prefetch(row.lowerBound, bytes: 16) }
 
   /// The index of a node among the neighbors; nil if it is not one of them. O(log n).
@@ -183,7 +185,7 @@ public struct Neighbours: RandomAccessCollection, Sendable {
   }
 
   public subscript(position: Int) -> NodeID {
-    precondition(position >= 0 && position < row.count, "no such neighbour")
+    precondition(position >= 0 && position < row.count, "neighbor index out of range")
     guard let missing else { return NodeID(UInt32(listed[row.lowerBound + position])) }
     return NodeID(UInt32(position < missing ? position : position + 1))
   }

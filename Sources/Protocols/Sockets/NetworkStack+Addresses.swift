@@ -1,29 +1,29 @@
 import FaultlinePrimitives
 
-/// Additional addresses and multicast groups. Every host knows where the others are. It finds any other address of their network
-/// by ARP (RFC 826), so that an address can move from one host to another.
+/// Secondary addresses and multicast groups. Primary addresses are known statically. Other addresses in the subnet
+/// are resolved by ARP (RFC 826), so that they can move between hosts.
 extension NetworkStack {
-  /// What a host knows about an address that may move.
+  /// An ARP cache entry.
   struct Neighbor: Sendable {
     let ip: UInt32
-    /// The own address of the host that has it; nil while this host asks.
+    /// The primary address of the host that owns `ip`, or nil while resolution is in progress.
     var host: UInt32?
-    /// When the entry expires, or when the host asks again.
+    /// The time at which the entry expires or the ARP request is retried.
     var due: Instant
     var requests = 0
-    var held: [Packet] = []
+    var queued: [Packet] = []
   }
 
-  /// The defaults of Linux: `base_reachable_time`, `retrans_time` and `mcast_solicit` in arp(7).
+  /// The Linux defaults for `base_reachable_time`, `retrans_time` and `mcast_solicit` in arp(7).
   private static let neighborLifetime = Nanoseconds.seconds(30)
   private static let requestInterval = Nanoseconds.seconds(1)
-  private static let mostRequests = 3
-  private static let mostHeldPackets = 101
+  private static let maxRequests = 3
+  private static let maxQueuedPackets = 101
 
   package mutating func add(address: UInt32) { additionalAddresses.append(address) }
   package mutating func remove(address: UInt32) { additionalAddresses.removeAll { $0 == address } }
 
-  /// Tells all hosts that this one has the address (RFC 5227, section 2.3).
+  /// Announces to all hosts that this host owns the address (RFC 5227, section 2.3).
   package mutating func announce(address: UInt32) { outgoing.append(arp(.arpReply, about: address, to: .max)) }
 
   package mutating func join(_ socket: Int, group: UInt32) throws(SocketError) {
@@ -41,7 +41,8 @@ extension NetworkStack {
     memberships.remove(at: any)
   }
 
-  /// The own address of the host that gets a packet which `transmit` has returned, or the address of a group.
+  /// Returns the next hop for a packet from `transmit`: the receiver's primary address, or a broadcast or multicast
+  /// address.
   package func nextHop(of packet: Packet) -> UInt32 {
     neighbors.first { $0.ip == packet.destination.ip }?.host ?? packet.destination.ip
   }
@@ -52,20 +53,20 @@ extension NetworkStack {
     return packet
   }
 
-  /// Returns false if the packet has to wait until its receiver is found.
+  /// Returns whether the packet's next hop is known. If not, queues the packet until ARP resolves it.
   mutating func resolve(_ packet: Packet) -> Bool {
     let target = packet.destination.ip
     if isReachable(target) || SocketAddress.isGroup(target) { return true }
     if !neighbors.contains(where: { $0.ip == target }) { neighbors.append(Neighbor(ip: target, due: clock)) }
-    guard let place = neighbors.firstIndex(where: { $0.ip == target && $0.host == nil }) else { return true }
-    if neighbors[place].held.count < Self.mostHeldPackets { neighbors[place].held.append(packet) }
+    guard let index = neighbors.firstIndex(where: { $0.ip == target && $0.host == nil }) else { return true }
+    if neighbors[index].queued.count < Self.maxQueuedPackets { neighbors[index].queued.append(packet) }
     return false
   }
 
-  /// Forgets old entries, and gives up addresses for which nobody has answered.
+  /// Evicts expired ARP entries, and fails connection attempts to addresses that did not respond.
   mutating func expireNeighbors() {
     for neighbor in neighbors where neighbor.due <= clock {
-      guard neighbor.host != nil || neighbor.requests == Self.mostRequests else { continue }
+      guard neighbor.host != nil || neighbor.requests == Self.maxRequests else { continue }
       neighbors.removeAll { $0.ip == neighbor.ip }
       guard neighbor.host == nil else { continue }
       for number in bound
@@ -75,17 +76,17 @@ extension NetworkStack {
     }
   }
 
-  /// Returns the requests that are due, and when the next one is.
-  mutating func askForNeighbors() -> (requests: [Packet], deadline: Instant) {
+  /// Returns the ARP requests that are due, and the deadline of the next one.
+  mutating func solicitNeighbors() -> (requests: [Packet], deadline: Instant) {
     var requests: [Packet] = []
     var deadline = Instant.never
-    for place in neighbors.indices where neighbors[place].host == nil {
-      if neighbors[place].due <= clock {
-        requests.append(arp(.arpRequest, about: neighbors[place].ip, to: .max))
-        neighbors[place].requests += 1
-        neighbors[place].due = clock + Self.requestInterval
+    for index in neighbors.indices where neighbors[index].host == nil {
+      if neighbors[index].due <= clock {
+        requests.append(arp(.arpRequest, about: neighbors[index].ip, to: .max))
+        neighbors[index].requests += 1
+        neighbors[index].due = clock + Self.requestInterval
       }
-      deadline = min(deadline, neighbors[place].due)
+      deadline = min(deadline, neighbors[index].due)
     }
     return (requests, deadline)
   }
@@ -94,16 +95,16 @@ extension NetworkStack {
     let address = UInt32(truncatingIfNeeded: packet.sequence)
     if packet.kind == .arpRequest {
       if isLocal(address) { outgoing.append(arp(.arpReply, about: address, to: packet.source.ip)) }
-    } else if let place = neighbors.firstIndex(where: { $0.ip == address }) {
-      outgoing += neighbors[place].held
-      neighbors[place] = Neighbor(ip: address, host: packet.source.ip, due: clock + Self.neighborLifetime)
+    } else if let index = neighbors.firstIndex(where: { $0.ip == address }) {
+      outgoing += neighbors[index].queued
+      neighbors[index] = Neighbor(ip: address, host: packet.source.ip, due: clock + Self.neighborLifetime)
     }
   }
 }
 
 /// A socket as `ss` shows it.
 package struct SocketRow: Sendable {
-  /// With the numbers of Linux.
+  /// The TCP state of a socket, with Linux's numeric values.
   package enum State: Int32, Sendable {
     case established = 1
     case synSent, synReceived, finWait
@@ -112,18 +113,18 @@ package struct SocketRow: Sendable {
   }
 
   package let number: Int
-  /// 6 for TCP, and 17 for UDP.
+  /// The IP protocol number: 6 for TCP or 17 for UDP.
   package let ipProtocol: Int32
   package let state: State
   package let isIPv6: Bool
   package let local: SocketAddress
   package let remote: SocketAddress?
-  /// For a listener: the connections that wait, and its backlog.
+  /// The receive and send queue sizes. For a listener, the number of pending connections and the backlog.
   package let queues: (unread: Int, unsent: Int)
 }
 
 extension NetworkStack {
-  /// The TCP and UDP sockets that have a port, in the order in which they got it.
+  /// The bound TCP and UDP sockets, in the order in which they were bound.
   package var rows: [SocketRow] {
     bound.compactMap { number in
       let socket = sockets[number]
@@ -140,7 +141,7 @@ extension NetworkStack {
         }
       guard socket.rawProtocol == nil, state != .closed || !socket.isStream else { return nil }
       return SocketRow(
-        number: number, ipProtocol: socket.isStream ? 6 : 17, state: state, isIPv6: socket.options.takesIPv6,
+        number: number, ipProtocol: socket.isStream ? 6 : 17, state: state, isIPv6: socket.options.acceptsIPv6,
         local: socket.local, remote: socket.remote,
         queues: socket.backlog.map { (socket.waiting.count, $0) } ?? (
           unreadBytes(of: number), unsentBytes(of: number)

@@ -1,16 +1,16 @@
 import FaultlinePrimitives
 
-/// The system calls on sockets. They behave as in Linux for a socket that does not block.
+/// Socket system calls, with the semantics of nonblocking sockets on Linux.
 extension NetworkStack {
   private static let ephemeralPorts = 32_768..<61_000
-  private static let largestDatagram = 65_507
+  private static let maxDatagramSize = 65_507
 
   package mutating func open(isStream: Bool) -> Int {
     sockets.append(Socket(isStream: isStream))
     return sockets.count - 1
   }
 
-  /// Opens a socket that gets a copy of each datagram of an IP protocol.
+  /// Opens a raw socket, which receives a copy of each datagram of an IP protocol.
   package mutating func open(raw ipProtocol: UInt16) -> Int {
     let socket = open(isStream: false)
     sockets[socket].rawProtocol = ipProtocol
@@ -43,7 +43,7 @@ extension NetworkStack {
   /// The datagram that `receive` returns next.
   package func nextDatagram(of socket: Int) -> Packet? { sockets[socket].datagrams.first }
 
-  /// Throws the error that is pending, which clears it.
+  /// Clears and throws the socket's pending error, if any.
   package mutating func takeError(of socket: Int) throws(SocketError) {
     try sockets[socket].connection?.takeError()
     if exchange(&sockets[socket].isRefused, with: false) { throw .connectionRefused }
@@ -90,12 +90,13 @@ extension NetworkStack {
     return (new, sockets[new].remote)
   }
 
-  /// Gives the socket a port if it has none, and returns the addresses of its packets to `address`.
+  /// Binds the socket if necessary, and returns an empty packet with the source and destination for sending to
+  /// `address`.
   private mutating func route(_ socket: Int, to address: SocketAddress) throws(SocketError) -> Packet {
     let target = address.ip == SocketAddress.any ? SocketAddress.loopback : address.ip
     let isStream = sockets[socket].isStream
     let raw = sockets[socket].rawProtocol
-    // A datagram socket can be connected to any address. Programs do that to learn their own.
+    // A datagram socket can connect to any address. Programs use this to discover their own address.
     guard isLocal(target) || canSend(to: target) && !SocketAddress.isGroup(target) || !isStream && target >> 24 != 0
     else { throw .networkUnreachable }
     guard !SocketAddress.isBroadcast(target) || sockets[socket].options.mayBroadcast else {
@@ -115,7 +116,7 @@ extension NetworkStack {
     isReachable(target) || isReachable(ip) && (SocketAddress.isOnLink(target) || SocketAddress.isGroup(target))
   }
 
-  /// - Parameter address: nil makes a UDP socket forget its peer.
+  /// Connects a socket to `address`. Passing nil disconnects a UDP socket.
   package mutating func connect(_ socket: Int, to address: SocketAddress?) throws(SocketError) {
     if let state = sockets[socket].connection?.state {
       guard sockets[socket].awaitsConnect else { throw .alreadyConnected }
@@ -145,9 +146,9 @@ extension NetworkStack {
 
   // MARK: Data
 
-  /// Returns the number of bytes that were taken.
+  /// Sends data on a socket, and returns the number of bytes accepted.
   ///
-  /// - Parameter complete: sets further fields of a datagram.
+  /// - Parameter complete: sets additional header fields of a datagram.
   package mutating func send(
     _ socket: Int, _ bytes: UnsafeRawBufferPointer, to address: SocketAddress? = nil,
     complete: (inout Packet) -> Void = { _ in }
@@ -155,7 +156,7 @@ extension NetworkStack {
     if let count = try sockets[socket].connection?.write(bytes) { return count }
     guard !sockets[socket].isStream else { throw .brokenPipe }
     guard let address = address ?? sockets[socket].remote else { throw .noDestination }
-    guard bytes.count <= Self.largestDatagram else { throw .messageTooLong }
+    guard bytes.count <= Self.maxDatagramSize else { throw .messageTooLong }
     try takeError(of: socket)
     var datagram = try route(socket, to: address)
     let target = datagram.destination.ip
@@ -164,7 +165,7 @@ extension NetworkStack {
     guard isLocal(target) || canSend(to: target), isLocal(datagram.source.ip) else { throw .networkUnreachable }
     guard datagram.destination.port != 0 else { throw .invalid }
     if isLocal(target) {
-      // In Linux, such a datagram has arrived when the call returns.
+      // On Linux, a local datagram is delivered before the call returns.
       receive(datagram)
       return bytes.count
     }
@@ -172,12 +173,12 @@ extension NetworkStack {
     if SocketAddress.isBroadcast(target)
       || SocketAddress.isMulticast(target) && sockets[socket].options.loopsMulticast
     {
-      looped.append((datagram, clock + Self.loopbackTime))
+      loopbackQueue.append((datagram, clock + Self.loopbackTime))
     }
     return bytes.count
   }
 
-  /// Lets a socket for datagrams receive these bytes from the host itself.
+  /// Queues a locally generated datagram on a socket.
   package mutating func deliver(_ bytes: UnsafeRawBufferPointer, to socket: Int) {
     var datagram = Packet(.datagram, from: sockets[socket].local, to: sockets[socket].local)
     datagram.payload = Array(bytes)
@@ -185,22 +186,23 @@ extension NetworkStack {
     changed.append(socket)
   }
 
-  /// Returns the number of bytes, which for a datagram can be more than there was room for, and a datagram's sender.
-  package mutating func receive(_ socket: Int, into room: UnsafeMutableRawBufferPointer, peeks: Bool = false)
+  /// Receives data, and returns its size and, for a datagram, the sender. A datagram's size can exceed the buffer
+  /// size.
+  package mutating func receive(_ socket: Int, into buffer: UnsafeMutableRawBufferPointer, peeks: Bool = false)
     throws(SocketError) -> (count: Int, sender: SocketAddress?)
   {
-    if let count = try sockets[socket].connection?.read(into: room, peeks: peeks) { return (count, nil) }
+    if let count = try sockets[socket].connection?.read(into: buffer, peeks: peeks) { return (count, nil) }
     guard !sockets[socket].isStream else { throw .notConnected }
     try takeError(of: socket)
     guard let datagram = sockets[socket].datagrams.first else {
       if sockets[socket].isShutDown { return (0, nil) } else { throw .wouldBlock }
     }
-    room.copyBytes(from: datagram.payload.prefix(room.count))
+    buffer.copyBytes(from: datagram.payload.prefix(buffer.count))
     if !peeks { sockets[socket].datagrams.removeFirst() }
     return (datagram.payload.count, datagram.source)
   }
 
-  // MARK: Ends
+  // MARK: Closing
 
   package mutating func shutDown(_ socket: Int, reading: Bool, writing: Bool) throws(SocketError) {
     switch sockets[socket].connection?.state {
@@ -216,7 +218,7 @@ extension NetworkStack {
     }
   }
 
-  /// A connection stays until it has delivered what the program has written.
+  /// Closes a socket. A TCP connection lingers until its buffered data is delivered.
   package mutating func close(_ socket: Int) {
     guard sockets[socket].connection?.close(resets: false, at: clock, &outgoing) == nil else { return }
     for group in sockets[socket].groups { try? leave(socket, group: group) }

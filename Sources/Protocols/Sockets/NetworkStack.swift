@@ -1,32 +1,32 @@
 import FaultlinePrimitives
 
-/// The TCP, UDP and raw sockets of one host, as a value without input and output of its own.
+/// The TCP, UDP and raw sockets of one host, as a state machine that performs no I/O.
 ///
-/// The owner sets `clock`, passes the calls of programs and the packets that arrive, and then sends what `transmit` returns.
-/// It calls `transmit` again at the `deadline`. Sockets are numbered from 0, and no number is used twice.
+/// The owner sets `clock`, forwards socket calls and incoming packets, and sends the packets that `transmit`
+/// returns. It must call `transmit` again at `deadline`. Sockets are numbered from 0, and numbers are never reused.
 package struct NetworkStack: Sendable {
-  /// How long a packet from the host to itself takes. Without this, two local programs could keep time from advancing.
+  /// The loopback latency. Without it, two local programs could prevent time from advancing.
   static let loopbackTime = Nanoseconds.microseconds(10)
-  /// The most datagrams that wait in a socket.
-  private static let mostDatagrams = 256
+  /// The maximum number of datagrams queued on a socket.
+  private static let maxDatagrams = 256
 
   package let ip: UInt32
   /// The monotonic clock of the host.
   package var clock = Instant.zero
-  /// Whether another host has this address.
+  /// Returns whether an address is the primary address of a host.
   let isReachable: @Sendable (UInt32) -> Bool
   var sockets: [Socket] = []
-  /// The sockets that have a port, in the order in which they got it.
+  /// The numbers of the bound sockets, in the order in which they were bound.
   var bound: [Int] = []
   var outgoing: [Packet] = []
   var portsChosen = 0
   var additionalAddresses: [UInt32] = []
-  /// The multicast groups of all sockets, once for each of them.
+  /// The joined multicast groups, with one element per socket membership.
   var memberships: [UInt32] = []
   var neighbors: [Neighbor] = []
-  var looped: [(packet: Packet, due: Instant)] = []
+  var loopbackQueue: [(packet: Packet, due: Instant)] = []
   var changed: [Int] = []
-  /// When `transmit` has to be called next, as of its last call.
+  /// The time at which `transmit` must be called next, as of its last call.
   package private(set) var deadline = Instant.never
 
   package init(ip: UInt32, isReachable: @escaping @Sendable (UInt32) -> Bool) {
@@ -41,13 +41,13 @@ package struct NetworkStack: Sendable {
   /// Returns the sockets that have new data or new events since the last call.
   package mutating func takeChangedSockets() -> [Int] { exchange(&changed, with: []) }
 
-  /// The established connections, in the order of their beginnings.
+  /// The established connections, oldest first.
   package var connections: [(local: SocketAddress, remote: SocketAddress)] {
     bound.compactMap { sockets[$0].connection }.filter(\.isSynchronized)
       .map { ($0.header.source, $0.header.destination) }
   }
 
-  /// The address at which the host reaches its own listener, or its UDP socket without a peer, on a port; nil if it has none.
+  /// Returns the local address of the TCP listener or unconnected UDP socket on `port`, or nil if there is none.
   package func listener(on port: UInt16) -> SocketAddress? {
     let socket = bound.lazy.map { sockets[$0] }.first {
       $0.local.port == port && $0.rawProtocol == nil && ($0.isStream ? $0.backlog != nil : $0.remote == nil)
@@ -60,7 +60,7 @@ package struct NetworkStack: Sendable {
     bound.contains { sockets[$0].backlog != nil && sockets[$0].local.ip >> 24 != 127 }
   }
 
-  /// Forgets all connections without telling their peers. No socket may be used afterwards that was opened before.
+  /// Drops all connections without notifying their peers. Previously opened sockets must not be used afterward.
   package mutating func reboot() {
     for number in bound { sockets[number] = Socket(isStream: true) }
     bound = []
@@ -68,7 +68,7 @@ package struct NetworkStack: Sendable {
     memberships = []
     neighbors = []
     outgoing = []
-    looped = []
+    loopbackQueue = []
     changed = []
     deadline = .never
   }
@@ -77,7 +77,7 @@ package struct NetworkStack: Sendable {
 
   /// Fires the timers that are due, and returns the packets for other hosts.
   package mutating func transmit() -> [Packet] {
-    while let first = looped.first, first.due <= clock { receive(looped.removeFirst().packet) }
+    while let first = loopbackQueue.first, first.due <= clock { receive(loopbackQueue.removeFirst().packet) }
     if !neighbors.isEmpty { expireNeighbors() }
     deadline = .never
     var closed: [Int] = []
@@ -90,17 +90,17 @@ package struct NetworkStack: Sendable {
     var packets: [Packet] = []
     for packet in exchange(&outgoing, with: []) {
       if isLocal(packet.destination.ip) {
-        looped.append((packet, clock + Self.loopbackTime))
+        loopbackQueue.append((packet, clock + Self.loopbackTime))
       } else if resolve(packet) {
         packets.append(packet)
       }
     }
     if !neighbors.isEmpty {
-      let asked = askForNeighbors()
-      packets += asked.requests
-      deadline = min(deadline, asked.deadline)
+      let solicitation = solicitNeighbors()
+      packets += solicitation.requests
+      deadline = min(deadline, solicitation.deadline)
     }
-    deadline = min(deadline, looped.first?.due ?? .never)
+    deadline = min(deadline, loopbackQueue.first?.due ?? .never)
     return packets
   }
 
@@ -127,11 +127,11 @@ package struct NetworkStack: Sendable {
   }
 
   private mutating func enqueue(_ datagram: Packet, at socket: Int) {
-    if sockets[socket].datagrams.count < Self.mostDatagrams { sockets[socket].datagrams.append(datagram) }
+    if sockets[socket].datagrams.count < Self.maxDatagrams { sockets[socket].datagrams.append(datagram) }
     changed.append(socket)
   }
 
-  /// A middlebox has answered an outgoing packet by resetting its connection at both ends.
+  /// Resets the connection of an outgoing packet at both ends, as a middlebox would.
   package mutating func reset(connectionOf packet: Packet) {
     guard let number = connection(packet.connection, packet.source, packet.destination) else { return }
     let isConnecting = sockets[number].connection?.state == .synSent
@@ -153,7 +153,7 @@ package struct NetworkStack: Sendable {
     }
   }
 
-  /// The listener or UDP socket for a packet. If several share the port, the sender's port decides.
+  /// Returns the listener or UDP socket for a packet. If several share the port, the source port selects one.
   private func receiver(of packet: Packet, isStream: Bool) -> Int? {
     let matching = receivers(of: packet, isStream: isStream)
     guard !matching.isEmpty else { return nil }
@@ -161,7 +161,7 @@ package struct NetworkStack: Sendable {
   }
 
   private mutating func beginHandshake(_ syn: Packet, at listener: Int) {
-    // The peer of a listener with a full queue gets no answer, and tries again.
+    // A listener with a full queue drops the SYN, and the peer retries.
     guard sockets[listener].waiting.count <= sockets[listener].backlog ?? 0 else { return }
     var socket = Socket(
       isStream: true, options: sockets[listener].options, local: syn.destination, remote: syn.source)

@@ -1,18 +1,18 @@
-/// An IPv4 address and a port, in the byte order of the processor.
+/// An IPv4 address and a port, in host byte order.
 package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
   package var ip: UInt32
   package var port: UInt16
 
   package static let any: UInt32 = 0
   package static let loopback: UInt32 = 0x7F00_0001
-  /// Stands for `::1`, which is the only IPv6 address of a host.
+  /// The placeholder for `::1`, which is a host's only IPv6 address.
   package static let ipv6Loopback: UInt32 = 1
 
-  /// Whether the address is in the network of the hosts, which is 10.0.0.0/8.
+  /// Whether the address is in the cluster's subnet, 10.0.0.0/8.
   static func isOnLink(_ ip: UInt32) -> Bool { ip >> 24 == 10 }
   static func isBroadcast(_ ip: UInt32) -> Bool { ip == .max || ip == 0x0AFF_FFFF }
   static func isMulticast(_ ip: UInt32) -> Bool { ip >> 28 == 14 }
-  /// Whether a packet to this address reaches all hosts.
+  /// Whether the address is a broadcast or multicast address, whose packets reach all hosts.
   package static func isGroup(_ ip: UInt32) -> Bool { isBroadcast(ip) || isMulticast(ip) }
 
   package init(ip: UInt32, port: UInt16) {
@@ -20,34 +20,35 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
     self.port = port
   }
 
-  /// `10.0.0.1`
+  /// Formats an address in dotted-decimal notation, such as `10.0.0.1`.
   package static func text(_ ip: UInt32) -> String {
     [24, 16, 8, 0].map { "\(ip >> $0 & 255)" }.joined(separator: ".")
   }
   package var description: String { "\(Self.text(ip)):\(port)" }
 }
 
-/// A TCP segment, a datagram, the ICMP message that a UDP port is closed, or a message of ARP.
+/// A TCP segment, a datagram, an ICMP port-unreachable message, or an ARP message.
 package struct Packet: Hashable, Sendable {
   package enum Kind: UInt8, Sendable {
     case syn, synAck, data, ack
-    /// Asks for an acknowledgment: a keepalive, or a probe of a closed window.
+    /// A keepalive or zero-window probe, which requests an acknowledgment.
     case probe
     case fin, reset, datagram, unreachable
-    /// A datagram of another protocol than UDP. Both ports are the number of the protocol.
+    /// A raw IP datagram. Both ports hold the protocol number.
     case raw
-    /// Asks who has the address in `sequence`, or says that the sender has it.
+    /// An ARP request or reply for the address stored in `sequence`.
     case arpRequest, arpReply
   }
 
   package var kind: Kind
   package var source: SocketAddress
   package var destination: SocketAddress
-  /// Tells connections between the same ports apart. Real TCP does this with initial sequence numbers and TIME-WAIT.
+  /// An ID that distinguishes connections between the same ports. Real TCP uses initial sequence numbers and
+  /// TIME-WAIT instead.
   package var connection: UInt64
-  /// The position of the payload in its stream, from 0. A FIN takes one position.
+  /// The sequence number: the zero-based stream offset of the payload. A FIN consumes one number.
   package var sequence: Int64 = 0
-  /// The next position that the sender expects in the other stream, and the first one for which it has no room.
+  /// The next sequence number that the sender expects. `windowEnd` is the first one beyond its receive window.
   package var acknowledged: Int64 = 0
   package var windowEnd: Int64 = 0
   package var timeToLive: UInt8 = 64
@@ -61,10 +62,10 @@ package struct Packet: Hashable, Sendable {
     self.connection = connection
   }
 
-  /// The answer of a host that has no socket for this packet; nil if there is none.
+  /// The reset or port-unreachable response of a host that has no socket for this packet, or nil if it sends none.
   package var refusal: Packet? {
     switch kind {
-    // An acknowledgment may be that of the last FIN, for which a real host would still have a socket.
+    // An ACK may acknowledge the final FIN, for which a real host would still have a socket.
     case .reset, .unreachable, .ack, .raw, .arpRequest, .arpReply: nil
     case .datagram:
       SocketAddress.isGroup(destination.ip) ? nil : Packet(.unreachable, from: destination, to: source)

@@ -1,6 +1,6 @@
 import FaultlinePrimitives
 
-/// The errors of calls on sockets, with their numbers in Linux.
+/// A socket error, with its Linux `errno` as the raw value.
 package enum SocketError: Int32, Error, Sendable {
   case wouldBlock = 11
   case invalid = 22
@@ -23,7 +23,7 @@ package enum SocketError: Int32, Error, Sendable {
   case inProgress = 115
 }
 
-/// The events of `poll`, with their bits in Linux.
+/// A set of `poll` events, with Linux's bit values.
 package struct SocketEvents: OptionSet, Sendable {
   package let rawValue: Int32
   package init(rawValue: Int32) { self.rawValue = rawValue }
@@ -35,19 +35,20 @@ package struct SocketEvents: OptionSet, Sendable {
   package static let readHangup = SocketEvents(rawValue: 0x2000)
 }
 
-/// The options that change what a socket does. socket(7), tcp(7) and ipv6(7) explain them and give the defaults.
+/// The socket options that the simulation implements. See socket(7), tcp(7) and ipv6(7) for their meanings and
+/// defaults.
 package struct SocketOptions: Sendable {
   package var reusesAddress = false
   package var reusesPort = false
-  package var takesIPv4 = true
-  package var takesIPv6 = false
-  /// `SO_LINGER` with a time of zero.
+  package var acceptsIPv4 = true
+  package var acceptsIPv6 = false
+  /// Whether closing resets the connection (`SO_LINGER` with a zero timeout).
   package var resetsOnClose = false
   package var keepalive: (idle: Nanoseconds, interval: Nanoseconds, count: Int)?
   package var userTimeout: Nanoseconds?
   package var mayBroadcast = false
   package var loopsMulticast = true
-  /// `IP_FREEBIND`
+  /// Whether the socket may bind a nonlocal address (`IP_FREEBIND`).
   package var bindsAnyAddress = false
 
   package init() {}
@@ -56,37 +57,37 @@ package struct SocketOptions: Sendable {
 struct Socket: Sendable {
   let isStream: Bool
   var options = SocketOptions()
-  /// The port is 0 until the socket is bound.
+  /// The local address. Its port is 0 until the socket is bound.
   var local = SocketAddress(ip: SocketAddress.any, port: 0)
   var remote: SocketAddress?
   /// Whether a listener or a UDP socket was shut down for reading.
   var isShutDown = false
 
-  /// The most connections that may wait for `accept`; nil if the socket does not listen.
+  /// The maximum number of connections waiting for `accept`, or nil if the socket is not listening.
   var backlog: Int?
   var waiting: [Int] = []
 
   var connection: TCPConnection?
-  /// The socket that has received the connection, until it is accepted.
+  /// The listening socket that received this connection, or nil once it is accepted.
   var listener: Int?
   /// Whether `connect` has not yet returned the result of the handshake.
   var awaitsConnect = false
 
-  /// The IP protocol of a raw socket. It is also the socket's port.
+  /// The IP protocol number of a raw socket, which also serves as its port.
   var rawProtocol: UInt16?
-  /// The multicast groups that it has joined.
+  /// The multicast groups that the socket joined.
   var groups: [UInt32] = []
   var datagrams: [Packet] = []
-  /// Whether the peer of a UDP socket has reported that its port is closed.
+  /// Whether the peer of a UDP socket reported that its port is closed.
   var isRefused = false
 
-  /// Whether packets to this address of the host reach the socket.
+  /// Whether the socket receives packets sent to the local address `ip`.
   func covers(_ ip: UInt32) -> Bool {
     guard local.ip == SocketAddress.any else { return local.ip == ip }
-    return ip == SocketAddress.ipv6Loopback ? options.takesIPv6 : options.takesIPv4
+    return ip == SocketAddress.ipv6Loopback ? options.acceptsIPv6 : options.acceptsIPv4
   }
 
-  /// Whether the two sockets cannot both have their local addresses.
+  /// Whether the local addresses of the two sockets conflict, given their reuse options.
   func conflicts(with other: Socket) -> Bool {
     guard isStream == other.isStream, local.port == other.local.port else { return false }
     guard rawProtocol == nil, other.rawProtocol == nil else { return false }

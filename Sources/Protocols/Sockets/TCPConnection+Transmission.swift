@@ -1,14 +1,14 @@
 import FaultlinePrimitives
 
-/// What a connection sends, and when it gives up. The limits are the defaults of Linux in tcp(7).
+/// Segment transmission and timeouts. The limits are the Linux defaults from tcp(7).
 extension TCPConnection {
-  /// `tcp_syn_retries`, `tcp_synack_retries`, `tcp_retries2` and `tcp_fin_timeout`, as times.
-  private static let connectLimit = Nanoseconds.seconds(127)
-  private static let acceptLimit = Nanoseconds.seconds(63)
+  /// The timeouts that correspond to `tcp_syn_retries`, `tcp_synack_retries`, `tcp_retries2` and `tcp_fin_timeout`.
+  private static let connectTimeout = Nanoseconds.seconds(127)
+  private static let acceptTimeout = Nanoseconds.seconds(63)
   private static let retransmissionLimit = Nanoseconds.milliseconds(924_600)
-  private static let orphanLimit = Nanoseconds.seconds(60)
+  private static let orphanTimeout = Nanoseconds.seconds(60)
 
-  /// When `transmit` has something to do without any call or arrival.
+  /// The earliest timer deadline, at which `transmit` must be called.
   var deadline: Instant { isClosed ? .never : min(min(ackAt, retransmitAt), min(giveUpAt, keepaliveAt)) }
 
   private var retransmissionTimeout: Nanoseconds {
@@ -17,18 +17,18 @@ extension TCPConnection {
   }
 
   private var giveUpAt: Instant {
-    guard retransmitAt != .never else { return isOrphan ? heardAt + Self.orphanLimit : .never }
+    guard retransmitAt != .never else { return isOrphan ? lastReceivedAt + Self.orphanTimeout : .never }
     if let limit = options.userTimeout { return waitingSince + limit }
     guard isSynchronized else {
-      return waitingSince + (state == .synSent ? Self.connectLimit : Self.acceptLimit)
+      return waitingSince + (state == .synSent ? Self.connectTimeout : Self.acceptTimeout)
     }
-    // A peer may keep its window closed as long as it answers the probes.
-    return (highest > acknowledged ? waitingSince : max(waitingSince, heardAt)) + Self.retransmissionLimit
+    // A peer may keep its window closed as long as it responds to probes.
+    return (highest > acknowledged ? waitingSince : max(waitingSince, lastReceivedAt)) + Self.retransmissionLimit
   }
 
   private var keepaliveAt: Instant {
     guard let keepalive = options.keepalive, retransmitAt == .never, isSynchronized else { return .never }
-    return heardAt + keepalive.idle + keepalive.interval * Int64(keepalives)
+    return lastReceivedAt + keepalive.idle + keepalive.interval * Int64(keepalives)
   }
 
   /// Appends all packets that are due.
@@ -50,14 +50,14 @@ extension TCPConnection {
   }
 
   private mutating func fireTimers(at now: Instant, _ packets: inout [Packet]) {
-    precondition(!isClosed, "a closed connection has no timers")
+    precondition(!isClosed, "timers must not fire on a closed connection")
     guard giveUpAt > now else { return finish(.timedOut) }
     if keepaliveAt <= now, let keepalive = options.keepalive {
-      let isOver =
-        options.userTimeout.map { keepalives > 0 && now - heardAt >= $0 } ?? (keepalives >= keepalive.count)
-      guard !isOver else { return abort(.timedOut, &packets) }
-      // The probes keep their distance even if the first one is late, as it is after a pause.
-      if keepalives == 0 { heardAt = now - keepalive.idle }
+      let isExpired =
+        options.userTimeout.map { keepalives > 0 && now - lastReceivedAt >= $0 } ?? (keepalives >= keepalive.count)
+      guard !isExpired else { return abort(.timedOut, &packets) }
+      // Keep the probe interval even if the first probe is late, as it is after a pause.
+      if keepalives == 0 { lastReceivedAt = now - keepalive.idle }
       keepalives += 1
       packets.append(packet(.probe))
     }
@@ -73,16 +73,17 @@ extension TCPConnection {
   }
 
   private mutating func sendSegments(at now: Instant, _ packets: inout [Packet]) {
-    precondition(acknowledged <= next, "a timeout goes back to the first unacknowledged byte at most")
+    precondition(acknowledged <= next, "the next byte to send must not be acknowledged already")
     if mustResend { _ = sendSegment(from: acknowledged, &packets) }
     while next - acknowledged < congestionWindow, let end = sendSegment(from: next, &packets) {
-      if timed == nil, next >= highest { timed = (end, now) }
+      if timedSegment == nil, next >= highest { timedSegment = (end, now) }
       next = end
       highest = max(highest, end)
     }
   }
 
-  /// Returns the position after the segment; nil if there is nothing to send, or the peer has no room.
+  /// Sends one segment and returns the sequence number after it, or nil if there is nothing to send or the peer's
+  /// window is full.
   private mutating func sendSegment(from position: Int64, _ packets: inout [Packet]) -> Int64? {
     let count = min(min(acknowledged + Int64(unacknowledged.count), peerWindowEnd) - position, Self.segmentSize)
     guard count > 0 || position == end else { return nil }
@@ -95,9 +96,9 @@ extension TCPConnection {
     return position + max(count, 1)
   }
 
-  /// Every packet acknowledges what has arrived.
+  /// Creates an outgoing packet that acknowledges all in-order data, and cancels the delayed ACK.
   mutating func packet(_ kind: Packet.Kind) -> Packet {
-    told = (expected, windowEnd)
+    advertised = (expected, windowEnd)
     ackAt = .never
     var packet = header
     packet.kind = kind

@@ -1,87 +1,90 @@
 import FaultlinePrimitives
 
-/// One end of a TCP connection (RFC 9293), with the timeouts of Linux.
+/// One end of a TCP connection (RFC 9293), with Linux's timeouts.
 ///
-/// It has retransmission (RFC 6298), slow start and fast retransmit (RFC 5681, with the partial acknowledgments of RFC
-/// 6582), flow control, delayed acknowledgments, keepalive and a user timeout. It has no Nagle algorithm, selective
-/// acknowledgments or TIME-WAIT. Segments are larger than on Ethernet, because each one is an event of a simulation.
+/// Implements retransmission (RFC 6298), slow start and fast retransmit (RFC 5681, with the partial acknowledgments
+/// of RFC 6582), flow control, delayed acknowledgments, keepalive and a user timeout. Omits Nagle's algorithm,
+/// selective acknowledgments and TIME-WAIT. Segments are larger than on Ethernet, because each one is a simulation
+/// event.
 struct TCPConnection: Sendable {
-  /// The states of RFC 9293, 3.3.2. `end` is the position of this side's FIN, which follows all that the program has written.
+  /// The connection states of RFC 9293, 3.3.2. `end` is the sequence number of the local FIN, which follows all
+  /// written data.
   enum State: Equatable {
     case synSent, synReceived, established
-    /// FIN-WAIT-1 and FIN-WAIT-2: the program has closed its direction.
+    /// FIN-WAIT-1 and FIN-WAIT-2: the local program finished sending.
     case finWait(end: Int64)
-    /// The peer has closed its direction.
+    /// CLOSE-WAIT: the peer finished sending.
     case closeWait
-    /// CLOSING and LAST-ACK: both have.
+    /// CLOSING and LAST-ACK: both sides finished sending.
     case closing(end: Int64)
-    /// The program gets the error once.
+    /// CLOSED: the connection ended. `error` is reported to the program once.
     case closed(error: SocketError?, hasReceivedFin: Bool)
   }
 
   static let segmentSize: Int64 = 16 << 10
-  /// The size of the send buffer, and that of the receive buffer.
+  /// The size of each of the send and receive buffers, in bytes.
   static let bufferSize = 256 << 10
 
-  /// The addresses and the number that all outgoing packets have.
+  /// The template for outgoing packets, with the addresses and the connection ID.
   let header: Packet
   private(set) var state: State
   var options: SocketOptions
 
   // Sending
-  /// The bytes from position `acknowledged` on.
+  /// The send buffer, which starts at sequence number `acknowledged`.
   var unacknowledged: ArraySlice<UInt8> = []
   var acknowledged: Int64 = 0
-  /// The position that is sent next, which goes back after a timeout, and the highest that it has been.
+  /// The next sequence number to send, which is rewound after a timeout. `highest` is its maximum so far.
   var next: Int64 = 0
   var highest: Int64 = 0
   var peerWindowEnd: Int64 = 0
   var congestionWindow = 2 * segmentSize
   var slowStartThreshold = Int64.max
   var duplicateAcks = 0
-  /// Fast recovery lasts until this position is acknowledged.
+  /// The sequence number whose acknowledgment ends fast recovery.
   var recoveryEnd: Int64 = 0
-  /// Whether the first unacknowledged segment, or the SYN, is to be sent now.
+  /// Whether the first unacknowledged segment, or the SYN, must be sent now.
   var mustResend = true
 
   // Receiving
   var unread: ArraySlice<UInt8> = []
   var expected: Int64 = 0
-  /// The segments after a gap, ordered by position.
-  var early: [Packet] = []
+  /// The segments received out of order, sorted by sequence number.
+  var outOfOrder: [Packet] = []
   var isReadShutDown = false
-  /// What the last outgoing packet has said.
-  var told: (expected: Int64, windowEnd: Int64) = (0, 0)
+  /// The acknowledgment number and window end in the last outgoing packet.
+  var advertised: (expected: Int64, windowEnd: Int64) = (0, 0)
 
   // Timers
   var ackAt = Instant.never
   var retransmitAt = Instant.never
-  /// The number of timeouts, and the moment since which the peer owes an acknowledgment.
+  /// The number of consecutive retransmission timeouts. `waitingSince` is when the wait for an acknowledgment
+  /// began.
   var timeouts = 0
   var waitingSince: Instant
-  var heardAt: Instant
+  var lastReceivedAt: Instant
   var keepalives = 0
   var roundTrip: (mean: Nanoseconds, variation: Nanoseconds)?
   /// The segment whose round trip is being measured.
-  var timed: (end: Int64, sentAt: Instant)?
+  var timedSegment: (end: Int64, sentAt: Instant)?
 
   init(_ state: State, _ header: Packet, _ options: SocketOptions, at now: Instant) {
-    precondition(state == .synSent || state == .synReceived, "a connection begins with a handshake")
+    precondition(state == .synSent || state == .synReceived, "a connection must begin with a handshake")
     self.state = state
     self.header = header
     self.options = options
     waitingSince = now
-    heardAt = now
-    timed = (0, now)
+    lastReceivedAt = now
+    timedSegment = (0, now)
   }
 
   var isOpening: Bool { state == .synSent || state == .synReceived }
   var isClosed: Bool { if case .closed = state { true } else { false } }
-  /// Whether the handshake is over and the connection is not.
+  /// Whether the handshake is complete and the connection is not closed.
   var isSynchronized: Bool { !isOpening && !isClosed }
   var error: SocketError? { if case .closed(let error, _) = state { error } else { nil } }
 
-  /// The position of the FIN; nil unless it is to be delivered.
+  /// The sequence number of the local FIN, or nil unless the local side is closing.
   var end: Int64? {
     switch state {
     case .finWait(let end), .closing(let end): end
@@ -97,7 +100,7 @@ struct TCPConnection: Sendable {
   }
 
   var windowEnd: Int64 { expected + Int64(Self.bufferSize - unread.count) }
-  /// Whether the program will neither read nor write any more.
+  /// Whether the program shut down both reading and writing.
   var isOrphan: Bool { isReadShutDown && end != nil }
 
   var events: SocketEvents {
@@ -111,7 +114,7 @@ struct TCPConnection: Sendable {
     return events
   }
 
-  // MARK: Calls of the program
+  // MARK: Socket calls
 
   mutating func takeError() throws(SocketError) {
     guard let error else { return }
@@ -128,32 +131,32 @@ struct TCPConnection: Sendable {
     return count
   }
 
-  mutating func read(into room: UnsafeMutableRawBufferPointer, peeks: Bool) throws(SocketError) -> Int {
+  mutating func read(into buffer: UnsafeMutableRawBufferPointer, peeks: Bool) throws(SocketError) -> Int {
     if unread.isEmpty, !hasReceivedFin {
       try takeError()
-      guard isClosed || isReadShutDown || room.isEmpty else { throw .wouldBlock }
+      guard isClosed || isReadShutDown || buffer.isEmpty else { throw .wouldBlock }
     }
-    let count = min(room.count, unread.count)
-    unread.prefix(count).withUnsafeBytes { room.copyMemory(from: $0) }
+    let count = min(buffer.count, unread.count)
+    unread.prefix(count).withUnsafeBytes { buffer.copyMemory(from: $0) }
     guard !peeks else { return count }
     unread = count == unread.count ? [] : unread.dropFirst(count)
-    // The peer may be waiting for room.
-    if windowEnd - told.windowEnd >= Self.bufferSize / 2 { ackAt = .zero }
+    // Send a window update, because the peer may be blocked.
+    if windowEnd - advertised.windowEnd >= Self.bufferSize / 2 { ackAt = .zero }
     return count
   }
 
   mutating func shutDown(reading: Bool, writing: Bool) {
-    precondition(isSynchronized, "only an open connection is shut down")
+    precondition(isSynchronized, "only an open connection can be shut down")
     if reading { isReadShutDown = true }
     guard writing, end == nil else { return }
     let position = acknowledged + Int64(unacknowledged.count)
     state = hasReceivedFin ? .closing(end: position) : .finWait(end: position)
   }
 
-  /// A peer must learn that its data was not read, so unread data resets the connection (RFC 2525, 2.17).
+  /// Closes the connection. Resets it if there is unread data, so that the peer detects the loss (RFC 2525, 2.17).
   mutating func close(resets: Bool, at now: Instant, _ packets: inout [Packet]) {
     guard resets || options.resetsOnClose || !unread.isEmpty || !isSynchronized else {
-      heardAt = now
+      lastReceivedAt = now
       return shutDown(reading: true, writing: true)
     }
     transmit(at: now, &packets)
@@ -161,7 +164,7 @@ struct TCPConnection: Sendable {
     unread = []
   }
 
-  /// Ends the connection at once, and tells the peer.
+  /// Terminates the connection immediately and sends a reset to the peer.
   mutating func abort(_ error: SocketError?, _ packets: inout [Packet]) {
     guard !isClosed else { return }
     if state != .synSent { packets.append(packet(.reset)) }
@@ -169,22 +172,22 @@ struct TCPConnection: Sendable {
   }
 
   mutating func finish(_ error: SocketError?) {
-    precondition(!isClosed, "a connection ends once")
+    precondition(!isClosed, "the connection must not be closed already")
     state = .closed(error: error, hasReceivedFin: hasReceivedFin)
     unacknowledged = []
-    early = []
+    outOfOrder = []
   }
 
-  // MARK: Arrivals
+  // MARK: Incoming packets
 
   mutating func receive(_ packet: Packet, at now: Instant, _ packets: inout [Packet]) {
-    precondition(packet.connection == header.connection, "the stack passes a packet to its own connection")
-    heardAt = now
+    precondition(packet.connection == header.connection, "the packet must belong to this connection")
+    lastReceivedAt = now
     keepalives = 0
     guard !isClosed else { return }
-    guard packet.kind != .reset else { return finish(errorOfReset) }
+    guard packet.kind != .reset else { return finish(resetError) }
     guard packet.kind != .syn else {
-      // The peer has not got the answer to its first SYN.
+      // The peer did not receive the SYN-ACK.
       if state == .synReceived { mustResend = true }
       return
     }
@@ -193,16 +196,16 @@ struct TCPConnection: Sendable {
       mustResend = false
       noteProgress(at: now)
     }
-    takeAcknowledgment(packet, at: now)
+    handleAcknowledgment(packet, at: now)
     if packet.kind == .synAck || packet.kind == .probe { ackAt = now }
     if packet.kind == .data, isOrphan, packet.sequence + Int64(packet.payload.count) > expected {
       return abort(.connectionReset, &packets)
     }
-    if packet.kind == .data || packet.kind == .fin { takeSegment(packet, at: now) }
+    if packet.kind == .data || packet.kind == .fin { handleSegment(packet, at: now) }
   }
 
-  /// What the program learns of a reset, as in Linux.
-  private var errorOfReset: SocketError? {
+  /// The error that a reset produces in the current state, as on Linux.
+  private var resetError: SocketError? {
     switch state {
     case .synSent: .connectionRefused
     case .closeWait: .brokenPipe
@@ -211,12 +214,12 @@ struct TCPConnection: Sendable {
     }
   }
 
-  private mutating func takeSegment(_ packet: Packet, at now: Instant) {
-    precondition(isSynchronized, "segments are taken after the handshake")
-    let isInOrder = packet.sequence == expected && early.isEmpty
-    early.insert(packet, at: early.firstIndex { $0.sequence > packet.sequence } ?? early.count)
-    while let first = early.first, first.sequence <= expected {
-      early.removeFirst()
+  private mutating func handleSegment(_ packet: Packet, at now: Instant) {
+    precondition(isSynchronized, "segments require a completed handshake")
+    let isInOrder = packet.sequence == expected && outOfOrder.isEmpty
+    outOfOrder.insert(packet, at: outOfOrder.firstIndex { $0.sequence > packet.sequence } ?? outOfOrder.count)
+    while let first = outOfOrder.first, first.sequence <= expected {
+      outOfOrder.removeFirst()
       let new = first.payload.dropFirst(Int(expected - first.sequence))
       unread += new
       expected += Int64(new.count)
@@ -224,15 +227,15 @@ struct TCPConnection: Sendable {
       state = end.map { .closing(end: $0) } ?? .closeWait
       expected += 1
     }
-    let mayWait = isInOrder && !hasReceivedFin && expected - told.expected < Self.segmentSize
+    let mayWait = isInOrder && !hasReceivedFin && expected - advertised.expected < Self.segmentSize
     ackAt = min(ackAt, mayWait ? now + .milliseconds(40) : now)
   }
 
-  private mutating func takeAcknowledgment(_ packet: Packet, at now: Instant) {
-    precondition(isSynchronized, "acknowledgments are taken after the handshake")
+  private mutating func handleAcknowledgment(_ packet: Packet, at now: Instant) {
+    precondition(isSynchronized, "acknowledgments require a completed handshake")
     let new = packet.acknowledged - acknowledged
     if packet.windowEnd > peerWindowEnd {
-      // Probes of a closed window end.
+      // The window opened, so stop zero-window probing.
       if highest == acknowledged {
         retransmitAt = .never
         timeouts = 0
@@ -261,9 +264,9 @@ struct TCPConnection: Sendable {
     retransmitAt = .never
     timeouts = 0
     duplicateAcks = 0
-    guard let timed, timed.end <= acknowledged else { return }
-    let sample = now - timed.sentAt
-    self.timed = nil
+    guard let timedSegment, timedSegment.end <= acknowledged else { return }
+    let sample = now - timedSegment.sentAt
+    self.timedSegment = nil
     guard let (mean, variation) = roundTrip else {
       roundTrip = (sample, sample / 2)
       return
@@ -273,7 +276,7 @@ struct TCPConnection: Sendable {
 
   mutating func noteLoss() {
     slowStartThreshold = max((highest - acknowledged) / 2, 2 * Self.segmentSize)
-    // An acknowledgment could be that of either transmission (Karn's algorithm).
-    timed = nil
+    // An acknowledgment could belong to either transmission (Karn's algorithm).
+    timedSegment = nil
   }
 }

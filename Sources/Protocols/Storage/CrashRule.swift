@@ -1,17 +1,18 @@
-/// What a crash leaves of the changes that were not durable. It is asked about them in the order in which they were made.
+/// Decides which unsynced changes survive a crash. Callers must query the changes in the order in which they were
+/// made.
 ///
-/// Any of the sectors may survive, whatever their order. Only changes of a file's size or name keep their order, as in a
-/// journaling file system: if one is lost, all later changes of that file are lost too. The rule knows files only by their
-/// identity and bytes only by their offsets, so it applies to files of records and to real files alike.
+/// Any subset of sectors may survive. Only changes to a file's size or name are ordered, as in a journaling file
+/// system: if one is lost, all later changes to that file are lost too. The rule uses only file identities and byte
+/// offsets, so it applies to both record-based and real files.
 package struct CrashRule<File: Hashable> {
-  /// The bytes that a disk writes as a whole.
+  /// The disk's atomic write unit, in bytes.
   private let sectorSize: Int
-  /// Says whether the thing with this number survives. The numbers count from 1.
+  /// Returns the outcome of the nth survival decision, counting from 1.
   private let survives: (UInt64) -> Bool
   private var draws: UInt64 = 0
-  /// The files of which an ordered change was lost.
+  /// The files that lost an ordered change, and therefore lose all later changes.
   private var closed: Set<File> = []
-  /// A sector survives with all writes to it, or with none.
+  /// The survival decision for each sector of each file. Either all writes to a sector survive, or none.
   private var sectors: [File: [Int: Bool]] = [:]
 
   package init(sectorSize: Int, survives: @escaping (UInt64) -> Bool) {
@@ -25,17 +26,17 @@ package struct CrashRule<File: Hashable> {
     return survives(draws)
   }
 
-  // MARK: Names that no sync of the directory covers
+  // MARK: Unsynced renames
 
-  /// Of this many renames, the number of the first ones that survive.
+  /// Returns how many of `count` renames survive. The survivors are always the earliest ones.
   package mutating func survivingRenames(of count: Int) -> Int { (0..<count).first { _ in !draw() } ?? count }
 
-  // MARK: Changes that no sync covers
+  // MARK: Unsynced changes
 
-  /// Whether all further changes of the file are lost.
+  /// Whether all later changes to the file are lost.
   package func isClosed(_ file: File) -> Bool { closed.contains(file) }
 
-  /// Whether the name of a new file, a truncation, a replacement or the removal of a range survives.
+  /// Decides whether an ordered change survives: a file creation, truncation, replacement or range removal.
   ///
   /// - Parameter keepsSectors: whether later writes can go to the sectors that the file had before.
   package mutating func keepsOrderedChange(of file: File, keepsSectors: Bool = false) -> Bool {
@@ -47,7 +48,7 @@ package struct CrashRule<File: Hashable> {
     return true
   }
 
-  /// The parts of a write that survive, one for each sector.
+  /// Returns the byte ranges of a write that survive, one per sector.
   package mutating func survivingParts(of bytes: Range<Int>, in file: File) -> [Range<Int>] {
     guard !isClosed(file), !bytes.isEmpty else { return [] }
     return (bytes.lowerBound / sectorSize...(bytes.upperBound - 1) / sectorSize).compactMap { sector in

@@ -1,12 +1,12 @@
 import FaultlinePrimitives
 
-/// What a loss of power leaves of the changes that were not durable.
+/// Specifies which unsynced changes survive a power loss.
 @usableFromInline package enum Survival: Hashable, Sendable {
   case nothing, everything
-  /// A part that the rules allow. The number decides which.
+  /// A subset that the file system's rules allow, selected by the given seed.
   case part(UInt32)
 
-  /// As scenarios have it.
+  /// The spelling of this value in scenario files.
   package var word: String {
     switch self {
     case .nothing: "nothing"
@@ -16,18 +16,18 @@ import FaultlinePrimitives
   }
 }
 
-/// The files after a loss of power.
+/// The state of a file system after a power loss.
 package struct CrashState: Sendable {
-  /// A file that is not as programs had last seen it, or a change of names that was undone.
+  /// A file that lost data in a power loss, or a directory operation that was undone.
   package struct Loss: Sendable {
-    /// When the last change was made that is lost.
+    /// The time of the latest lost change.
     package let at: Instant
-    /// Whether a part of the file's unsynced changes has survived.
+    /// Whether some of the file's unsynced changes survived.
     package let isTorn: Bool
-    /// `the rename of a.tmp to a was undone: the directory was not synced`
+    /// A description of the loss, such as `the rename of a.tmp to a was undone: the directory was not synced`.
     package let sentence: String
 
-    /// The part of a loss's sentence that names the file or the change, without sizes and times.
+    /// Extracts the file or operation from a loss description, omitting sizes and times.
     package static func subject(of sentence: String) -> String {
       let end = sentence.ranges(of: " was undone").last ?? sentence.ranges(of: " has ").last
       return String(sentence[..<(end?.lowerBound ?? sentence.endIndex)])
@@ -35,45 +35,49 @@ package struct CrashState: Sendable {
   }
 
   package fileprivate(set) var names: [FileSystem.Entry: FileSystem.Node]
-  /// Of the files that had unsynced changes. All others have their durable content.
+  /// The surviving content of the files that had unsynced changes. All other files keep their durable content.
   package fileprivate(set) var contents: [FileSystem.Node: SparseBytes] = [:]
-  /// The latest comes first.
+  /// The losses, most recent first.
   package fileprivate(set) var losses: [Loss] = []
-  /// Equal for two states of one file system in which the same changes have survived, also at different moments.
+  /// A hash that is equal for crash states of one file system in which the same changes survived, even at different
+  /// times.
   package fileprivate(set) var identity: UInt64
-  /// Indices into the journal, ascending.
+  /// The journal indices of the lost records, in ascending order.
   fileprivate var lostRecords: [Int] = []
 }
 
 extension FileSystem {
-  /// The bytes that a disk writes as a whole.
+  /// The disk's atomic write unit, in bytes.
   package static let sectorSize = 512
 
-  /// Draws the numbers of one crash state.
-  private struct Dice {
+  /// Makes the pseudorandom choices for one crash state.
+  private struct SurvivalChooser {
     var survival: Survival
     var digest = Digest()
 
-    /// Whether each page is being written when the power fails. Chance alone would rarely tear one.
+    /// Whether every dirty page is treated as in flight at the power loss. Random choice alone would rarely tear a
+    /// page.
     var tearsAll: Bool { if case .part(let number) = survival { number % 2 == 1 } else { false } }
 
-    /// A number from `range`. The lowest stands for nothing, and the highest for everything. Each of the two has a chance of a quarter
-    /// or more.
+    /// Chooses a number in `range`, from nothing surviving (lowest) to everything surviving (highest). For partial
+    /// survival, each extreme has a probability of at least 25%.
     mutating func choose(_ range: ClosedRange<Int>) -> Int {
       switch survival {
       case .nothing: return range.lowerBound
       case .everything: return range.upperBound
       case .part(let number): digest.fold(UInt64(number))
       }
-      let (kind, place) = digest.words
+      let (kind, random) = digest.words
       return kind % 4 == 0
-        ? range.lowerBound : kind % 4 == 1 ? range.upperBound : range.lowerBound + Int(place % UInt64(range.count))
+        ? range.lowerBound : kind % 4 == 1 ? range.upperBound : range.lowerBound + Int(random % UInt64(range.count))
     }
   }
 
+  /// Returns the state that a power loss would leave now.
+  ///
   /// - Parameters:
-  ///   - base: the part of the paths in messages that goes without saying, such as `data/`.
-  ///   - mayLose: gets the sentence of each loss that `survival` causes, and returns false to keep that data instead.
+  ///   - base: a path prefix to omit from messages, such as `data/`.
+  ///   - mayLose: receives the description of each loss, and returns false to keep that data instead.
   package func crash(keeping survival: Survival, base: String = "", mayLose: ((String) -> Bool)? = nil)
     -> CrashState
   {
@@ -84,21 +88,22 @@ extension FileSystem {
   }
 
   private func state(keeping survival: Survival, _ base: String) -> CrashState {
-    var dice = Dice(survival: survival)
-    var state = state(by: &dice, base)
+    var chooser = SurvivalChooser(survival: survival)
+    var state = state(by: &chooser, base)
     guard case .part = survival, !isClean else { return state }
-    // With few changes, chance would mostly give one of the two states that have names of their own.
+    // With few changes, a random state often equals `.nothing` or `.everything`, so retry a few times.
     let ends = [Survival.nothing, .everything].map { survival in
-      var dice = Dice(survival: survival)
-      return self.state(by: &dice, base)
+      var chooser = SurvivalChooser(survival: survival)
+      return self.state(by: &chooser, base)
     }
     for _ in 0..<6 where ends.contains(where: { $0.names == state.names && $0.contents == state.contents }) {
-      state = self.state(by: &dice, base)
+      state = self.state(by: &chooser, base)
     }
     return state
   }
 
-  /// The state with only some of its losses. A journal also loses all records after a lost one.
+  /// Restricts a crash state to the losses that `mayLose` accepts. A journal also loses all records after a lost
+  /// one.
   private func reduced(_ full: CrashState, _ base: String, to mayLose: (String) -> Bool) -> CrashState {
     let lost = full.lostRecords.filter { loss(ofRecord: $0, base).map { mayLose($0.sentence) } ?? false }
     let kept =
@@ -106,9 +111,9 @@ extension FileSystem {
       ? Array(0..<(lost.first ?? journal.count)) : withPrerequisites(journal.indices.filter { !lost.contains($0) })
     var state = CrashState(names: durableNames, identity: 0)
     for (entry, node) in kept.flatMap({ journal[$0].entries }) { state.names[entry] = node }
-    for (node, remains) in full.contents.sorted(by: { $0.key < $1.key }) {
-      if let file = files[node], let loss = loss(of: node, file, leaving: remains, base), mayLose(loss.sentence) {
-        state.contents[node] = remains
+    for (node, survivingContent) in full.contents.sorted(by: { $0.key < $1.key }) {
+      if let file = files[node], let loss = loss(of: node, file, leaving: survivingContent, base), mayLose(loss.sentence) {
+        state.contents[node] = survivingContent
         state.losses.append(loss)
       } else {
         state.contents[node] = content(of: node)
@@ -118,25 +123,25 @@ extension FileSystem {
     return state
   }
 
-  private func state(by dice: inout Dice, _ base: String) -> CrashState {
+  private func state(by chooser: inout SurvivalChooser, _ base: String) -> CrashState {
     var state = CrashState(names: durableNames, identity: identity ?? 0)
     let kept =
       rules.hasJournal
-      ? Array(0..<dice.choose(0...journal.count))
-      : withPrerequisites(journal.indices.filter { _ in dice.choose(0...1) == 1 })
-    // The number of the last write that has to survive, by file.
+      ? Array(0..<chooser.choose(0...journal.count))
+      : withPrerequisites(journal.indices.filter { _ in chooser.choose(0...1) == 1 })
+    // The number of the last write that must survive, per file.
     var flushed: [Node: UInt64] = [:]
     for record in kept.map({ journal[$0] }) {
       for (entry, node) in record.entries { state.names[entry] = node }
       for node in record.flushed { flushed[node] = record.number }
       state.identity &+= record.identity
     }
-    // No size that was set after the first lost record can be in the journal.
+    // Size changes after the first lost record cannot be in the journal.
     let limit = rules.hasJournal && kept.count < journal.count ? journal[kept.count].number : .max
     let named = Set(state.names.values)
     for node in Set(files.filter { !$0.value.unwritten.isEmpty }.keys).union(dirty).sorted() {
       guard let file = files[node] else { continue }
-      let (content, identity) = remains(of: file, node, forced: flushed[node] ?? 0, limit: limit, &dice)
+      let (content, identity) = survivingContent(of: file, node, forced: flushed[node] ?? 0, limit: limit, &chooser)
       state.contents[node] = content
       state.identity &+= identity
       if named.contains(node), let loss = loss(of: node, file, leaving: content, base) { state.losses.append(loss) }
@@ -147,71 +152,71 @@ extension FileSystem {
     return state
   }
 
-  private func loss(ofRecord place: Int, _ base: String) -> CrashState.Loss? {
-    let record = journal[place]
-    guard !record.words.isEmpty else { return nil }
-    // That a temporary file was never created explains nothing.
+  private func loss(ofRecord position: Int, _ base: String) -> CrashState.Loss? {
+    let record = journal[position]
+    guard !record.summary.isEmpty else { return nil }
+    // Do not report the lost creation of a temporary file, which explains nothing.
     if record.entries.count == 1, let node = record.entries[0].node, names[record.entries[0].entry] != node {
       return nil
     }
-    let words = record.words.split(separator: " ").map { $0.dropFirst($0.starts(with: base) ? base.count : 0) }
+    let words = record.summary.split(separator: " ").map { $0.dropFirst($0.starts(with: base) ? base.count : 0) }
     let sentence = "\(words.joined(separator: " ")) was undone: the directory was not synced"
     return CrashState.Loss(at: record.at, isTorn: false, sentence: sentence)
   }
 
-  /// Chooses the size of a file, and then a version of each sector.
+  /// Returns the surviving content of a file, by choosing its size and then a version of each sector.
   ///
   /// - Parameters:
-  ///   - forced: the writes up to this number survive.
-  ///   - limit: the sizes from this number on do not.
-  private func remains(of file: File, _ node: Node, forced: UInt64, limit: UInt64, _ dice: inout Dice) -> (
+  ///   - forced: the change number up to which all writes survive.
+  ///   - limit: the first change number whose size change is always lost.
+  private func survivingContent(of file: File, _ node: Node, forced: UInt64, limit: UInt64, _ chooser: inout SurvivalChooser) -> (
     SparseBytes, identity: UInt64
   ) {
     let writes = Array(file.writes)
-    let least = writes.count { $0.number <= forced }
-    // With a journal, a size that the program has set survives only by its record.
-    let most = writes[least...].firstIndex { $0.number >= limit || $0.isResize && rules.hasJournal } ?? writes.count
-    let sized = dice.choose(least...most)
+    let minWrites = writes.count { $0.number <= forced }
+    // With a journal, an explicit resize survives only if its record does.
+    let maxWrites = writes[minWrites...].firstIndex { $0.number >= limit || $0.isResize && rules.hasJournal } ?? writes.count
+    let sized = chooser.choose(minWrites...maxWrites)
     var size = writes[..<sized].last?.size ?? file.durable.size
     // The kernel may have written a part of the next append: whole pages with a journal, and otherwise whole sectors.
     let unit = rules.hasJournal ? SparseBytes.pageSize : Self.sectorSize
-    if sized < most, !writes[sized].isResize, writes[sized].size > size {
+    if sized < maxWrites, !writes[sized].isResize, writes[sized].size > size {
       let ends = SparseBytes.parts(of: max(size, writes[sized].offset)..<writes[sized].size, unit: unit).map(
         \.upperBound)
-      size = ([size] + ends.dropLast())[dice.choose(0...max(0, ends.count - 1))]
+      size = ([size] + ends.dropLast())[chooser.choose(0...max(0, ends.count - 1))]
     }
-    // What is written after a truncation goes to other blocks, which the file does not have without that truncation.
+    // Writes after a truncation go to new blocks, so they are lost if the truncation is lost.
     let end = writes[sized...].firstIndex { $0.size < $0.sizeBefore } ?? writes.count
 
-    // For each page, the number of writes that it must have.
+    // The minimum number of writes that each page must reflect.
     var floors: [Int: Int] = [:]
-    for (place, write) in writes[..<end].enumerated() {
-      let isAppended = rules.hasJournal && place <= sized && write.sizeBefore < size
-      let needed = place < least ? write : isAppended ? write.part(write.sizeBefore..<size) : write.part(0..<0)
-      for page in needed.pages { floors[page] = place + 1 }
+    for (position, write) in writes[..<end].enumerated() {
+      let isAppended = rules.hasJournal && position <= sized && write.sizeBefore < size
+      let needed = position < minWrites ? write : isAppended ? write.part(write.sizeBefore..<size) : write.part(0..<0)
+      for page in needed.pages { floors[page] = position + 1 }
     }
-    // A page is being written when the power fails, at worst. Each of its sectors then has one of two versions.
+    // In the worst case, a page is in flight at the power loss. Each of its sectors then has one of two versions.
     var versions: [Int: [Int]] = [:]
     for page in Set(writes[..<end].flatMap(\.pages)).sorted() {
-      let older = dice.tearsAll ? floors[page] ?? 0 : dice.choose((floors[page] ?? 0)...end)
-      let newer = dice.tearsAll ? end : dice.choose(older...end)
+      let older = chooser.tearsAll ? floors[page] ?? 0 : chooser.choose((floors[page] ?? 0)...end)
+      let newer = chooser.tearsAll ? end : chooser.choose(older...end)
       versions[page] = (0..<SparseBytes.pageSize / Self.sectorSize).map { _ in
-        dice.choose(0...1) == 0 ? older : newer
+        chooser.choose(0...1) == 0 ? older : newer
       }
     }
 
     var content = file.durable
     var hash = UInt64(0)
-    for (place, write) in writes[..<end].enumerated() {
-      for part in write.part(0..<(place < sized ? .max : size)).parts(unit: Self.sectorSize) {
+    for (position, write) in writes[..<end].enumerated() {
+      for part in write.part(0..<(position < sized ? .max : size)).parts(unit: Self.sectorSize) {
         let (page, start) = part.offset.quotientAndRemainder(dividingBy: SparseBytes.pageSize)
-        guard place < versions[page]?[start / Self.sectorSize] ?? 0 else { continue }
+        guard position < versions[page]?[start / Self.sectorSize] ?? 0 else { continue }
         content.write(part.bytes, at: part.offset)
         if identity != nil { hash &+= part.identityOfBytes(in: node) }
       }
-      guard place < sized, write.isResize else { continue }
+      guard position < sized, write.isResize else { continue }
       content.resize(to: write.size)
-      hash &+= write.identityOfCut
+      hash &+= write.truncationIdentity
     }
     content.resize(to: size)
     return (
@@ -220,46 +225,47 @@ extension FileSystem {
   }
 
   private func loss(of node: Node, _ file: File, leaving content: SparseBytes, _ base: String) -> CrashState.Loss? {
-    let present = self.content(of: node)
-    let pages = content.pages(differingFrom: present)
-    guard content.size != present.size || !pages.isEmpty else { return nil }
+    let current = self.content(of: node)
+    let pages = content.pages(differingFrom: current)
+    guard content.size != current.size || !pages.isEmpty else { return nil }
     let isOld = content.size == file.durable.size && content.pages(differingFrom: file.durable).isEmpty
-    let (size, whole) = (HumanFormat.count(UInt64(content.size)), HumanFormat.count(UInt64(present.size), "byte"))
-    let what: String
-    if content.size > present.size {
-      what = "has \(HumanFormat.count(UInt64(content.size), "byte")) instead of \(present.size)"
-    } else if content.size < present.size {
-      what = "has \(size) of \(whole)"
+    let size = HumanFormat.count(UInt64(content.size))
+    let whole = HumanFormat.count(UInt64(current.size), "byte")
+    let detail: String
+    if content.size > current.size {
+      detail = "has \(HumanFormat.count(UInt64(content.size), "byte")) instead of \(current.size)"
+    } else if content.size < current.size {
+      detail = "has \(size) of \(whole)"
     } else {
       let first =
         pages[0] * SparseBytes.pageSize
-        + zip(content.page(pages[0]), present.page(pages[0])).prefix(while: ==).count
-      let kind = first < file.durable.size ? "old bytes" : "zeros"
-      what = "has \(kind) in \(HumanFormat.count(UInt64(pages.count), "page")), from offset \(first) on"
+        + zip(content.page(pages[0]), current.page(pages[0])).prefix(while: ==).count
+      let kind = first < file.durable.size ? "stale data" : "zeros"
+      detail = "has \(kind) in \(HumanFormat.count(UInt64(pages.count), "page")), starting at offset \(first)"
     }
     let at = file.writes.last?.at ?? file.syncedAt ?? clock
     let synced = file.syncedAt.map { "last synced at \(HumanFormat.moment($0.nanoseconds))" } ?? "never synced"
-    let why =
+    let cause =
       pages.contains { file.unwritten[$0] != nil }
-      ? "a sync of them had failed" : "written at \(HumanFormat.moment(at.nanoseconds)), \(synced)"
+      ? "an earlier sync failed" : "written at \(HumanFormat.moment(at.nanoseconds)), \(synced)"
     let path = path(of: node)
     return CrashState.Loss(
       at: at, isTorn: !isOld,
-      sentence: "\(path.dropFirst(path.starts(with: base) ? base.count : 0)) \(what); \(why)")
+      sentence: "\(path.dropFirst(path.starts(with: base) ? base.count : 0)) \(detail); \(cause)")
   }
 }
 
 // MARK: Identity
-// It is a sum, so that a change counts the same whether it has become durable or has survived.
+// The identity is a sum of hashes, so that a change contributes equally whether it was synced or survived a crash.
 
 extension FileSystem.Write {
   func identity(in node: FileSystem.Node) -> UInt64 {
-    parts(unit: FileSystem.sectorSize).reduce(identityOfCut) { $0 &+ $1.identityOfBytes(in: node) }
+    parts(unit: FileSystem.sectorSize).reduce(truncationIdentity) { $0 &+ $1.identityOfBytes(in: node) }
       &+ Self.identity(ofSize: size, in: node) &- Self.identity(ofSize: sizeBefore, in: node)
   }
 
-  /// A truncation takes bytes away, also if the file gets its size back later.
-  fileprivate var identityOfCut: UInt64 { size < sizeBefore ? Self.identity(ofSize: Int(number), in: 0) : 0 }
+  /// The hash contribution of a truncation, which discards data even if the file later regains its size.
+  fileprivate var truncationIdentity: UInt64 { size < sizeBefore ? Self.identity(ofSize: Int(number), in: 0) : 0 }
 
   fileprivate func identityOfBytes(in node: FileSystem.Node) -> UInt64 {
     var digest = Digest()

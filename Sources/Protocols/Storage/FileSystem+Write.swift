@@ -1,16 +1,16 @@
 import FaultlinePrimitives
 
 extension FileSystem {
-  /// A change of a file's content that is not durable.
+  /// A change to a file's content or size that is not yet durable.
   struct Write: Sendable {
-    /// All changes of a file system are numbered in their order.
+    /// The sequence number of this write among all changes to the file system.
     let number: UInt64
     let at: Instant
     var offset = 0
-    /// They are empty if only the size changes.
+    /// The written data. Empty if only the size changes.
     var bytes: ArraySlice<UInt8> = []
     let sizeBefore, size: Int
-    /// Whether the program has set the size, which a journal records as it does a name.
+    /// Whether this is an explicit resize, which is journaled like a directory operation.
     var isResize = false
   }
 }
@@ -21,7 +21,7 @@ extension FileSystem.Write {
     SparseBytes.parts(of: range, unit: SparseBytes.pageSize).map { $0.lowerBound / SparseBytes.pageSize }
   }
 
-  /// The same write with only those of its bytes that are in this range of the file.
+  /// Returns this write restricted to the given range of file offsets.
   func part(_ kept: Range<Int>) -> Self {
     let kept = kept.clamped(to: range)
     var part = self

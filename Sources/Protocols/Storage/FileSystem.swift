@@ -1,25 +1,26 @@
 import FaultlinePrimitives
 
-/// What a file system promises about changes that no sync covers. docs/how-to/crashes.md has each rule with its source.
+/// A file system's crash guarantees for unsynced changes. docs/how-to/crashes.md lists each rule with its source.
 @usableFromInline package enum FileSystemRules: String, Sendable, CaseIterable {
   case ext4, xfs, posix
 
-  /// Whether changes of names and sizes reach the disk in their order, and appended data does so before its size.
+  /// Whether name and size changes reach the disk in order, and appended data reaches it before the new size.
   var hasJournal: Bool { self != .posix }
-  /// After how long a change of a name is durable by itself; nil if it never is.
+  /// The delay after which a directory operation becomes durable without a sync, or nil if it never does.
   var commitTime: Nanoseconds? { self == .ext4 ? .seconds(5) : self == .xfs ? .seconds(30) : nil }
-  /// The same for data.
+  /// The delay after which written data becomes durable without a sync, or nil if it never does.
   var writeBackTime: Nanoseconds? { hasJournal ? .seconds(30) : nil }
 }
 
-/// The files of a real program: what is durable, and the changes since. It is a value without input and output of its own.
+/// A model of a real program's files: their durable state and all later changes. Performs no I/O.
 ///
-/// The owner sets `clock`, and passes on each change and each sync. `crash` then gives a state that a loss of power can leave.
+/// The owner sets `clock` and reports each change and sync. `crash` then returns a state that a power loss could
+/// leave.
 package struct FileSystem: Sendable {
-  /// A file or a directory, whatever its names are. The root is 0.
+  /// Identifies a file or directory independently of its names, like an inode number. The root is 0.
   package typealias Node = Int
 
-  /// A name in a directory.
+  /// A directory entry, identified by its parent directory and its name.
   package struct Entry: Hashable, Sendable {
     package let directory: Node
     package let name: [UInt8]
@@ -31,63 +32,63 @@ package struct FileSystem: Sendable {
   }
 
   package struct File: Sendable {
-    /// The kind and the permissions, as in `st_mode`.
+    /// The file type and permissions, as in `st_mode`.
     package var mode: UInt32
-    /// For a symbolic link, this is its target.
+    /// The durable content of the file, or the target of a symlink.
     package internal(set) var durable: SparseBytes
     package internal(set) var size: Int
-    /// Its last name, for messages.
+    /// The file's most recent directory entry, used in messages.
     var entry: Entry?
     var writes: ArraySlice<Write> = []
-    /// The pages that a failed sync has marked as clean. Programs read them, but they are not on the disk.
+    /// The pages that a failed sync marked as clean. Programs can read them, but they are not on the disk.
     var unwritten: [Int: ArraySlice<UInt8>] = [:]
-    /// The numbers of its names, as programs see them and on the disk.
+    /// The file's link count as programs see it, and as stored on the disk.
     var links = 0, durableLinks = 0
-    /// The number of journal records that give it a name.
+    /// The number of uncommitted journal records that link the file.
     var pendingLinks = 0
-    /// The number of the last journal record that is about it, or about one of its entries.
+    /// The number of the last journal record that affects this file or, for a directory, one of its entries.
     var lastRecord: UInt64 = 0
     var syncedAt: Instant?
 
     var isDirectory: Bool { mode & 0o170_000 == 0o040_000 }
   }
 
-  /// A change of names, or of a size, that is not durable. It survives a loss of power as a whole, or not at all.
+  /// An uncommitted journal record for a directory operation or a resize. Survives or is lost atomically.
   struct Record: Sendable {
     let number: UInt64
     let at: Instant
-    /// The entries that it sets, or removes.
+    /// The directory entries that the record sets, or removes if `node` is nil.
     var entries: [(entry: Entry, node: Node?)] = []
-    /// The files and directories that it takes a name from.
+    /// The files and directories that the record unlinks.
     var unlinked: [Node] = []
-    /// The files whose earlier writes reach the disk before it does.
+    /// The files whose earlier writes reach the disk before this record.
     var flushed: [Node] = []
-    /// `the rename of a.tmp to a`; empty for a change of a size.
-    var words = ""
+    /// A description such as `the rename of a.tmp to a`. Empty for a resize.
+    var summary = ""
   }
 
-  /// Everything becomes durable if more bytes than this wait, as it may when the page cache is full.
-  private static let mostPendingBytes = 256 << 20
+  /// The number of unsynced bytes above which everything is written back, as when the page cache is full.
+  private static let maxPendingBytes = 256 << 20
 
   package let rules: FileSystemRules
   package var clock = Instant.zero
-  /// A file is forgotten once no state has a name for it.
+  /// All files by node. A file is removed once no possible state links to it.
   package internal(set) var files: [Node: File] = [0: File(mode: 0o040_755, durable: SparseBytes(), size: 0)]
-  /// As programs see them.
+  /// The current directory entries, as programs see them.
   package private(set) var names: [Entry: Node] = [:]
   var durableNames: [Entry: Node] = [:]
   var journal: [Record] = []
-  /// The files that have writes.
+  /// The files with unsynced writes.
   var dirty: Set<Node> = []
-  /// The files that were truncated to nothing, and have not been written back since.
+  /// The files that were truncated to zero length and not written back since.
   private var rewritten: Set<Node> = []
-  /// The number of the last change.
+  /// The sequence number of the latest change.
   package private(set) var changes: UInt64 = 0
   private var nodes = 1
   private var hasFailed = false
   private var pendingBytes = 0
   private var nextWriteBack = Instant.zero
-  /// The sum of a hash of each change that has become durable; nil if `CrashState.identity` is not needed.
+  /// The sum of the hashes of all durable changes, or nil if `CrashState.identity` is not needed.
   var identity: UInt64?
 
   package init(_ rules: FileSystemRules, identifiesStates: Bool = false) {
@@ -95,17 +96,17 @@ package struct FileSystem: Sendable {
     identity = identifiesStates ? 0 : nil
   }
 
-  /// Whether a loss of power would lose nothing.
+  /// Whether all changes are durable, so that a power loss would lose nothing.
   package var isClean: Bool { journal.isEmpty && dirty.isEmpty && !hasUnwrittenPages }
-  /// Whether programs read something that a failed sync has kept from the disk.
+  /// Whether programs can read data that is not on the disk because a sync failed.
   package var hasUnwrittenPages: Bool { hasFailed && files.values.contains { !$0.unwritten.isEmpty } }
 
-  /// The path from the root, without a slash at its beginning.
+  /// Returns the path of a node relative to the root, without a leading slash.
   package func path(of node: Node) -> String { files[node]?.entry.map(path) ?? "" }
 
   func path(of entry: Entry) -> String {
     var parts = [entry.name]
-    // The last names of directories can form a cycle.
+    // Limit the depth, because the most recent entries of directories can form a cycle.
     var directory = files[entry.directory]?.entry
     while let outer = directory, parts.count < 100 {
       parts.append(outer.name)
@@ -114,9 +115,9 @@ package struct FileSystem: Sendable {
     return parts.reversed().map { String(decoding: $0, as: UTF8.self) }.joined(separator: "/")
   }
 
-  // MARK: Names
+  // MARK: Directory operations
 
-  /// Adds a file that has no name yet, and whose content is durable.
+  /// Adds an unlinked file with durable content.
   package mutating func add(mode: UInt32, content: SparseBytes = SparseBytes()) -> Node {
     files[nodes] = File(mode: mode, durable: content, size: content.size)
     nodes += 1
@@ -125,7 +126,7 @@ package struct FileSystem: Sendable {
 
   package mutating func change(_ node: Node, mode: UInt32) { files[node]?.mode = mode }
 
-  /// - Parameter isDurable: whether the name is on the disk already.
+  /// Adds a directory entry for a node. Set `isDurable` if the entry is already on the disk.
   package mutating func link(_ node: Node, as entry: Entry, isDurable: Bool = false) {
     record([(entry, node)], isDurable ? "" : "the creation of \(path(of: entry))")
     if isDurable { commit(recordsAt: [journal.count - 1]) }
@@ -144,11 +145,11 @@ package struct FileSystem: Sendable {
       flushing: flushes ? [node] : [])
   }
 
-  private mutating func record(_ entries: [(Entry, Node?)], _ words: String, flushing flushed: [Node] = []) {
+  private mutating func record(_ entries: [(Entry, Node?)], _ summary: String, flushing flushed: [Node] = []) {
     writeBack()
     changes += 1
     var record = Record(
-      number: changes, at: clock, entries: entries, flushed: flushed + rewritten.sorted(), words: words)
+      number: changes, at: clock, entries: entries, flushed: flushed + rewritten.sorted(), summary: summary)
     for (entry, node) in entries {
       if let old = exchange(&names[entry], with: node) {
         record.unlinked.append(old)
@@ -171,7 +172,7 @@ package struct FileSystem: Sendable {
   package mutating func write(_ bytes: [UInt8], at offset: Int, to node: Node) {
     writeBack()
     guard let size = files[node]?.size, !bytes.isEmpty else { return }
-    // The kernel writes whole pages, so a new write brings back the rest of a page that a failed sync has left out.
+    // The kernel writes whole pages, so a new write also dirties the rest of a page that a failed sync dropped.
     for part in SparseBytes.parts(of: offset..<offset + bytes.count, unit: SparseBytes.pageSize) {
       let page = part.lowerBound / SparseBytes.pageSize
       guard let old = files[node]?.unwritten.removeValue(forKey: page) else { continue }
@@ -189,7 +190,7 @@ package struct FileSystem: Sendable {
     writeBack()
     add([], at: 0, to: node, size: size, isResize: true)
     if rules.hasJournal { record([], "", flushing: [node]) }
-    // ext4 writes such a file back when it is closed. This model takes it to be closed before the next record.
+    // ext4 flushes a file truncated to zero on close. The model assumes that it is closed before the next record.
     if rules == .ext4, size == 0 { rewritten.insert(node) }
   }
 
@@ -206,7 +207,7 @@ package struct FileSystem: Sendable {
     pendingBytes += bytes.count
   }
 
-  /// The content as programs read it.
+  /// Returns a file's content as programs read it, including unsynced writes.
   package func content(of node: Node) -> SparseBytes {
     guard let file = files[node] else { return SparseBytes() }
     var content = file.durable
@@ -215,7 +216,7 @@ package struct FileSystem: Sendable {
     return content
   }
 
-  /// Takes the pages in which the content differs from that of the file as writes. A mapped file changes in this way.
+  /// Replaces a file's content, recording a write for each page that differs. Used for memory-mapped files.
   package mutating func update(_ node: Node, to content: SparseBytes) {
     resize(node, to: content.size)
     for page in content.pages(differingFrom: self.content(of: node)) {
@@ -232,13 +233,13 @@ package struct FileSystem: Sendable {
     }
   }
 
-  // MARK: Becoming durable
+  // MARK: Syncs and writeback
 
-  /// A sync has succeeded.
+  /// Applies a successful sync.
   ///
   /// - Parameters:
-  ///   - node: nil stands for all files.
-  ///   - number: `changes` when the sync began.
+  ///   - node: the synced file, or nil for all files.
+  ///   - number: the value of `changes` when the sync began.
   package mutating func sync(_ node: Node?, upTo number: UInt64, isDataOnly: Bool = false) {
     guard let node else {
       commit(upTo: number)
@@ -247,12 +248,13 @@ package struct FileSystem: Sendable {
     }
     guard let file = files[node] else { return }
     if rules.hasJournal {
-      // The sync commits the journal as far as the last change of the inode. A write changes its times, which `fdatasync` ignores.
+      // The sync commits the journal up to the inode's last change. A write updates timestamps, which `fdatasync`
+      // ignores.
       let changesInode = file.writes.contains { $0.number <= number && (!isDataOnly || $0.size != $0.sizeBefore) }
       commit(upTo: changesInode ? number : min(number, file.lastRecord))
     } else {
-      let own = journal.indices.filter { place in
-        journal[place].number <= number && journal[place].entries.contains { $0.entry.directory == node }
+      let own = journal.indices.filter { position in
+        journal[position].number <= number && journal[position].entries.contains { $0.entry.directory == node }
       }
       commit(recordsAt: withPrerequisites(own))
     }
@@ -260,8 +262,8 @@ package struct FileSystem: Sendable {
     files[node]?.syncedAt = clock
   }
 
-  /// A sync has failed. Linux marks its pages as clean, so that no later sync writes them (Rebello et al., "Can Applications
-  /// Recover from fsync Failures?", 2020, section 3.3). Sizes and names are not affected.
+  /// Applies a failed sync. Linux marks the pages as clean, so no later sync writes them (Rebello et al., "Can
+  /// Applications Recover from fsync Failures?", 2020, section 3.3). Sizes and names are not affected.
   package mutating func failSync(_ node: Node?, upTo number: UInt64) {
     hasFailed = true
     for node in node.map({ [$0] }) ?? dirty.sorted() {
@@ -284,9 +286,9 @@ package struct FileSystem: Sendable {
     }
   }
 
-  /// Makes the changes durable that are old enough.
+  /// Simulates background writeback, which makes sufficiently old changes durable.
   mutating func writeBack() {
-    if pendingBytes > Self.mostPendingBytes { sync(nil, upTo: changes) }
+    if pendingBytes > Self.maxPendingBytes { sync(nil, upTo: changes) }
     guard clock >= nextWriteBack, let commitTime = rules.commitTime, let writeBackTime = rules.writeBackTime else {
       return
     }
@@ -317,9 +319,9 @@ package struct FileSystem: Sendable {
     commit(recordsAt: Array(journal.indices.prefix { journal[$0].number <= number }))
   }
 
-  /// - Parameter places: ascending.
-  private mutating func commit(recordsAt places: [Int]) {
-    for record in places.map({ journal[$0] }) {
+  /// Makes the journal records at the given ascending positions durable.
+  private mutating func commit(recordsAt positions: [Int]) {
+    for record in positions.map({ journal[$0] }) {
       for node in record.flushed { flush(node, upTo: record.number) }
       identity? &+= record.identity
       for (entry, node) in record.entries {
@@ -340,28 +342,29 @@ package struct FileSystem: Sendable {
         rewritten.remove(node)
       }
     }
-    journal.removeSubranges(RangeSet(places.map { $0..<$0 + 1 }))
+    journal.removeSubranges(RangeSet(positions.map { $0..<$0 + 1 }))
   }
 
-  /// Adds the earlier records without which these make no sense, even if the file system keeps no order: those about the same
-  /// entries, those about the entries of a directory that is removed, the creation of a directory into which a file is moved, and the earlier moves of directories, without which directories could form a cycle.
-  func withPrerequisites(_ places: [Int]) -> [Int] {
-    var chosen = Set(places)
+  /// Returns the given record positions plus the earlier records that they depend on, even in an unordered file
+  /// system: changes to the same entries, changes inside a removed directory, the creation of a move's target
+  /// directory, and earlier directory moves, without which directories could form a cycle.
+  func withPrerequisites(_ positions: [Int]) -> [Int] {
+    var chosen = Set(positions)
     var entries = Set<Entry>()
     var emptied = Set<Node>()
     var targets = Set<Node>()
     var needsMoves = false
-    for place in journal.indices.prefix((places.max() ?? -1) + 1).reversed() {
-      let record = journal[place]
+    for position in journal.indices.prefix((positions.max() ?? -1) + 1).reversed() {
+      let record = journal[position]
       let directories = Set(record.entries.map(\.entry.directory))
       let movesDirectory =
         directories.count > 1 && record.entries.contains { $0.node.flatMap { files[$0] }?.isDirectory ?? false }
       let isNeeded = record.entries.contains { entry, node in
         entries.contains(entry) || emptied.contains(entry.directory) || node.map(targets.contains) ?? false
       }
-      guard isNeeded || needsMoves && movesDirectory || chosen.contains(place) else { continue }
+      guard isNeeded || needsMoves && movesDirectory || chosen.contains(position) else { continue }
       if movesDirectory { needsMoves = true }
-      chosen.insert(place)
+      chosen.insert(position)
       entries.formUnion(record.entries.map(\.entry))
       emptied.formUnion(record.unlinked.filter { old in !record.entries.contains { $0.node == old } })
       if directories.count > 1 || record.entries.contains(where: { $0.node.map(targets.contains) ?? false }) {

@@ -1,13 +1,13 @@
 import FaultlinePrimitives
 
-/// The durable content of a disk, in any form: files of records, or files of bytes.
+/// The durable content of a disk, stored as either record-based or byte-based files.
 @usableFromInline package protocol Medium<Change> {
-  /// A write, a truncation or a change of a name.
+  /// A write, a truncation or a directory operation.
   associatedtype Change: Sendable
 
   /// Makes a change durable.
   mutating func apply(_ change: consuming Change)
-  /// Takes a change whose sync has failed. The operating system regards its pages as clean, and never writes them.
+  /// Handles a change whose sync failed. The operating system marks its pages as clean and never writes them.
   mutating func fail(_ change: consuming Change)
   /// Makes the names of all files durable.
   mutating func syncNames()
@@ -15,15 +15,15 @@ import FaultlinePrimitives
 
 @usableFromInline package enum SyncOutcome: UInt8, Sendable {
   case failed, written
-  /// Reported as written, but still in a cache.
+  /// The sync reported success, but the data is still in a volatile cache.
   case lost
 }
 
-/// The changes of a disk that are not durable yet, in the order in which they were made, and the syncs that will make them so.
-/// `CrashRule` says what a crash leaves of them.
+/// The ordered log of a disk's changes that are not yet durable, and the syncs in progress. `CrashRule` decides
+/// which changes survive a crash.
 @usableFromInline package struct Journal<Change: Sendable>: Sendable {
-  /// A sync in progress, with the number that its caller has given it. `changes` is the number of pending changes that it covers and earlier syncs do not. `lostBy` is
-  /// kept with them if the sync is lost.
+  /// A sync in progress, identified by the caller's `token`. `changes` counts the pending changes that it covers
+  /// beyond earlier syncs. If the sync is lost, its changes are tagged with `lostBy`.
   @usableFromInline package typealias Sync = (token: UInt64, changes: Int, directory: Bool, lostBy: Int32)
 
   /// The changes that no completed sync covers.
@@ -32,7 +32,7 @@ import FaultlinePrimitives
   @usableFromInline package var cached = Outbox<Change>()
   /// For each cached change, the `lostBy` of its sync.
   @usableFromInline package var cachedBy: ContiguousArray<Int32> = []
-  /// The oldest comes first.
+  /// The syncs in progress, oldest first.
   @usableFromInline package var syncs: ContiguousArray<Sync> = []
   /// The number of pending changes that syncs in progress cover.
   @usableFromInline var covered = 0
@@ -42,21 +42,21 @@ import FaultlinePrimitives
 
   /// Begins a sync of all changes so far.
   ///
-  /// - Parameter directory: whether it also makes the names of files durable.
+  /// - Parameter directory: whether the sync also makes directory entries durable.
   @inlinable
   package mutating func beginSync(_ token: UInt64, directory: Bool) {
     syncs.append((token, pending.count - covered, directory, -1))
     covered = pending.count
   }
 
-  /// Ends the oldest sync in progress.
+  /// Completes the oldest sync in progress.
   @inlinable
   package mutating func endSync(_ outcome: SyncOutcome, on medium: inout some Medium<Change>) {
     let sync = syncs.removeFirst()
     covered -= sync.changes
     if outcome != .lost, !cached.isEmpty { flush(cached.count, to: &medium) }
     for _ in 0..<sync.changes {
-      guard let change = pending.popFirst() else { preconditionFailure("a sync covers only pending changes") }
+      guard let change = pending.popFirst() else { preconditionFailure("a sync must cover only pending changes") }
       switch outcome {
       case .written: medium.apply(consume change)
       case .failed: medium.fail(consume change)
@@ -68,7 +68,7 @@ import FaultlinePrimitives
     if outcome == .written, sync.directory { medium.syncNames() }
   }
 
-  /// Makes the oldest cached changes durable, with the names of their files, as it was reported.
+  /// Makes the oldest `count` cached changes and all file names durable, as was already reported to the program.
   @inlinable
   package mutating func flush(_ count: Int, to medium: inout some Medium<Change>) {
     for _ in 0..<count { if let change = cached.popFirst() { medium.apply(change) } }

@@ -1,10 +1,10 @@
-/// The content of a file, in pages. Pages that are missing consist of zeros, because servers reserve large files.
+/// File content stored as sparse pages, because servers preallocate large files. Missing pages read as zeros.
 package struct SparseBytes: Equatable, Sendable {
   package static let pageSize = 4_096
   package static let zeros = [UInt8](repeating: 0, count: pageSize)
 
   package private(set) var size = 0
-  /// By number. The bytes from `size` on are zeros.
+  /// The stored pages, keyed by page number. Bytes at or beyond `size` are zero.
   package private(set) var pages: [Int: [UInt8]] = [:]
 
   package init() {}
@@ -16,7 +16,7 @@ package struct SparseBytes: Equatable, Sendable {
 
   package var bytes: [UInt8] { (0..<size).map { pages[$0 / Self.pageSize]?[$0 % Self.pageSize] ?? 0 } }
 
-  /// The file becomes longer if the bytes reach beyond its end.
+  /// Writes `bytes` at `offset`, extending the file if necessary.
   package mutating func write(_ bytes: ArraySlice<UInt8>, at offset: Int) {
     for part in Self.parts(of: offset..<offset + bytes.count, unit: Self.pageSize) {
       let (number, start) = part.lowerBound.quotientAndRemainder(dividingBy: Self.pageSize)
@@ -34,15 +34,15 @@ package struct SparseBytes: Equatable, Sendable {
     pages[last]?.replaceSubrange(rest..., with: Self.zeros[rest...])
   }
 
-  /// The bytes of a page that belong to the file.
+  /// Returns the bytes of a page, truncated at the end of the file.
   package func page(_ number: Int) -> ArraySlice<UInt8> {
     (pages[number] ?? Self.zeros).prefix(max(0, size - number * Self.pageSize))
   }
 
-  /// The numbers of the pages in which the two differ, ascending. The sizes do not count.
+  /// Returns the sorted numbers of the pages that differ from `other`. Ignores the file sizes.
   package func pages(differingFrom other: SparseBytes) -> [Int] {
     Set(pages.keys).union(other.pages.keys).sorted().filter { number in
-      // The standard comparison takes one byte at a time.
+      // Compare whole words, because array equality compares one byte at a time.
       let words = [pages[number], other.pages[number]].map { $0 ?? Self.zeros }
       return words[0].withUnsafeBytes { one in
         words[1].withUnsafeBytes { other in
@@ -52,7 +52,7 @@ package struct SparseBytes: Equatable, Sendable {
     }
   }
 
-  /// Cuts a range at each multiple of `unit`.
+  /// Splits a range at each multiple of `unit`.
   static func parts(of range: Range<Int>, unit: Int) -> [Range<Int>] {
     guard !range.isEmpty else { return [] }
     return (range.lowerBound / unit...(range.upperBound - 1) / unit).map {

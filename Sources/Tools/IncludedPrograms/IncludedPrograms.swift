@@ -8,10 +8,10 @@ import FaultlineRaftKVProgram
 import FaultlineReplicaProgram
 import FaultlineScenarioLanguage
 
-/// The programs that come with Faultline. This is their only list.
+/// Registers the programs that ship with Faultline. This is the only place that lists them.
 public enum IncludedPrograms {
-  /// Lets scenarios have the included programs and the section `identity`. `raft-kv` becomes the default program. Call
-  /// it once, before any scenario is read and before any `Cluster` runs.
+  /// Makes the included programs and the `identity` section available to scenarios, with `raft-kv` as the default
+  /// program. Must be called once, before any scenario is read or any `Cluster` runs.
   ///
   /// - Parameter policies: your own policies, which `cluster.mesh.healing.policy` can then name.
   public static func add(policies: [any HealingPolicy] = []) {
@@ -21,6 +21,6 @@ public enum IncludedPrograms {
       Catalog.add(RaftSettings.self), Catalog.add(GossipSettings.self), Catalog.add(ReplicaSettings.self),
       Catalog.add(MeshSettings.self), Catalog.add(MaelstromSettings.self), Catalog.add(ServerSettings.self),
     ]
-    precondition(!areNew.contains(false), "the included programs are added once, before all others")
+    precondition(!areNew.contains(false), "the included programs must be added once, before all others")
   }
 }

@@ -16,9 +16,9 @@ struct DigestsCommand: ParsableCommand {
   func run() throws {
     var lines: [String] = []
     let files = try ScenarioFiles.read(paths)
-    ScenarioFiles.tellLeftovers(in: paths)
+    ScenarioFiles.warnAboutSkippedEntries(in: paths)
     for file in files {
-      let result = try Run(file.scenario.unjudged, telemetry: telemetry ? nil : .off).perform()
+      let result = try Run(file.scenario.withoutChecks, telemetry: telemetry ? nil : .off).perform()
       lines.append("  \"\(file.scenario.name)\": \"\(result.digest.hexadecimal)\"")
     }
     try Terminal.print("{\n\(lines.joined(separator: ",\n"))\n}\n")

@@ -10,7 +10,7 @@ import FaultlineIncludedPrograms
     abstract: "Test and measure Faultline itself. These commands are for its maintainers.",
     version: Version.text,
     subcommands: [
-      DigestsCommand.self, MutantsCommand.self, YardsticksCommand.self, RaftScriptCommand.self, BenchCommand.self,
+      DigestsCommand.self, MutantsCommand.self, ReferenceExperimentsCommand.self, RaftScriptCommand.self, BenchCommand.self,
     ])
 
   static func main() async {

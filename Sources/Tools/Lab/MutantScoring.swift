@@ -10,30 +10,32 @@ struct MutantScoring {
   let command: MutantsCommand
   let tree: WorkTree
   let sources: [String: String]
-  let regressions: [String: [RegressionTrials.Kept]]
+  let regressions: [String: [RegressionTrials.StoredRegression]]
   /// The scenarios that are run to find the defects; empty if only regressions are tested.
   let files: [ScenarioFile]
   /// The path of the program without a defect.
   let core: String
-  /// The path of the scoreboard. It is nil if only some of the mutants were requested: their results are printed, but
-  /// do not replace the page with all mutants.
+  /// The path of the scoreboard file. Nil if only some mutants were requested, so that partial results do not
+  /// overwrite the full scoreboard.
   let out: String?
   private var seeds: Int { command.seeds }
 
-  /// - Throws: `ExitCode` 1 if the program without a defect failed too or a regression does not hold, 70 if a mutant
-  ///   could not be built.
-  func keepScore(of mutants: [Mutant], from builder: MutantBuilder) throws {
-    var ledger = HuntLedger(path: "\(tree.directory)/hunts.jsonl")
+  /// Tests the mutants and reports the results.
+  ///
+  /// - Throws: `ExitCode` 1 if the unmodified program also failed or a regression did not behave as expected, and
+  ///   70 if a mutant could not be built.
+  func score(of mutants: [Mutant], from builder: MutantBuilder) throws {
+    var ledger = MutantHuntLedger(path: "\(tree.directory)/hunts.jsonl")
     var entries: [Scoreboard.Entry] = []
     var trials = RegressionTrials(core: core, log: "\(tree.directory)/regression.log")
     for mutant in mutants {
       switch builder.outcome(for: mutant.id) {
       case .built(let executable, let seconds):
         if let seconds { tell("\(mutant.id): built in \(HumanFormat.duration(Int64(seconds * 1e9)))\n") }
-        try trials.carryOut(regressions[mutant.id] ?? [], of: mutant, on: executable, tell: tell)
+        try trials.execute(regressions[mutant.id] ?? [], of: mutant, on: executable, tell: tell)
         entries.append(try hunt(mutant, executable, &ledger))
-      case .failed(let complaint):
-        Terminal.complain(complaint)
+      case .failed(let problem):
+        Terminal.logError(problem)
         entries.append(Scoreboard.Entry(mutant: mutant, hunts: [], failure: "not built"))
       case .interrupted: break
       }
@@ -41,29 +43,29 @@ struct MutantScoring {
     }
     if trials.count > 0 { try Terminal.print("\(trials.sentence)\n") }
     try finish(Scoreboard(entries, scenarios: files.map(\.scenario.name), seeds: seeds), entries, of: mutants)
-    if !trials.complaints.isEmpty { throw ExitCode(1) }
+    if !trials.problems.isEmpty { throw ExitCode(1) }
   }
 
-  private func hunt(_ mutant: Mutant, _ executable: String, _ ledger: inout HuntLedger) throws -> Scoreboard.Entry {
+  private func hunt(_ mutant: Mutant, _ executable: String, _ ledger: inout MutantHuntLedger) throws -> Scoreboard.Entry {
     let line = StatusLine(isOn: !command.quiet)
-    var hunts: [Hunt.State] = []
+    var hunts: [MutantHunt.State] = []
     for file in files where !Interruption.isRequested {
       let scenario = file.scenario.name
       var state = try ledger[key(of: mutant, file)] ?? fresh(mutant, file)
-      let hunt = Hunt(
+      let hunt = MutantHunt(
         executable: executable, scenarioPath: file.path, log: "\(tree.directory)/hunt.log", jobs: command.jobs.count
       ) { Interruption.isRequested }
       let before = state
       do {
         defer { line.clear() }
-        try hunt.go(on: &state, upTo: seeds) { state in
+        try hunt.resume(&state, upTo: seeds) { state in
           line.show(
             "\(mutant.id) \(scenario): \(state.seeds) of \(seeds) seeds, \(state.detections.count) found it")
         }
-        try hunt.tryCore(core, on: &state)
+        try hunt.findFalsePositives(core, on: &state)
         if state != before { try ledger.note(state) }
       } catch {
-        throw CommandError(error is HuntLedger.Unwritable ? .inputOutput : .internalError, "\(error)")
+        throw CommandError(error is MutantHuntLedger.Unwritable ? .inputOutput : .internalError, "\(error)")
       }
       hunts.append(state)
       tell("\(mutant.id) \(scenario): \(Self.sentence(state))\n")
@@ -71,9 +73,9 @@ struct MutantScoring {
     return Scoreboard.Entry(mutant: mutant, hunts: hunts)
   }
 
-  private static func sentence(_ state: Hunt.State) -> String {
+  private static func sentence(_ state: MutantHunt.State) -> String {
     let seeds = HumanFormat.count(UInt64(state.seeds), "seed")
-    guard let first = state.detections.first else { return "nothing in \(seeds)" }
+    guard let first = state.detections.first else { return "not found in \(seeds)" }
     return "found by \(state.detections.count) of \(seeds), \(first.checker) first"
   }
 
@@ -88,25 +90,25 @@ struct MutantScoring {
   }
 
   /// A new hunt. Its range of seeds depends only on the mutant and the scenario, not on which others are tested.
-  private func fresh(_ mutant: Mutant, _ file: ScenarioFile) throws -> Hunt.State {
+  private func fresh(_ mutant: Mutant, _ file: ScenarioFile) throws -> MutantHunt.State {
     var digest = Digest()
     digest.fold(bytes: Array("\(mutant.id)/\(file.scenario.name)".utf8))
     let range = UInt64(digest.hexadecimal.prefix(8), radix: 16) ?? 0
-    return Hunt.State(
+    return MutantHunt.State(
       key: try key(of: mutant, file), mutant: mutant.id, scenario: file.scenario.name,
       firstSeed: range * 1_000_000 + 1)
   }
 
   private func draw(_ board: Scoreboard, to file: String) throws {
     let defects = board.entries.map { entry in
-      let soonest = entry.soonest
-      return DetectionPage.Defect(
+      let fastestDetection = entry.fastestDetection
+      return DetectionReport.Defect(
         id: entry.mutant.id, sentence: entry.mutant.sentence, kind: entry.mutant.kind.rawValue,
-        scenario: soonest.scenario, checker: soonest.checker, mean: soonest.seeds.mean,
-        atLeast: soonest.seeds.atLeast,
-        atMost: soonest.seeds.atMost)
+        scenario: fastestDetection.scenario, checker: fastestDetection.checker, mean: fastestDetection.seeds.mean,
+        atLeast: fastestDetection.seeds.atLeast,
+        atMost: fastestDetection.seeds.atMost)
     }
-    let page = DetectionPage(headline: "\(board.sentence).", seeds: seeds, defects: defects)
+    let page = DetectionReport(headline: "\(board.sentence).", seeds: seeds, defects: defects)
     try OutputFile.write(page.bytes, to: file)
   }
 
@@ -114,20 +116,20 @@ struct MutantScoring {
 
   private func finish(_ board: Scoreboard, _ entries: [Scoreboard.Entry], of mutants: [Mutant]) throws {
     if let out, entries.count == mutants.count, !Interruption.isRequested {
-      try OutputFile.write(board.markdown.utf8, to: out, makesDirectory: true)
+      try OutputFile.write(board.markdown.utf8, to: out, createsDirectory: true)
     }
     if let report = command.report, !entries.isEmpty, !files.isEmpty { try draw(board, to: report) }
     if !entries.isEmpty, !files.isEmpty { try Terminal.print("\(board.sentence)\n") }
     if Interruption.isRequested {
-      Terminal.tell("Interrupted; the same command goes on from here.\n")
+      Terminal.log("Interrupted; run the same command again to resume.\n")
       throw ExitCode.interrupted
     }
-    for alarm in board.falseAlarms { Terminal.complain("the core without a defect fails too: \(alarm)") }
+    for alarm in board.falseAlarms { Terminal.logError("the unmodified program also fails: \(alarm)") }
     if entries.contains(where: { $0.failure != nil }) { throw ExitCode.internalError }
     if !board.falseAlarms.isEmpty { throw ExitCode(1) }
   }
 
   private func tell(_ text: String) {
-    if !command.quiet { Terminal.tell(text) }
+    if !command.quiet { Terminal.log(text) }
   }
 }

@@ -13,7 +13,7 @@ struct MutantsCommand: ParsableCommand {
     discussion: """
       Applies each patch of the directory separately to a copy of the package in .build/mutants, and builds it. The \
       scenarios then run with one seed after another until ten seeds have found the defect, while the next mutant \
-      is built. If the command is interrupted, the same command continues. The results are written to a file when \
+      is built. After an interruption, run the same command again to resume. The results are written to a file when \
       all mutants are done.
 
       Before that, each mutant must fail its regressions, and the program without the defect must pass them. \
@@ -41,7 +41,7 @@ struct MutantsCommand: ParsableCommand {
   var out: String?
 
   @Option(
-    help: ArgumentHelp("Also write an HTML page that shows how soon each mutant is found.", valueName: "file"))
+    help: ArgumentHelp("Also write an HTML report of how quickly each mutant is found.", valueName: "file"))
   var report: String?
 
   @OptionGroup var jobs: Jobs
@@ -65,15 +65,15 @@ struct MutantsCommand: ParsableCommand {
   var quiet = false
 
   func validate() throws {
-    guard (1...1_000_000).contains(seeds) else { throw ValidationError("--seeds is a number from 1 to 1,000,000") }
+    guard (1...1_000_000).contains(seeds) else { throw ValidationError("--seeds must be from 1 to 1,000,000") }
     guard [check, build, regressions].count(where: { $0 }) < 2 else {
-      throw ValidationError("--check, --build and --regressions each do one thing alone; give one of them")
+      throw ValidationError("--check, --build and --regressions are mutually exclusive")
     }
     guard !core || (build && only.isEmpty && directory == nil) else {
-      throw ValidationError("--core goes with --build, and with no directory and no --only")
+      throw ValidationError("--core requires --build, and cannot be combined with a directory or --only")
     }
     if regressions || build || check, !scenarios.isEmpty {
-      throw ValidationError("--scenarios are for a hunt; with --check, --build and --regressions there is none")
+      throw ValidationError("--scenarios cannot be combined with --check, --build or --regressions")
     }
   }
 
@@ -85,21 +85,21 @@ struct MutantsCommand: ParsableCommand {
     guard let swift = MutantBuilder.toolchain() else {
       throw CommandError(.missingTool, "the Swift toolchain was not found: no 'swift' on the PATH")
     }
-    try refuseMisfits(mutants, sources)
+    try validatePatches(mutants, sources)
     // Patches from other directories may have the same names, so the regressions are used only for the package's own
     // patches.
     let isOwn = URL(fileURLWithPath: directory ?? own).resolvingSymlinksInPath().path.hasPrefix(own)
-    let kept = try isOwn ? RegressionTrials.kept(in: tree.home) : [:]
-    if regressions { mutants.removeAll { kept[$0.id] == nil } }
+    let stored = try isOwn ? RegressionTrials.stored(in: tree.home) : [:]
+    if regressions { mutants.removeAll { stored[$0.id] == nil } }
     if mutants.isEmpty {
       let whose = only.isEmpty ? "any mutant" : only.joined(separator: ", ")
-      throw CommandError(.badInput, "found no regression of \(whose); expected one")
+      throw CommandError(.badInput, "found no regression for \(whose); expected one")
     }
     let files = try regressions || build || check ? [] : hunts(tree.home)
     try? FileManager.default.createDirectory(atPath: tree.directory, withIntermediateDirectories: true)
     Interruption.listen()
     if check { return try typeCheck(mutants, sources, tree, swift) }
-    let lock = try takeTurn(in: tree.directory)
+    let lock = try acquireLock(in: tree.directory)
     defer { close(lock) }
     let builder = MutantBuilder(tree, sources: sources, swift: swift, configuration: debug ? .debug : .release) {
       Interruption.isRequested
@@ -107,51 +107,51 @@ struct MutantsCommand: ParsableCommand {
     if build { return try printPrograms(of: self.core ? [.none] : mutants, from: builder) }
     let core: String
     let program = Invocation.executable.deletingLastPathComponent().appendingPathComponent("faultline")
-    do { core = try tree.keepCore(program.path) } catch {
-      throw CommandError(.inputOutput, "\(tree.directory): cannot write there")
+    do { core = try tree.copyBaseline(program.path) } catch {
+      throw CommandError(.inputOutput, "\(tree.directory): cannot write to the directory")
     }
     builder.start(mutants)
     let scoring = MutantScoring(
-      command: self, tree: tree, sources: sources, regressions: kept, files: files, core: core,
+      command: self, tree: tree, sources: sources, regressions: stored, files: files, core: core,
       out: out ?? (directory == nil && only.isEmpty && !regressions ? "\(tree.home)/results/mutants.md" : nil))
-    try scoring.keepScore(of: mutants, from: builder)
+    try scoring.score(of: mutants, from: builder)
   }
 
   private func hunts(_ home: String) throws -> [ScenarioFile] {
     try ScenarioFiles.read(scenarios.isEmpty ? ["\(home)/scenarios/hunt"] : scenarios)
   }
 
-  /// Waits until no other process uses the work tree. Two at the same time would build each other's defects.
-  private func takeTurn(in directory: String) throws -> Int32 {
+  /// Acquires an exclusive lock on the work tree. Concurrent processes would otherwise build each other's defects.
+  private func acquireLock(in directory: String) throws -> Int32 {
     let path = "\(directory)/lock"
     let file = open(path, O_CREAT | O_RDWR | O_CLOEXEC, 0o644)
     guard file >= 0 else { throw CommandError(.inputOutput, "\(path): cannot write the file") }
     if flock(file, LOCK_EX | LOCK_NB) == 0 { return file }
-    if !quiet { Terminal.tell("Another one is at work in \(directory); waiting for its end.\n") }
+    if !quiet { Terminal.log("Another process is using \(directory); waiting for it to finish.\n") }
     guard flock(file, LOCK_EX) == 0, !Interruption.isRequested else { throw ExitCode.interrupted }
     return file
   }
 
   private func printPrograms(of mutants: [Mutant], from builder: MutantBuilder) throws {
     builder.start(mutants)
-    try refuse(mutants, .internalError) { mutant in
+    try validateEach(mutants, .internalError) { mutant in
       switch builder.outcome(for: mutant.id) {
       case .built(let executable, _): try Terminal.print(executable + "\n")
-      case .failed(let complaint): return complaint
+      case .failed(let problem): return problem
       case .interrupted: throw ExitCode.interrupted
       }
       return nil
     }
   }
 
-  /// Prints the complaint about each mutant that has one, and throws the exit code if there are any.
-  private func refuse(_ mutants: [Mutant], _ code: ExitCode, complaint: (Mutant) throws -> String?) throws {
-    let complaints = try mutants.compactMap { mutant in
-      let complaint = try complaint(mutant)
-      if let complaint { Terminal.complain(complaint) }
-      return complaint
+  /// Runs a check on each mutant and prints its error, if any. Throws `code` if any check failed.
+  private func validateEach(_ mutants: [Mutant], _ code: ExitCode, problem: (Mutant) throws -> String?) throws {
+    let problems = try mutants.compactMap { mutant in
+      let problem = try problem(mutant)
+      if let problem { Terminal.logError(problem) }
+      return problem
     }
-    if !complaints.isEmpty { throw code }
+    if !problems.isEmpty { throw code }
   }
 
   /// The directory of the package from which this program was built.
@@ -163,20 +163,20 @@ struct MutantsCommand: ParsableCommand {
       directory.deleteLastPathComponent()
     }
     throw CommandError(
-      .badInput, "the package's directory was not found above this program; mutants are built from its sources")
+      .badInput, "no parent directory of this executable contains the Faultline sources, which mutants need")
   }
 
   private func read(_ directory: String) throws -> [Mutant] {
     do {
       return try MutantDirectory.read(directory, only: only)
     } catch {
-      for complaint in error.all { Terminal.complain("\(complaint)") }
+      for problem in error.all { Terminal.logError("\(problem)") }
       throw ExitCode.badInput
     }
   }
 
-  private func refuseMisfits(_ mutants: [Mutant], _ sources: [String: String]) throws {
-    try refuse(mutants, .badInput) { mutant in
+  private func validatePatches(_ mutants: [Mutant], _ sources: [String: String]) throws {
+    try validateEach(mutants, .badInput) { mutant in
       do { _ = try mutant.planted(in: sources) } catch { return "\(error)" }
       return nil
     }
@@ -186,11 +186,11 @@ struct MutantsCommand: ParsableCommand {
   {
     let modules = Invocation.executable.deletingLastPathComponent().appendingPathComponent("Modules").path
     let check = TypeCheck(swift: swift, tree: tree, modules: modules)
-    try refuse(mutants, .badInput) { mutant in
+    try validateEach(mutants, .badInput) { mutant in
       guard !Interruption.isRequested else { throw ExitCode.interrupted }
-      let complaint = try check.complaint(of: mutant, in: sources)
-      if complaint == nil, !quiet { try Terminal.print("\(mutant.id): applies and compiles\n") }
-      return complaint.map { "\(mutant.path): does not compile: \($0)" }
+      let problem = try check.problem(of: mutant, in: sources)
+      if problem == nil, !quiet { try Terminal.print("\(mutant.id): applies and compiles\n") }
+      return problem.map { "\(mutant.path): does not compile: \($0)" }
     }
   }
 }

@@ -34,7 +34,7 @@ struct RaftScriptCommand: ParsableCommand {
         disconnect NODE NODE            break the connection between two nodes
         disks manual|prompt             complete writes with 'write', or at once
         write NODE [COUNT|all]          complete the node's oldest writes
-        fail-write NODE                 fail the oldest write, which ends the node
+        fail-write NODE                 fail the oldest write, which stops the node
         crash NODE [keeping-log]        crash the node; 'restart NODE' restarts it
         stabilise                       deliver and write until nothing is left
         show [NODE|log [NODE]|network]  print details; only with --events
@@ -61,24 +61,24 @@ struct RaftScriptCommand: ParsableCommand {
     var script = Script()
     var lines = Lines()
     var number = 0
-    func carryOut(_ line: String) throws {
+    func execute(_ line: String) throws {
       number += 1
-      try self.carryOut(line, number, of: name ?? "<stdin>", &script)
+      try self.execute(line, number, of: name ?? "<stdin>", &script)
     }
-    // Each line is executed as soon as it arrives, because a program that writes to a pipe may wait for the answer.
-    while let piece = Self.arrived(on: descriptor) {
-      if piece.isEmpty {
-        if let rest = lines.rest() { try carryOut(rest) }
+    // Each line is executed as soon as it arrives, because a program that writes to a pipe may wait for the output.
+    while let chunk = Self.readChunk(on: descriptor) {
+      if chunk.isEmpty {
+        if let rest = lines.rest() { try execute(rest) }
         return
       }
-      lines.append(piece)
-      while let line = lines.next() { try carryOut(line) }
+      lines.append(chunk)
+      while let line = lines.next() { try execute(line) }
     }
-    throw CommandError(.badInput, "\(name ?? "<stdin>"): found no file that can be read; expected a script")
+    throw CommandError(.badInput, "\(name ?? "<stdin>"): cannot read the file; expected a script")
   }
 
-  /// The next bytes of the input; empty at its end, nil if it cannot be read.
-  private static func arrived(on descriptor: Int32) -> ArraySlice<UInt8>? {
+  /// Reads the next chunk of input. Returns an empty slice at end of file, and nil on a read error.
+  private static func readChunk(on descriptor: Int32) -> ArraySlice<UInt8>? {
     var buffer = [UInt8](repeating: 0, count: 1 << 16)
     while true {
       let count = read(descriptor, &buffer, buffer.count)
@@ -87,16 +87,16 @@ struct RaftScriptCommand: ParsableCommand {
     }
   }
 
-  private func carryOut(_ line: String, _ number: Int, of name: String, _ script: inout Script) throws {
-    let account: [String]?
+  private func execute(_ line: String, _ number: Int, of name: String, _ script: inout Script) throws {
+    let output: [String]?
     do {
-      account = try script.execute(line)
+      output = try script.execute(line)
     } catch {
-      Terminal.tell("\(name):\(number):\(error.column): \(error.message)\n")
+      Terminal.log("\(name):\(number):\(error.column): \(error.message)\n")
       throw ExitCode.badInput
     }
-    guard let account else { return }
-    var lines = events ? try account.map { "{\"event\":\(try Self.quoted($0))}" } : []
+    guard let output else { return }
+    var lines = events ? try output.map { "{\"event\":\(try Self.quoted($0))}" } : []
     lines += script.states.map(\.json)
     // The output of a command is written with a single unbuffered write, so that a program that reads it gets all of it
     // at once.

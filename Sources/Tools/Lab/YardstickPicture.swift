@@ -2,22 +2,22 @@ import FaultlinePages
 import FaultlinePrimitives
 import FaultlineYardsticks
 
-/// The drawing of a yardstick. Its kind depends on the data.
-extension Judgement {
-  /// nil if there is nothing to draw.
+/// Renders the chart of a reference experiment. The chart type depends on the data.
+extension ReferenceComparison {
+  /// The rendered SVG, or nil if there is no data to plot.
   var svg: String? {
-    if case .runs = yardstick.trials { return verdicts.svg }
-    return yardstick.cases.contains { $0.gate.splitVote != nil } ? splitVotes.svg : times.svg
+    if case .runs = experiment.trials { return verdicts.svg }
+    return experiment.cases.contains { $0.gate.splitVote != nil } ? splitVotes.svg : times.svg
   }
 
-  private var times: YardstickDrawing {
-    YardstickDrawing(
-      title: yardstick.title,
-      yardstick.cases.enumerated().map { place, each in
+  private var times: ReferenceDistributionChart {
+    ReferenceDistributionChart(
+      title: experiment.title,
+      experiment.cases.enumerated().map { index, each in
         (
           name: each.name,
           simulated: rounds.map { round in
-            guard case .elections(let series) = round.samples[place] else { return [] }
+            guard case .elections(let series) = round.samples[index] else { return [] }
             return series.durations.map { $0 / 1e6 }
           },
           published: each.published.quantiles.map { ($0.share.double, Double($0.value.count) / 1e6) }
@@ -25,14 +25,14 @@ extension Judgement {
       })
   }
 
-  /// The deviations of the measured shares of split votes from the expected ones, in standard errors. The band is the
-  /// range in which a correct simulation passes.
+  /// A chart of the deviations of measured split vote rates from the expected rates, in standard errors. The band
+  /// is the range that passes.
   private var splitVotes: RowsDrawing {
-    let most = NormalTable.quantile(1 - level / 2)
-    let rows = yardstick.cases.enumerated().compactMap { place, each -> RowsDrawing.Row? in
+    let limit = NormalTable.quantile(1 - level / 2)
+    let rows = experiment.cases.enumerated().compactMap { index, each -> RowsDrawing.Row? in
       let deviations = rounds.compactMap { round -> (value: Double, title: String)? in
-        guard case .elections(let series) = round.samples[place] else { return nil }
-        return Judgement.deviation(each, series).map {
+        guard case .elections(let series) = round.samples[index] else { return nil }
+        return ReferenceComparison.deviation(each, series).map {
           (
             $0,
             "\(HumanFormat.percent(Double(series.splitVotes) / Double(series.count) * 100)) of the first votes split"
@@ -42,29 +42,28 @@ extension Judgement {
       return deviations.isEmpty ? nil : (name: each.name, measured: deviations, expected: 0)
     }
     return RowsDrawing(
-      title: yardstick.title,
+      title: experiment.title,
       note:
-        "Points: shares of split votes by their distance from the expected one, in standard errors; one for each range "
-        + "of seeds.",
-      axis: (-5...5).map { (Double($0), $0 < 0 ? "−\(-$0)" : "\($0)") }, band: -most...most, rows)
+        "Points: deviation of the split vote rate from the expected rate, in standard errors; one per seed range.",
+      axis: (-5...5).map { (Double($0), $0 < 0 ? "−\(-$0)" : "\($0)") }, band: -limit...limit, rows)
   }
 
   private var verdicts: RowsDrawing {
-    let rows = yardstick.cases.enumerated().map { place, each -> RowsDrawing.Row in
+    let rows = experiment.cases.enumerated().map { index, each -> RowsDrawing.Row in
       (
         name: each.name,
         measured: rounds.compactMap { round in
-          guard case .runs(let runs) = round.samples[place], !runs.endings.isEmpty else { return nil }
-          let share = Double(runs.held) / Double(runs.endings.count)
-          return (share, "held in \(runs.held) of \(runs.endings.count)")
+          guard case .runs(let runs) = round.samples[index], !runs.endings.isEmpty else { return nil }
+          let share = Double(runs.passed) / Double(runs.endings.count)
+          return (share, "passed in \(runs.passed) of \(runs.endings.count)")
         },
-        expected: each.holds.map { $0 ? 1 : 0 }
+        expected: each.passes.map { $0 ? 1 : 0 }
       )
     }
     return RowsDrawing(
-      title: yardstick.title,
+      title: experiment.title,
       note:
-        "Points: share of the runs that held, one for each range of seeds. Bars: expected; none where nothing is.",
+        "Points: fraction of runs that passed, one per seed range. Bars: the expected fraction, if any.",
       axis: [(0, "0"), (0.25, "25 %"), (0.5, "50 %"), (0.75, "75 %"), (1, "100 %")], rows)
   }
 }

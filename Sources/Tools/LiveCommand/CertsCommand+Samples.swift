@@ -8,7 +8,7 @@ import FaultlineLive
 import FaultlineLiveHost
 import FaultlinePrimitives
 
-/// A root and an intermediate CA of example.org that are valid for a day.
+/// A root CA and an intermediate CA for example.org, valid for one day.
 private struct SampleAuthority {
   let now = UnixTime.current
   let day: Validity
@@ -17,7 +17,8 @@ private struct SampleAuthority {
   var issuer: CertificateAuthority
 
   init() throws {
-    (day, id) = (Validity(from: now - 60, through: now + 86_400), try SPIFFEID("spiffe://example.org/api"))
+    day = Validity(from: now - 60, through: now + 86_400)
+    id = try SPIFFEID("spiffe://example.org/api")
     root = try CertificateAuthority(rootOf: id.trustDomain, name: "root", validity: day)
     issuer = try root.intermediate(name: "issuer", validity: day)
   }
@@ -26,10 +27,10 @@ private struct SampleAuthority {
 extension CertsCommand {
   struct Samples: ParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Write good and bad certificates, CRLs and OCSP responses with which to try a validator.",
-      discussion: "They are of the trust domain example.org, and valid for a day. No private key is kept.")
+      abstract: "Generate valid and invalid certificates, CRLs and OCSP responses for testing a validator.",
+      discussion: "The samples use the trust domain example.org and expire after a day. No private keys are saved.")
 
-    @Argument(help: "The directory.", completion: .directory) var directory: String
+    @Argument(help: "The output directory.", completion: .directory) var directory: String
 
     func run() throws {
       var sample = try SampleAuthority()
@@ -50,31 +51,30 @@ extension CertsCommand {
         try issuer.issue(sample.id, for: SigningKey().publicKey, serial: serial, validity: validity).chain
       }
 
-      let (svid, successor) = try (
-        chain(issuer, day), CertificateAuthority(rootOf: root.trustDomain, name: "next root", validity: day)
-      )
-      try write("root.pem", root.chain, "the root")
-      try write("svid.pem", svid, "\(sample.id), and its issuer")
-      try write("expired.pem", chain(issuer, past, serial: 2), "an SVID that has expired")
+      let svid = try chain(issuer, day)
+      let successor = try CertificateAuthority(rootOf: root.trustDomain, name: "next root", validity: day)
+      try write("root.pem", root.chain, "the root certificate")
+      try write("svid.pem", svid, "\(sample.id) and its issuer")
+      try write("expired.pem", chain(issuer, past, serial: 2), "an expired SVID")
       try write(
-        "foreign.pem", chain(SampleAuthority().issuer, day), "an SVID of another authority with the same names")
+        "foreign.pem", chain(SampleAuthority().issuer, day), "an SVID from another CA with the same names")
       try write(
         "rollover.pem", chain(successor, day) + [root.crossSign(successor, validity: day)],
-        "an SVID of the next root, cross-signed")
+        "an SVID from the next root, cross-signed")
 
       try write("root.crl", [root.revocationList([:], number: 1, validity: day)], "the issuer is not revoked")
       try write(
-        "stale.crl", [issuer.revocationList([:], number: 1, validity: past)], "an outdated CRL of the issuer")
+        "stale.crl", [issuer.revocationList([:], number: 1, validity: past)], "an expired CRL from the issuer")
       try write("good.crl", [issuer.revocationList([2: now], number: 2, validity: day)], "svid.pem is not revoked")
       try write(
         "good-delta.crl", [issuer.revocationList([:], number: 3, validity: day, base: 2)],
-        "nor has it been since good.crl")
+        "delta to good.crl: svid.pem is still not revoked")
       try write(
         "delta.crl", [issuer.revocationList([1: now], number: 3, validity: day, base: 2)],
-        "it has been revoked since good.crl")
+        "delta to good.crl: svid.pem is revoked")
       try write(
         "revoked.crl", [issuer.revocationList([1: now], number: 3, validity: day, point: points[1])],
-        "it is revoked, by its second distribution point")
+        "svid.pem is revoked at its second distribution point")
 
       let own = OCSPResponder(issuer)
       let delegated = try OCSPResponder(delegatedBy: issuer, validity: day)
@@ -83,21 +83,21 @@ extension CertsCommand {
       try write("good.ocsp", [own.response(about: svid[0], .good, validity: day)], "svid.pem is good")
       try write(
         "delegated.ocsp", [delegated.response(about: svid[0], .good, validity: day)],
-        "the same from a delegated responder")
+        "like good.ocsp, from a delegated responder")
       try write(
-        "wrongly-signed.ocsp", [forger.response(about: svid[0], .good, validity: day)], "the same with another key")
-      try write("stale.ocsp", [own.response(about: svid[0], .good, validity: past)], "the same, outdated")
-      try write("revoked.ocsp", [own.response(about: svid[0], .revoked(at: now), validity: day)], "it is revoked")
+        "wrongly-signed.ocsp", [forger.response(about: svid[0], .good, validity: day)], "like good.ocsp, signed with the wrong key")
+      try write("stale.ocsp", [own.response(about: svid[0], .good, validity: past)], "like good.ocsp, but expired")
+      try write("revoked.ocsp", [own.response(about: svid[0], .revoked(at: now), validity: day)], "svid.pem is revoked")
       try write(
-        "unknown.ocsp", [own.response(about: svid[0], .unknown, validity: day)], "the responder does not know it")
+        "unknown.ocsp", [own.response(about: svid[0], .unknown, validity: day)], "svid.pem is unknown to the responder")
     }
   }
 
   struct Bench: ParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Measure how many SVIDs one core issues and validates, with P-256.")
+      abstract: "Benchmark issuing and validating P-256 SVIDs on one core.")
 
-    @Option(help: ArgumentHelp("The length of each of the five runs of a measurement.", valueName: "time"))
+    @Option(help: ArgumentHelp("The duration of each of the five runs per benchmark.", valueName: "time"))
     var duration = TimeSpan(argument: "1s")!
 
     func run() throws {
@@ -112,14 +112,14 @@ extension CertsCommand {
       try measure("issue an SVID for a given key") {
         _ = try sample.issuer.issue(sample.id, for: key, validity: sample.day)
       }
-      try measure("generate a key, and issue an SVID") {
+      try measure("generate a key and issue an SVID") {
         _ = try sample.issuer.issue(sample.id, for: SigningKey().publicKey, validity: sample.day)
       }
       try measure("parse and validate a leaf and an intermediate") {
         _ = try validator.validate(chain, expecting: [sample.id], at: sample.now)
       }
       validator.revocation = .hardFail
-      try measure("the same with two CRLs") {
+      try measure("parse and validate with two CRLs") {
         _ = try validator.validate(chain, evidence: .init(crls: lists), at: sample.now)
       }
     }

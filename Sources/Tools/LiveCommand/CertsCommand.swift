@@ -8,46 +8,47 @@ import FaultlineLive
 
 struct CertsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "certs", abstract: "Validate certificates, with CRLs and OCSP.",
+    commandName: "certs", abstract: "Validate certificates, including CRL and OCSP checks.",
     subcommands: [Verify.self, Batch.self, Samples.self, Bench.self])
 
   struct Verify: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Validate a certificate chain.",
       discussion:
-        "Files are PEM or DER. Exit codes: 0 accepted · 1 refused · 2 accepted by soft-fail with an unknown status."
+        "Files are PEM or DER. Exit codes: 0 accepted · 1 rejected · 2 accepted by soft-fail with an unknown status."
     )
 
     @Argument(
       help: ArgumentHelp("The leaf, followed by intermediate certificates.", valueName: "file"), completion: .file()
     ) var chain: [String]
-    @Option(help: ArgumentHelp("The roots of a trust domain, also as a JWK set.", valueName: "domain=file"))
+    @Option(help: ArgumentHelp("A trust domain's roots, as PEM, DER or a JWK set.", valueName: "domain=file"))
     var trust: [String]
-    @Option(help: "What follows if a certificate's status is unknown.") var revocation: RevocationMode
+    @Option(help: "How to handle an unknown revocation status.") var revocation: RevocationMode
     @Option(help: ArgumentHelp("A full or delta CRL.", valueName: "file")) var crl: [String] = []
     @Option(help: ArgumentHelp("A stapled OCSP response.", valueName: "file")) var ocsp: [String] = []
-    @Flag(help: "Fetch what is missing from the addresses in the certificates.") var fetch = false
-    @Flag(help: "Send a nonce with each OCSP request, and demand it back.") var nonce = false
+    @Flag(help: "Fetch missing CRLs and OCSP responses from the URLs in the certificates.") var fetch = false
+    @Flag(help: "Send a nonce with each OCSP request and require it in the response.") var nonce = false
     @Flag(help: "Do not check the revocation of intermediate certificates.") var leafOnly = false
-    @Option(help: ArgumentHelp("An ID that is accepted. (default: any)", valueName: "id"), transform: SPIFFEID.init)
+    @Option(help: ArgumentHelp("A SPIFFE ID to accept. (default: any)", valueName: "id"), transform: SPIFFEID.init)
     var expect: [SPIFFEID] = []
-    @Option(help: "pkix leaves out the rules for SVIDs.") var profile = Validator.Profile.spiffe
-    @Option(help: "What the extended key usage must allow.") var purpose = Validator.Purpose.any
-    @Option(help: ArgumentHelp("The time, since 1970. (default: now)", valueName: "seconds")) var at: UInt32?
+    @Option(help: "The validation profile. pkix skips the SVID rules.") var profile = Validator.Profile.spiffe
+    @Option(help: "The purpose that the extended key usage must allow.") var purpose = Validator.Purpose.any
+    @Option(help: ArgumentHelp("Validate at this Unix time. (default: now)", valueName: "seconds")) var at: UInt32?
 
     func validate() throws {
       if revocation == .off, fetch || !(crl + ocsp).isEmpty {
         throw ValidationError("--revocation off ignores --crl, --ocsp and --fetch")
       }
-      if nonce, !fetch { throw ValidationError("--nonce needs --fetch") }
+      if nonce, !fetch { throw ValidationError("--nonce requires --fetch") }
     }
 
     func run() async throws {
       var validator = try Validator(trusting: trust.map(TrustBundle.read), revocation: revocation)
-      (validator.profile, validator.purpose, validator.checksIntermediates) = (profile, purpose, !leafOnly)
-      let (chain, evidence) = try (
-        chain.flatMap(PEM.read), RevocationEvidence(crls: crl.flatMap(PEM.read), ocsp: ocsp.flatMap(PEM.read))
-      )
+      validator.profile = profile
+      validator.purpose = purpose
+      validator.checksIntermediates = !leafOnly
+      let chain = try chain.flatMap(PEM.read)
+      let evidence = try RevocationEvidence(crls: crl.flatMap(PEM.read), ocsp: ocsp.flatMap(PEM.read))
       do {
         let valid = try await validator.validate(
           chain, expecting: expect.isEmpty ? nil : expect, evidence: evidence,
@@ -55,14 +56,14 @@ struct CertsCommand: ParsableCommand {
           at: at.map(UnixTime.init) ?? .current)
         let isCertain = !valid.revocation.contains(where: \.isUnknown)
         try Terminal.print(
-          "accepted\(isCertain ? "" : " by soft-fail"): \(valid.id?.description ?? "a certificate of \(valid.trustDomain)")\n"
+          "accepted\(isCertain ? "" : " by soft-fail"): \(valid.id?.description ?? "a certificate from \(valid.trustDomain)")\n"
         )
         for (depth, status) in valid.revocation.enumerated() {
           try Terminal.print("  revocation at depth \(depth): \(status)\n")
         }
         if !isCertain { throw ExitCode(2) }
-      } catch let refusal as Refusal {
-        try Terminal.print("refused: \(refusal)\n")
+      } catch let rejection as VerificationError {
+        try Terminal.print("rejected: \(rejection)\n")
         throw ExitCode.failure
       }
     }
@@ -70,17 +71,18 @@ struct CertsCommand: ParsableCommand {
 
   struct Batch: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Validate many chains or JWT-SVIDs: one line of JSON in, one out.",
+      abstract: "Validate many chains or JWT-SVIDs, reading and writing JSON Lines.",
       discussion: """
-        A line has `at` and `trust`, which maps each trust domain to the content of its file. For a chain it has `chain` and \
-        `revocation`, and may have `crls`, `ocsp`, `nonce` (that of the responses), `fetch`, `leaf_only`, `expect`, `profile` and \
-        `purpose`. For a JWT it has `token` and `audience`. All bytes are in Base64, and lists have one value in DER for each item. \
-        What is fetched is cached for all lines.
+        Each input line requires `at` and `trust`, which maps each trust domain to the contents of its bundle file. \
+        A chain requires `chain` and `revocation`, and accepts `crls`, `ocsp`, `nonce` (the expected OCSP nonce), \
+        `fetch`, `leaf_only`, `expect`, `profile` and `purpose`. A JWT requires `token` and `audience`. Binary values \
+        are Base64-encoded, and each list item is one DER value. Fetched data is cached across lines.
 
-        The answer has `accepted`, with `id` and `revocation` or with `rule`, `depth` and `detail`. For an invalid line it has `error`.
+        Each output line contains `accepted`, plus either `id` and `revocation`, or `rule`, `depth` and `detail`. \
+        Invalid input produces `error`.
         """)
 
-    private struct Question: Decodable {
+    private struct ValidationRequest: Decodable {
       let at: UInt32
       let trust: [String: Data]
       let chain, crls, ocsp: [Data]?
@@ -93,7 +95,7 @@ struct CertsCommand: ParsableCommand {
       let token, audience: String?
     }
 
-    private struct Answer: Encodable {
+    private struct ValidationResponse: Encodable {
       var accepted = false
       var id: SPIFFEID?
       var revocation: [String]?
@@ -105,39 +107,40 @@ struct CertsCommand: ParsableCommand {
     func run() async throws {
       let cache = RevocationCache.overHTTP(sendsNonce: false)
       while let line = readLine() {
-        let answer: Answer
+        let response: ValidationResponse
         do {
-          answer = try await self.answer(JSONDecoder().decode(Question.self, from: Data(line.utf8)), cache)
-        } catch let refusal as Refusal {
-          answer = Answer(rule: refusal.rule.rawValue, depth: refusal.depth, detail: refusal.detail)
-        } catch { answer = Answer(error: "\(error)") }
-        try Terminal.write(answer.json + [10])
+          response = try await respond(to: JSONDecoder().decode(ValidationRequest.self, from: Data(line.utf8)), cache)
+        } catch let rejection as VerificationError {
+          response = ValidationResponse(rule: rejection.rule.rawValue, depth: rejection.depth, detail: rejection.detail)
+        } catch { response = ValidationResponse(error: "\(error)") }
+        try Terminal.write(response.json + [10])
       }
     }
 
-    private func answer(_ question: Question, _ cache: RevocationCache) async throws -> Answer {
+    private func respond(to request: ValidationRequest, _ cache: RevocationCache) async throws -> ValidationResponse {
       func bytes(_ list: [Data]?) -> [[UInt8]] { list?.map(Array.init) ?? [] }
-      let bundles = try question.trust.sorted { $0.key < $1.key }.map {
+      let bundles = try request.trust.sorted { $0.key < $1.key }.map {
         try TrustBundle(TrustDomain($0), content: Array($1))
       }
-      let now = UnixTime(question.at)
-      if let token = question.token, let audience = question.audience {
-        return Answer(
+      let now = UnixTime(request.at)
+      if let token = request.token, let audience = request.audience {
+        return ValidationResponse(
           accepted: true,
           id: try await JWTSVID(validating: token, audience: audience, trusting: bundles, at: now).id)
       }
-      guard let mode = question.revocation else {
+      guard let mode = request.revocation else {
         throw CommandError(.badInput, "expected `revocation`, or `token` and `audience`")
       }
       var validator = try Validator(trusting: bundles, revocation: mode)
-      (validator.profile, validator.purpose) = (question.profile ?? .spiffe, question.purpose ?? .any)
-      validator.checksIntermediates = question.leaf_only != true
+      validator.profile = request.profile ?? .spiffe
+      validator.purpose = request.purpose ?? .any
+      validator.checksIntermediates = request.leaf_only != true
       let evidence = RevocationEvidence(
-        crls: bytes(question.crls), ocsp: bytes(question.ocsp), nonce: question.nonce.map(Array.init))
+        crls: bytes(request.crls), ocsp: bytes(request.ocsp), nonce: request.nonce.map(Array.init))
       let valid = try await validator.validate(
-        bytes(question.chain), expecting: question.expect, evidence: evidence,
-        fetchingWith: question.fetch == true ? cache : nil, at: now)
-      return Answer(accepted: true, id: valid.id, revocation: valid.revocation.map(\.description))
+        bytes(request.chain), expecting: request.expect, evidence: evidence,
+        fetchingWith: request.fetch == true ? cache : nil, at: now)
+      return ValidationResponse(accepted: true, id: valid.id, revocation: valid.revocation.map(\.description))
     }
   }
 }
@@ -154,12 +157,12 @@ private func reading<Value>(_ path: String, _ decode: ([UInt8]) throws -> Value)
 }
 
 extension PEM {
-  /// Returns at least one value.
+  /// Reads a PEM or DER file and returns its DER values. The result is never empty.
   static func read(_ path: String) throws -> [[UInt8]] { try reading(path, decode) }
 }
 
 extension TrustBundle {
-  /// Reads the file that `DOMAIN=FILE` names.
+  /// Reads the bundle specified by a `DOMAIN=FILE` argument.
   static func read(_ argument: String) throws -> TrustBundle {
     let parts = argument.split(separator: "=", maxSplits: 1).map(String.init)
     guard parts.count == 2 else {
@@ -174,7 +177,7 @@ extension TrustBundle {
     }
   }
 
-  /// Reads a JWK set, PEM or DER.
+  /// Parses a bundle from a JWK set, PEM or DER.
   fileprivate init(_ domain: TrustDomain, content: [UInt8]) throws {
     if content.first(where: { $0 > 32 }) == UInt8(ascii: "{") {
       try self.init(domain, json: content)

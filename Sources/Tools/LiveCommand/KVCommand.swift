@@ -12,23 +12,23 @@ struct KVCommand: ParsableCommand {
   struct Cluster: ParsableArguments {
     @Option(
       help: ArgumentHelp(
-        "The file of a client or of a node; by default that in FAULTLINE_CONFIG.", valueName: "file"))
+        "A client or node configuration file. (default: FAULTLINE_CONFIG)", valueName: "file"))
     var config: String?
 
-    @Option(help: "Use this protocol instead of that in the file.")
+    @Option(help: "Override the protocol in the configuration file.")
     var transport: TransportKind?
 
-    @Option(help: ArgumentHelp("Give up after this time.", valueName: "time"))
+    @Option(help: ArgumentHelp("The request timeout, including retries.", valueName: "time"))
     var timeout = TimeSpan(argument: "5s")!
 
     func client() throws -> LiveClient {
       guard let path = config ?? ProcessInfo.processInfo.environment["FAULTLINE_CONFIG"] else {
-        throw CommandError(.validationFailure, "give --config, or set FAULTLINE_CONFIG; 'init' writes such a file")
+        throw CommandError(.validationFailure, "pass --config or set FAULTLINE_CONFIG; 'init' creates the file")
       }
       var access = try ClusterAccess(path: path)
       access.transport = transport ?? access.transport
       guard access.transport != .http2 || access.usesTLS else {
-        throw CommandError(.badInput, "\(path): http2 needs `tls`")
+        throw CommandError(.badInput, "\(path): http2 requires `tls`")
       }
       return try LiveClient(access, timeout: timeout.duration)
     }
@@ -37,7 +37,7 @@ struct KVCommand: ParsableCommand {
   struct Put: AsyncParsableCommand {
     static let configuration = CommandConfiguration(abstract: "Write a key.")
     @Argument var key: String
-    @Argument(help: "By default, standard input.") var value: String?
+    @Argument(help: "The value. (default: read from standard input)") var value: String?
     @OptionGroup var cluster: Cluster
 
     func run() async throws {
@@ -48,14 +48,14 @@ struct KVCommand: ParsableCommand {
 
   struct Get: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Print the value of a key and a newline. The exit code is 1 if it is absent.")
+      abstract: "Print a key's value, followed by a newline. Exits with 1 if the key does not exist.")
     @Argument var key: String
-    @Option(help: "What the read may return.") var consistency = LiveClient.Consistency.linearizable
+    @Option(help: "The consistency level of the read.") var consistency = LiveClient.Consistency.linearizable
     @OptionGroup var cluster: Cluster
 
     func run() async throws {
       guard let value = try await cluster.client().get(Array(key.utf8), consistency) else {
-        throw CommandError(.failure, "\(key) is absent")
+        throw CommandError(.failure, "\(key) does not exist")
       }
       try Terminal.write(raw: value + "\n".utf8)
     }
@@ -63,10 +63,10 @@ struct KVCommand: ParsableCommand {
 
   struct Cas: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Write a key if it has the expected value. The exit code is 1 if it has not.")
+      abstract: "Write a key if it has the expected value. Exits with 1 otherwise.")
     @Argument var key: String
     @Argument var value: String
-    @Option(help: "By default, the key must be absent.") var expect: String?
+    @Option(help: "The expected value. If omitted, the key must not exist.") var expect: String?
     @OptionGroup var cluster: Cluster
 
     func run() async throws {
@@ -74,13 +74,13 @@ struct KVCommand: ParsableCommand {
         try await cluster.client().compareAndSet(
           Array(key.utf8), expected: expect.map { Array($0.utf8) }, new: Array(value.utf8))
       else {
-        throw CommandError(.failure, expect.map { "\(key) does not have the value \($0)" } ?? "\(key) exists")
+        throw CommandError(.failure, expect.map { "\(key) does not have the value \($0)" } ?? "\(key) already exists")
       }
     }
   }
 
   struct Delete: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(abstract: "Remove a key.")
+    static let configuration = CommandConfiguration(abstract: "Delete a key.")
     @Argument var key: String
     @OptionGroup var cluster: Cluster
 
@@ -89,7 +89,7 @@ struct KVCommand: ParsableCommand {
 
   struct Scan: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Print the keys with a prefix in order, each with a tab and its value.")
+      abstract: "Print the keys that match a prefix and their values, sorted and tab-separated.")
     @Argument var prefix = ""
     @OptionGroup var cluster: Cluster
 
@@ -106,7 +106,7 @@ struct KVCommand: ParsableCommand {
 
   struct Status: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Print each node's view of the cluster. The exit code is 69 if none leads.")
+      abstract: "Print each node's view of the cluster. Exits with 69 if there is no leader.")
     @OptionGroup var cluster: Cluster
 
     func run() async throws {
@@ -123,25 +123,25 @@ struct KVCommand: ParsableCommand {
         } catch { line = "no status: \(error)" }
         try Terminal.print("\(node)  \(line)\n")
       }
-      if !hasLeader { throw LiveError(.unavailable, "no node that answers is the leader") }
+      if !hasLeader { throw LiveError(.unavailable, "no reachable node is the leader") }
     }
   }
 
   struct Members: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Change the members, and wait until that is committed.")
+      abstract: "Change the cluster membership and wait until the change is committed.")
     @Option(help: ArgumentHelp("Make this running node a voter; may be repeated.", valueName: "node")) var add:
       [String] = []
     @Option(help: ArgumentHelp("Make this node a learner; may be repeated.", valueName: "node")) var learn:
       [String] = []
     @Option(help: ArgumentHelp("Remove this node; may be repeated.", valueName: "node")) var remove: [String] = []
-    @Flag(help: "Abandon a change that waits for a new voter.") var abandon = false
+    @Flag(help: "Abandon a membership change that is waiting for a new voter.") var abandon = false
     @OptionGroup var cluster: Cluster
 
     func validate() throws {
       guard abandon == (add + learn + remove).isEmpty else {
         throw ValidationError(
-          "give any of --add, --learn and --remove, or only --abandon; 'kv status' lists the members")
+          "pass any of --add, --learn and --remove, or only --abandon; 'kv status' lists the members")
       }
     }
 
@@ -155,8 +155,8 @@ struct KVCommand: ParsableCommand {
   }
 
   struct Transfer: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(abstract: "Make another node the leader.")
-    @Argument(help: "By default, the voter with the longest log.") var node: String?
+    static let configuration = CommandConfiguration(abstract: "Transfer leadership to another node.")
+    @Argument(help: "The new leader. (default: the voter with the longest log)") var node: String?
     @OptionGroup var cluster: Cluster
 
     func run() async throws {

@@ -9,15 +9,15 @@ import Foundation
 import FaultlineLive
 import FaultlineLiveHost
 
-/// The command line of `faultline-live`.
+/// The root command of `faultline-live`.
 struct LiveTool: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "faultline-live",
     abstract: "Run the simulated key-value store as real processes, use it, and test it with the same scenarios.",
     discussion: """
-      Exit codes: 0 success · 1 a violation, or a key that is absent or has another value · 2 inconclusive · 64 usage · \
-      65 bad input · 69 unavailable, and nothing was changed · 74 input or output failed · 75 the outcome is unknown · \
-      77 not permitted · 130 interrupted.
+      Exit codes: 0 success · 1 violation, missing key or value mismatch · 2 inconclusive · 64 usage · \
+      65 bad input · 69 unavailable (nothing was changed) · 74 I/O error · 75 unknown outcome · \
+      77 permission denied · 130 interrupted.
       """,
     version: Version.text,
     subcommands: [
@@ -40,7 +40,7 @@ struct LiveTool: AsyncParsableCommand {
 
   private static func exitCode(of error: any Error) -> ExitCode? {
     switch (error as? LiveError)?.code {
-    case nil where error is InvalidName || error is MalformedData || error is Refusal: .badInput
+    case nil where error is InvalidName || error is MalformedData || error is VerificationError: .badInput
     case nil: error is StorageError ? .inputOutput : nil
     case .invalidArgument, .tooLarge, .conflict: .badInput
     case .unauthenticated, .permissionDenied: ExitCode(77)
@@ -53,13 +53,13 @@ struct LiveTool: AsyncParsableCommand {
 struct Simulate: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "sim",
-    abstract: "Run a command of 'faultline' in this build, which can simulate with real certificates.")
+    abstract: "Run a 'faultline' command in this build, which supports simulations with real certificates.")
 
-  @Argument(parsing: .captureForPassthrough, help: "Such as: run scenarios/identity --set identity.fidelity=x509")
+  @Argument(parsing: .captureForPassthrough, help: "Example: run scenarios/identity --set identity.fidelity=x509")
   var arguments: [String] = []
 
   func run() throws {
-    // The simulator reads its arguments itself, and starts more processes of its own program.
+    // Re-execute, because the simulator parses its own arguments and spawns more copies of this executable.
     setenv(JobQueue.simulatorVariable, "1", 1)
     setenv("FAULTLINE_SUBCOMMAND", "sim", 1)
     var signals = sigset_t()
@@ -78,10 +78,10 @@ extension Address: ExpressibleByArgument {
 }
 
 struct TransportOptions: ParsableArguments {
-  @Option(help: "The protocol between the processes. http2 implies --tls.")
+  @Option(help: "The protocol used between processes. http2 implies --tls.")
   var transport = TransportKind.grpc
 
-  @Flag(help: "Use mutual TLS, with new certificates.")
+  @Flag(help: "Use mutual TLS with newly generated certificates.")
   var tls = false
 }
 #endif

@@ -9,34 +9,34 @@ import FaultlineLive
 struct InitCluster: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "init",
-    abstract: "Write the configuration files and empty data directories of a cluster on this machine.")
+    abstract: "Create the configuration files and empty data directories for a local cluster.")
 
-  @Argument(help: "A new directory.", completion: .directory)
+  @Argument(help: "The directory to create.", completion: .directory)
   var directory: String
 
   @Option(help: "The number of voters.")
   var nodes = 3
 
-  @Option(help: "The number of further nodes, which can be added later.")
+  @Option(help: "The number of spare nodes that can be added later.")
   var spares = 0
 
-  @Option(help: "The gRPC port of the first node. The others follow, and the ports for HTTP are 100 higher.")
+  @Option(help: "The first node's gRPC port. Other nodes use consecutive ports; HTTP ports are 100 higher.")
   var port = 7_101
 
   @OptionGroup var network: TransportOptions
 
   func validate() throws {
     guard (1...50).contains(nodes), (0...50).contains(spares) else {
-      throw ValidationError("--nodes is from 1 to 50, and --spares from 0 to 50")
+      throw ValidationError("--nodes must be from 1 to 50, and --spares from 0 to 50")
     }
-    guard (1...65_000).contains(port) else { throw ValidationError("--port is from 1 to 65000") }
+    guard (1...65_000).contains(port) else { throw ValidationError("--port must be from 1 to 65000") }
   }
 
   func run() throws {
     guard (try? FileManager.default.contentsOfDirectory(atPath: directory))?.isEmpty ?? true else {
       throw CommandError(.badInput, "\(directory): the directory is not empty; expected a new one")
     }
-    // The name is random, so that the nodes of an earlier cluster on the same ports are refused.
+    // Use a random name so that nodes of an earlier cluster on the same ports are rejected.
     let cluster = try LocalCluster(
       creating: directory, name: "local-" + String(UInt32.random(in: 1 << 20..<1 << 24), radix: 16),
       nodes: (1...nodes + spares).map { "n\($0)" }, voters: nodes, at: Address("127.0.0.1", port),
@@ -46,7 +46,7 @@ struct InitCluster: ParsableCommand {
         Invocation.command(["node", "--config", "\(directory)/\($0).yaml"]) + " &"
       }
       + [Invocation.command(["kv", "put", "color", "blue", "--config", "\(directory)/client.yaml"])]
-    try Terminal.print("Start the nodes, and write a key:\n" + commands.map { "  \($0)\n" }.joined())
+    try Terminal.print("Start the nodes and write a key:\n" + commands.map { "  \($0)\n" }.joined())
   }
 }
 
@@ -54,11 +54,11 @@ struct RunNode: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "node", abstract: "Run one node of a cluster.",
     discussion: """
-      The node logs to standard output. On SIGTERM or Ctrl-C, a leader transfers its leadership before it exits. If the disk \
-      fails, the exit code is 74. The command 'keys' lists the keys of the file.
+      The node logs to standard output. On SIGTERM or Ctrl-C, a leader transfers leadership before exiting. If the disk \
+      fails, the exit code is 74. The 'keys' command lists the configuration keys.
       """)
 
-  @Option(help: ArgumentHelp("The node's configuration.", valueName: "file"), completion: .file())
+  @Option(help: ArgumentHelp("The node's configuration file.", valueName: "file"), completion: .file())
   var config: String
 
   @Flag(help: "Create the data directory if it is missing. This is only safe for a node that has never run.")
@@ -74,39 +74,39 @@ struct RunNode: AsyncParsableCommand {
 
 struct ListKeys: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "keys", abstract: "List the keys of a node's configuration, in Markdown.")
+    commandName: "keys", abstract: "List the node configuration keys as a Markdown table.")
 
   func run() throws { try Terminal.print(NodeConfiguration.table) }
 }
 
 struct Serve: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Serve a web page and an HTTP API to which a team submits scenarios.")
+    abstract: "Run a shared service with a web UI and an HTTP API for submitting scenarios.")
 
-  @Option(help: ArgumentHelp("Listen here. All but loopback need --token-file.", valueName: "host:port"))
+  @Option(help: ArgumentHelp("The listen address. Non-loopback addresses require --token-file.", valueName: "host:port"))
   var listen = Address("127.0.0.1", 7_100)
 
-  @Option(help: ArgumentHelp("Keep the jobs and their files in this directory.", valueName: "dir"))
+  @Option(help: ArgumentHelp("Store jobs and their files in this directory.", valueName: "dir"))
   var data = "results/service"
 
   @Option(
     help: ArgumentHelp(
-      "Require the secret in this file, as a bearer token or as the password of any user.", valueName: "file"))
+      "Require the secret in this file, as a bearer token or as a password with any user name.", valueName: "file"))
   var tokenFile: String?
 
-  @Option(help: "The number of jobs that run at the same time. A sweep uses all cores.")
+  @Option(help: "The number of concurrent jobs. A sweep uses all cores.")
   var workers = 1
 
-  @Option(help: "The number of jobs that may wait.")
+  @Option(help: "The maximum number of queued jobs.")
   var queue = 32
 
-  @Option(help: ArgumentHelp("Stop a job after this time.", valueName: "time"))
+  @Option(help: ArgumentHelp("The time limit for each job.", valueName: "time"))
   var timeLimit = TimeSpan(argument: "2h")!
 
   func validate() throws {
-    guard workers >= 1, queue >= 1 else { throw ValidationError("--workers and --queue are at least 1") }
+    guard workers >= 1, queue >= 1 else { throw ValidationError("--workers and --queue must be at least 1") }
     guard listen.isLoopback || tokenFile != nil else {
-      throw ValidationError("\(listen) is not a loopback address; give --token-file too")
+      throw ValidationError("\(listen) is not a loopback address; --token-file is required")
     }
   }
 
@@ -120,9 +120,9 @@ struct Serve: AsyncParsableCommand {
 
 struct Export: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Like 'faultline export', over each transport of OTLP and without curl.")
+    abstract: "Like 'faultline export', but supports all OTLP transports and does not need curl.")
 
-  @Option(help: "The transport.")
+  @Option(help: "The OTLP transport.")
   var `protocol` = OTLPProtocol.protobuf
 
   @OptionGroup var export: ExportCommand

@@ -9,13 +9,13 @@ import FaultlineLive
 struct ServerOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
-      "The path of a socket, or tcp://HOST:PORT. Several are tried in order.", valueName: "address"))
+      "A socket path or tcp://HOST:PORT. Multiple servers are tried in order.", valueName: "address"))
   var server = ["results/spire/admin.sock"]
   @Option(help: ArgumentHelp("The bundle that authenticates a server over TCP.", valueName: "domain=file"))
   var trust: String?
-  @Option(help: ArgumentHelp("A directory with svid.pem and svid.key of an administrator, for TCP.", valueName: "dir"))
+  @Option(help: ArgumentHelp("A directory with an administrator's svid.pem and svid.key, for TCP.", valueName: "dir"))
   var `as`: String?
-  @Option(help: ArgumentHelp("The time that each server has for a call.", valueName: "time")) var timeout =
+  @Option(help: ArgumentHelp("The timeout for each call, per server.", valueName: "time")) var timeout =
     TimeSpan(argument: "10s")!
 }
 
@@ -41,11 +41,11 @@ extension ServerCommand {
     for value in values { try Terminal.write(value.json + [10]) }
   }
 
-  /// Prints the result of each item of a batch, and fails if one of them has.
+  /// Prints the result of each batch item, and throws if any item failed.
   fileprivate func report(_ results: [Result<some Encodable, RegistryError>]) throws {
     let values = results.compactMap { try? $0.get() }
     try list(values)
-    for case .failure(let error) in results { Terminal.complain("\(error)") }
+    for case .failure(let error) in results { Terminal.logError("\(error)") }
     if values.count < results.count { throw ExitCode.badInput }
   }
 }
@@ -53,31 +53,31 @@ extension ServerCommand {
 extension SPIRECommand {
   struct Entry: ParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Say which workloads get which IDs. Entries are printed as JSON.",
+      abstract: "Manage registration entries, which assign SPIFFE IDs to workloads. Entries are printed as JSON.",
       subcommands: [Create.self, Update.self, List.self, Delete.self])
 
     struct Fields: ParsableArguments {
       @Option(
-        help: "What a workload must have, such as unix:uid:1000. (default: this user)",
+        help: "A selector that the workload must match, such as unix:uid:1000. (default: this user)",
         transform: WorkloadSelector.init)
       var selector: [WorkloadSelector] = []
-      @Option(help: "The agent. (default: that of the embedded server)", transform: SPIFFEID.init) var parent:
+      @Option(help: "The parent agent's ID. (default: the embedded agent)", transform: SPIFFEID.init) var parent:
         SPIFFEID?
       @Option(help: ArgumentHelp("The lifetime of X.509-SVIDs.", valueName: "time")) var ttl: TimeSpan?
       @Option(help: ArgumentHelp("The lifetime of JWT-SVIDs.", valueName: "time")) var jwtTTL: TimeSpan?
-      @Option(help: "A DNS name of the SVIDs.") var dns: [String] = []
+      @Option(help: "A DNS name to include in the SVIDs.") var dns: [String] = []
       @Option(
-        help: ArgumentHelp("Another trust domain whose bundle the workload gets.", valueName: "domain"),
+        help: ArgumentHelp("A federated trust domain whose bundle the workload receives.", valueName: "domain"),
         transform: TrustDomain.init)
       var federatesWith: [TrustDomain] = []
       @Flag(inversion: .prefixedNo, help: "Whether the ID may administer the server.") var admin: Bool?
 
       func applied(to entry: RegistrationEntry) -> RegistrationEntry {
         var entry = entry
-        (entry.parent, entry.isAdmin) = (parent ?? entry.parent, admin ?? entry.isAdmin)
-        (entry.x509Lifetime, entry.jwtLifetime) = (
-          ttl?.seconds ?? entry.x509Lifetime, jwtTTL?.seconds ?? entry.jwtLifetime
-        )
+        entry.parent = parent ?? entry.parent
+        entry.isAdmin = admin ?? entry.isAdmin
+        entry.x509Lifetime = ttl?.seconds ?? entry.x509Lifetime
+        entry.jwtLifetime = jwtTTL?.seconds ?? entry.jwtLifetime
         if !selector.isEmpty { entry.selectors = selector }
         if !dns.isEmpty { entry.dnsNames = dns }
         if !federatesWith.isEmpty { entry.federatesWith = federatesWith }
@@ -87,7 +87,7 @@ extension SPIRECommand {
 
     struct Create: ServerCommand {
       static let configuration = CommandConfiguration(abstract: "Create an entry for each ID.")
-      @Argument(help: "Such as spiffe://example.org/api.", transform: SPIFFEID.init) var ids: [SPIFFEID]
+      @Argument(help: "SPIFFE IDs, such as spiffe://example.org/api.", transform: SPIFFEID.init) var ids: [SPIFFEID]
       @OptionGroup var fields: Fields
       @OptionGroup var options: ServerOptions
 
@@ -113,8 +113,8 @@ extension SPIRECommand {
 
     struct List: ServerCommand {
       static let configuration = CommandConfiguration(abstract: "List the entries.")
-      @Option(help: "Only those with this ID.", transform: SPIFFEID.init) var id: SPIFFEID?
-      @Option(help: "Only those of this agent.", transform: SPIFFEID.init) var parent: SPIFFEID?
+      @Option(help: "List only entries with this SPIFFE ID.", transform: SPIFFEID.init) var id: SPIFFEID?
+      @Option(help: "List only entries with this parent ID.", transform: SPIFFEID.init) var parent: SPIFFEID?
       @OptionGroup var options: ServerOptions
 
       func run(_ client: SPIREClient) async throws { try await list(client.entries(id: id, parent: parent)) }
@@ -123,7 +123,7 @@ extension SPIRECommand {
     struct Delete: ServerCommand {
       static let configuration = CommandConfiguration(
         abstract: "Delete entries. The embedded server revokes the X.509-SVIDs with their IDs.")
-      @Argument(help: "The names of entries, or IDs, of which all entries are deleted.") var entries: [String]
+      @Argument(help: "Entry names, or SPIFFE IDs to delete all entries for.") var entries: [String]
       @OptionGroup var options: ServerOptions
 
       func run(_ client: SPIREClient) async throws {
@@ -140,11 +140,11 @@ extension SPIRECommand {
 
   struct Agent: ParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Admit, list and remove agents.", subcommands: [Token.self, Attest.self, List.self, Evict.self])
+      abstract: "Attest, list and evict agents.", subcommands: [Token.self, Attest.self, List.self, Evict.self])
 
     struct Token: ServerCommand {
       static let configuration = CommandConfiguration(abstract: "Create a join token.")
-      @Option(help: ArgumentHelp("The time within which it has to be used.", valueName: "time")) var ttl = TimeSpan(
+      @Option(help: ArgumentHelp("The token's lifetime.", valueName: "time")) var ttl = TimeSpan(
         argument: "10m")!
       @OptionGroup var options: ServerOptions
 
@@ -158,21 +158,22 @@ extension SPIRECommand {
         abstract: "Attest as an agent, with a join token from standard input or with x509pop.")
       @Option(help: ArgumentHelp("The node's certificates for x509pop.", valueName: "file")) var certificate:
         String?
-      @Option(help: ArgumentHelp("Their key, on P-256.", valueName: "file")) var key: String?
+      @Option(help: ArgumentHelp("The node's P-256 private key for x509pop.", valueName: "file")) var key: String?
       @Option(help: ArgumentHelp("Write the agent's svid.pem, svid.key and bundle.pem here.", valueName: "dir"))
       var write: String
       @OptionGroup var options: ServerOptions
 
       func validate() throws {
-        if (certificate == nil) != (key == nil) { throw ValidationError("give both --certificate and --key") }
+        if (certificate == nil) != (key == nil) { throw ValidationError("pass both --certificate and --key") }
       }
 
       func run(_ client: SPIREClient) async throws {
-        let evidence: SPIREClient.Evidence =
+        let evidence: SPIREClient.AttestationCredential =
           if let certificate, let key {
             try .x509pop(chain: PEM.read(certificate), key: SigningKey(der: PEM.read(key).last ?? []))
           } else { .joinToken(readLine() ?? "") }
-        let (bundle, identity) = try await (client.bundle(), client.attest(evidence))
+        let bundle = try await client.bundle()
+        let identity = try await client.attest(evidence)
         try identity.write(to: write, bundle)
         try identity.show()
       }
@@ -186,9 +187,9 @@ extension SPIRECommand {
     }
 
     struct Evict: ServerCommand {
-      static let configuration = CommandConfiguration(abstract: "Take an agent's identity away.")
+      static let configuration = CommandConfiguration(abstract: "Evict an agent, removing its identity.")
       @Argument(help: "The agent's ID.", transform: SPIFFEID.init) var id: SPIFFEID
-      @Flag(help: "Do not let it attest again, until it is evicted without this flag.") var ban = false
+      @Flag(help: "Prevent the agent from attesting again until it is evicted without this flag.") var ban = false
       @OptionGroup var options: ServerOptions
 
       func run(_ client: SPIREClient) async throws { try await ban ? client.ban(id) : client.evict(id) }
@@ -197,12 +198,12 @@ extension SPIRECommand {
 
   struct Bundle: ParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Show the own trust bundle, and manage those of other trust domains.",
+      abstract: "Show the server's trust bundle and manage federated bundles.",
       subcommands: [Show.self, Set.self, List.self, Delete.self])
 
     struct Show: ServerCommand {
-      static let configuration = CommandConfiguration(abstract: "Print the own bundle as a JWK set.")
-      @Flag(help: "Print only its roots, in PEM.") var pem = false
+      static let configuration = CommandConfiguration(abstract: "Print the server's bundle as a JWK set.")
+      @Flag(help: "Print only the root certificates, as PEM.") var pem = false
       @OptionGroup var options: ServerOptions
 
       func run(_ client: SPIREClient) async throws {
@@ -213,7 +214,7 @@ extension SPIRECommand {
 
     struct Set: ServerCommand {
       static let configuration = CommandConfiguration(abstract: "Store the bundles of other trust domains.")
-      @Argument(help: ArgumentHelp("Each a JWK set or PEM.", valueName: "domain=file")) var bundles: [String]
+      @Argument(help: ArgumentHelp("The bundles, each a JWK set or PEM file.", valueName: "domain=file")) var bundles: [String]
       @OptionGroup var options: ServerOptions
 
       func run(_ client: SPIREClient) async throws {
@@ -230,7 +231,7 @@ extension SPIRECommand {
 
     struct Delete: ServerCommand {
       static let configuration = CommandConfiguration(abstract: "Delete bundles that no entry federates with.")
-      @Argument(help: "Their trust domains.", transform: TrustDomain.init) var domains: [TrustDomain]
+      @Argument(help: "The federated trust domains.", transform: TrustDomain.init) var domains: [TrustDomain]
       @OptionGroup var options: ServerOptions
 
       func run(_ client: SPIREClient) async throws { try await report(client.deleteBundles(of: domains)) }
@@ -240,14 +241,14 @@ extension SPIRECommand {
   struct Federation: ParsableCommand {
     static let configuration = CommandConfiguration(
       abstract:
-        "Say where other trust domains publish their bundles. The embedded server stores this, but does not fetch them.",
+        "Manage federation relationships. The embedded server stores them but does not fetch bundles.",
       subcommands: [Set.self, List.self, Delete.self])
 
     struct Set: ServerCommand {
-      static let configuration = CommandConfiguration(abstract: "Create or update a relationship.")
-      @Argument(help: "The other trust domain.", transform: TrustDomain.init) var domain: TrustDomain
-      @Argument(help: "Its bundle endpoint.") var url: String
-      @Option(help: "The endpoint's ID, if it has an SVID and no certificate of the web.", transform: SPIFFEID.init)
+      static let configuration = CommandConfiguration(abstract: "Create or update a federation relationship.")
+      @Argument(help: "The federated trust domain.", transform: TrustDomain.init) var domain: TrustDomain
+      @Argument(help: "The URL of the bundle endpoint.") var url: String
+      @Option(help: "The endpoint's SPIFFE ID, if it uses an SVID instead of Web PKI.", transform: SPIFFEID.init)
       var endpointID: SPIFFEID?
       @OptionGroup var options: ServerOptions
 
@@ -259,15 +260,15 @@ extension SPIRECommand {
     }
 
     struct List: ServerCommand {
-      static let configuration = CommandConfiguration(abstract: "List the relationships.")
+      static let configuration = CommandConfiguration(abstract: "List the federation relationships.")
       @OptionGroup var options: ServerOptions
 
       func run(_ client: SPIREClient) async throws { try await list(client.relationships()) }
     }
 
     struct Delete: ServerCommand {
-      static let configuration = CommandConfiguration(abstract: "Delete relationships. Their bundles stay.")
-      @Argument(help: "Their trust domains.", transform: TrustDomain.init) var domains: [TrustDomain]
+      static let configuration = CommandConfiguration(abstract: "Delete federation relationships, keeping their bundles.")
+      @Argument(help: "The federated trust domains.", transform: TrustDomain.init) var domains: [TrustDomain]
       @OptionGroup var options: ServerOptions
 
       func run(_ client: SPIREClient) async throws { try await report(client.deleteRelationships(with: domains)) }

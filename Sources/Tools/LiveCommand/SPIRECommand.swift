@@ -11,7 +11,7 @@ import FaultlineLiveHost
 struct SPIRECommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "spire",
-    abstract: "Serve SPIFFE identities on this machine, fetch them, and administer a SPIRE server.",
+    abstract: "Serve SPIFFE identities locally, fetch them, and administer a SPIRE server.",
     subcommands: [
       Serve.self, Fetch.self, Entry.self, Agent.self, Mint.self, Bundle.self, Federation.self, Health.self,
     ])
@@ -20,17 +20,17 @@ struct SPIRECommand: ParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Run a server with the SPIRE Server API and the Workload API.",
       discussion:
-        "The directory gets the sockets admin.sock and workload.sock, and the file state.json with the keys of the roots."
+        "The data directory contains the sockets admin.sock and workload.sock, and the root keys in state.json."
     )
 
-    @Option(help: ArgumentHelp("The server's directory.", valueName: "dir")) var data = "results/spire"
+    @Option(help: ArgumentHelp("The server's data directory.", valueName: "dir")) var data = "results/spire"
     @Option(help: "The trust domain.", transform: TrustDomain.init) var trustDomain = try! TrustDomain(
       "example.org")
-    @Option(help: ArgumentHelp("The lifetime of an SVID whose entry has none.", valueName: "time")) var svidTTL =
+    @Option(help: ArgumentHelp("The default SVID lifetime.", valueName: "time")) var svidTTL =
       TimeSpan(argument: "1h")!
-    @Option(help: ArgumentHelp("The lifetime of a root, at least six times that of an SVID.", valueName: "time"))
+    @Option(help: ArgumentHelp("The root lifetime; at least six times the SVID lifetime.", valueName: "time"))
     var rootTTL = TimeSpan(argument: "24h")!
-    @Option(help: ArgumentHelp("Also serve the Server API here, with TLS.", valueName: "host:port")) var listen:
+    @Option(help: ArgumentHelp("Also serve the Server API on this address, with TLS.", valueName: "host:port")) var listen:
       Address?
     @Option(
       help: ArgumentHelp(
@@ -39,15 +39,15 @@ struct SPIRECommand: ParsableCommand {
       transform: SPIREAddress.init)
     var workloadAPI: [SPIREAddress] = []
     @Option(
-      help: ArgumentHelp("Serve CRLs and OCSP here, and name this address in each SVID.", valueName: "host:port"))
+      help: ArgumentHelp("Serve CRLs and OCSP on this address, and include it in each SVID.", valueName: "host:port"))
     var http: Address?
     @Option(
-      help: ArgumentHelp("The roots of the certificates with which agents may attest (x509pop).", valueName: "file")
+      help: ArgumentHelp("The root certificates trusted for agent attestation (x509pop).", valueName: "file")
     ) var nodeRoots: String?
 
     func validate() throws {
       guard svidTTL.seconds <= rootTTL.seconds / 6 else {
-        throw ValidationError("--root-ttl is at least six times --svid-ttl")
+        throw ValidationError("--root-ttl must be at least six times --svid-ttl")
       }
       for case .tcp(let address) in workloadAPI where !address.isLoopback {
         throw ValidationError(
@@ -58,9 +58,9 @@ struct SPIRECommand: ParsableCommand {
     func run() async throws {
       Interruption.listen()
       var settings = EmbeddedServer.Settings(data: data, trustDomain: trustDomain)
-      (settings.svidLifetime, settings.rootLifetime, settings.http) = (
-        Int64(svidTTL.seconds), Int64(rootTTL.seconds), http
-      )
+      settings.svidLifetime = Int64(svidTTL.seconds)
+      settings.rootLifetime = Int64(rootTTL.seconds)
+      settings.http = http
       settings.serverAPI = try (listen.map { [.tcp($0)] } ?? []) + [SPIREAddress(data + "/admin.sock")]
       settings.workloadAPI = try [SPIREAddress(data + "/workload.sock")] + workloadAPI
       settings.nodeRoots = try nodeRoots.map(PEM.read) ?? []
@@ -74,22 +74,22 @@ struct SPIRECommand: ParsableCommand {
     }
 
     static let configuration = CommandConfiguration(
-      abstract: "Get the SVIDs of this process, or its bundles, from a Workload API.")
+      abstract: "Fetch this process's SVIDs or bundles from a Workload API.")
 
-    @Argument(help: "What to get.") var kind = Kind.x509
+    @Argument(help: "The kind of SVID or bundle to fetch.") var kind = Kind.x509
     @Option(
       help: "unix:///PATH, tcp://HOST:PORT or the path of a socket. SPIFFE_ENDPOINT_SOCKET changes the default.")
     var endpoint = ProcessInfo.processInfo.environment["SPIFFE_ENDPOINT_SOCKET"] ?? "results/spire/workload.sock"
-    @Option(help: "Only this ID.", transform: SPIFFEID.init) var id: SPIFFEID?
-    @Option(help: "Whom a JWT is for.") var audience: [String] = []
+    @Option(help: "Fetch only the SVID with this SPIFFE ID.", transform: SPIFFEID.init) var id: SPIFFEID?
+    @Option(help: "The JWT audience.") var audience: [String] = []
     @Option(
       help: ArgumentHelp("Write svid.pem, svid.key and bundle.pem of the first X.509-SVID here.", valueName: "dir"))
     var write: String?
-    @Flag(help: "Go on, and get each change.") var watch = false
+    @Flag(help: "Keep running and print every update.") var watch = false
 
     func validate() throws {
       guard audience.isEmpty != (kind == .jwt), kind != .jwt || !watch, kind == .x509 || write == nil else {
-        throw ValidationError("jwt needs --audience and has no --watch, and only x509 has --write")
+        throw ValidationError("jwt requires --audience and does not support --watch; only x509 supports --write")
       }
     }
 
@@ -104,11 +104,11 @@ struct SPIRECommand: ParsableCommand {
         try await follow(client.x509Contexts()) { context in
           let identities = context.identities.filter { $0.svid.id == id ?? $0.svid.id }
           guard let first = identities.first else {
-            throw LiveError(.permissionDenied, "this process only gets \(context.identities)")
+            throw LiveError(.permissionDenied, "this process only receives \(context.identities)")
           }
           if let write {
             if identities.count > 1 {
-              Terminal.tell("writing the first of these SVIDs; --id chooses another one\n")
+              Terminal.log("writing the first of these SVIDs; use --id to select another\n")
             }
             try first.write(to: write, context.bundles.first { $0.trustDomain == first.svid.id.trustDomain })
           }
@@ -121,7 +121,7 @@ struct SPIRECommand: ParsableCommand {
     {
       for await update in updates {
         if watch, case .failure(let error) = update {
-          Terminal.tell("trying again: \(error)\n")
+          Terminal.log("retrying: \(error)\n")
         } else {
           try use(update.get())
         }
@@ -131,18 +131,18 @@ struct SPIRECommand: ParsableCommand {
   }
 
   struct Mint: ServerCommand {
-    static let configuration = CommandConfiguration(abstract: "Have an SVID issued without an entry.")
+    static let configuration = CommandConfiguration(abstract: "Mint an SVID without a registration entry.")
 
-    @Argument(help: "The ID.", transform: SPIFFEID.init) var id: SPIFFEID
+    @Argument(help: "The SPIFFE ID.", transform: SPIFFEID.init) var id: SPIFFEID
     @Option(help: ArgumentHelp("Write an X.509-SVID here, as svid.pem, svid.key and bundle.pem.", valueName: "dir"))
     var write: String?
     @Option(help: "Print a JWT for this audience.") var audience: [String] = []
-    @Option(help: "A DNS name of the X.509-SVID.") var dns: [String] = []
-    @Option(help: ArgumentHelp("The lifetime.", valueName: "time")) var ttl: TimeSpan?
+    @Option(help: "A DNS name to include in the X.509-SVID.") var dns: [String] = []
+    @Option(help: ArgumentHelp("The SVID's lifetime.", valueName: "time")) var ttl: TimeSpan?
     @OptionGroup var options: ServerOptions
 
     func validate() throws {
-      if (write == nil) == audience.isEmpty { throw ValidationError("give either --write or --audience") }
+      if (write == nil) == audience.isEmpty { throw ValidationError("pass either --write or --audience") }
     }
 
     func run(_ client: SPIREClient) async throws {
@@ -157,13 +157,13 @@ struct SPIRECommand: ParsableCommand {
 
   struct Health: ServerCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Ask each server whether it serves. The exit code is 69 if one does not.")
+      abstract: "Check the health of each server. Exits with 69 if any is not serving.")
     @OptionGroup var options: ServerOptions
 
     func run(_ client: SPIREClient) async throws {
-      let answers = await client.health()
-      for (server, problem) in answers { try Terminal.print((problem?.message ?? "\(server): serving") + "\n") }
-      if answers.contains(where: { $0.problem != nil }) { throw ExitCode.missingTool }
+      let results = await client.health()
+      for (server, problem) in results { try Terminal.print((problem?.message ?? "\(server): serving") + "\n") }
+      if results.contains(where: { $0.problem != nil }) { throw ExitCode.missingTool }
     }
   }
 }
@@ -187,7 +187,7 @@ extension X509Identity {
 }
 
 extension TimeSpan {
-  /// At least 1.
+  /// The duration in whole seconds, at least 1.
   var seconds: Int32 { max(1, Int32(clamping: duration.components.seconds)) }
 }
 #endif

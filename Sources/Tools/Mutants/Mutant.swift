@@ -35,7 +35,8 @@ package struct Mutant: Sendable {
     self.kind = kind
     sentence = header["sentence"] ?? ""
     source = header["source"] ?? ""
-    (fault, oracle) = (header["fault"], header["oracle"])
+    fault = header["fault"]
+    oracle = header["oracle"]
     self.path = path
     self.text = text
   }
@@ -62,7 +63,7 @@ package struct Mutant: Sendable {
       throw MutantError("\(path): found no '\(missing)'; expected a line '\(missing): …' before the diff")
     }
     guard let id = header["id"], path.hasSuffix("/\(id).patch") else {
-      throw MutantError("\(path): found the id '\(header["id"]!)'; expected it as the file is called")
+      throw MutantError("\(path): found the id '\(header["id"]!)'; expected it to match the file name")
     }
     guard let kind = Kind(rawValue: header["kind"]!) else {
       throw MutantError(
@@ -70,7 +71,7 @@ package struct Mutant: Sendable {
     }
     self.init(id: id, kind: kind, header: header, path: path, text: text)
     guard !paths.isEmpty, paths.allSatisfy({ $0.hasPrefix("Sources/") }) else {
-      throw MutantError("\(path): found no change of a source; expected a unified diff with '+++ b/Sources/…'")
+      throw MutantError("\(path): found no change to a source file; expected a unified diff with '+++ b/Sources/…'")
     }
   }
 
@@ -83,7 +84,7 @@ package struct Mutant: Sendable {
 
   /// The sources with the patch applied by `git`.
   ///
-  /// - Throws: what `git` says if the patch does not apply.
+  /// - Throws: the error message from `git` if the patch does not apply.
   package func planted(in sources: [String: String]) throws -> [String: String] {
     // The program without a defect has no patch, and `git` rejects an empty one.
     guard !text.isEmpty else { return sources }
@@ -97,13 +98,13 @@ package struct Mutant: Sendable {
       try manager.createDirectory(at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
       try Data(text.utf8).write(to: file)
     }
-    // Within a repository, `git` would apply the patch to that.
+    // Prevent `git` from applying the patch to an enclosing repository.
     let git = try ChildProcess(
       ["/usr/bin/env", "git", "-C", directory.path, "apply", "patch"], errors: .output,
       environment: ["GIT_CEILING_DIRECTORIES": directory.deletingLastPathComponent().path, "GIT_DIR": nil])
-    let said = git.rest()
+    let toolOutput = git.rest()
     guard git.wait().status == 0 else {
-      let reason = said.prefix { $0 != "\n" }.trimmingPrefix("error: ")
+      let reason = toolOutput.prefix { $0 != "\n" }.trimmingPrefix("error: ")
       throw MutantError("\(path): \(reason); expected a patch that applies to the sources")
     }
     var planted = sources
@@ -114,7 +115,7 @@ package struct Mutant: Sendable {
   }
 }
 
-/// Why mutants cannot be read, built or run.
+/// An error from reading, building or running a mutant.
 package struct MutantError: Error, CustomStringConvertible {
   package let description: String
 

@@ -18,7 +18,7 @@ package final class MutantBuilder: Sendable {
   }
 
   package enum Outcome: Sendable {
-    /// `seconds` is nil if the executable existed already.
+    /// The build succeeded. `seconds` is the build time, or nil if the executable was cached.
     case built(executable: String, seconds: Double?)
     case failed(String)
     case interrupted
@@ -49,7 +49,7 @@ package final class MutantBuilder: Sendable {
     return directories.map { "\($0)/swift" }.first { FileManager.default.isExecutableFile(atPath: $0) }
   }
 
-  /// Starts to build the mutants in this order, on a thread of its own.
+  /// Starts building the mutants in order on a background thread.
   package func start(_ mutants: [Mutant]) {
     Thread.detachNewThread { [self] in
       for mutant in mutants {
@@ -77,22 +77,22 @@ package final class MutantBuilder: Sendable {
     do {
       try tree.settle(on: try mutant.planted(in: sources))
       try manager.createDirectory(atPath: "\(tree.directory)/bin", withIntermediateDirectories: true)
-      // Without FAULTLINE_CI, because it turns warnings into errors, and a mutant may cause warnings.
+      // Unset FAULTLINE_CI, because it turns warnings into errors and a mutant may cause warnings.
       let scratch = "\(tree.directory)/scratch"
       let child = try ChildProcess(
         [
           swift, "build", "-c", configuration.rawValue, "--product", "faultline", "-debug-info-format", "none",
           "--package-path", tree.tree, "--scratch-path", scratch,
         ] + configuration.arguments, errors: .output, environment: ["FAULTLINE_CI": nil])
-      let said = child.rest(isInterrupted: isInterrupted)
+      let toolOutput = child.rest(isInterrupted: isInterrupted)
       if isInterrupted() {
         child.signal(SIGINT)
         _ = child.wait(within: 5)
         return .interrupted
       }
       guard child.wait().status == 0 else {
-        try Data(said.utf8).write(to: URL(fileURLWithPath: log))
-        return .failed("\(mutant.path): does not build; see \(log)\n\(Self.error(in: said))")
+        try Data(toolOutput.utf8).write(to: URL(fileURLWithPath: log))
+        return .failed("\(mutant.path): does not build; see \(log)\n\(Self.error(in: toolOutput))")
       }
       let partial = executable + ".partial"
       try? manager.removeItem(atPath: partial)

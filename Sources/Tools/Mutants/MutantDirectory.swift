@@ -6,34 +6,34 @@ package enum MutantDirectory {
   ///
   /// - Parameter only: the ids of the mutants to read; all if empty.
   /// - Throws: all errors that were found.
-  package static func read(_ directory: String, only: [String] = []) throws(Complaints) -> [Mutant] {
-    var complaints: [any Error] = []
+  package static func read(_ directory: String, only: [String] = []) throws(ReadErrors) -> [Mutant] {
+    var problems: [any Error] = []
     var mutants: [Mutant] = []
     let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
     let patches = names.filter { $0.hasSuffix(".patch") && !$0.hasPrefix(".") }.sorted()
     if patches.isEmpty {
-      throw Complaints(all: [
+      throw ReadErrors(all: [
         MutantError("\(directory): found a directory without *.patch in it; expected patches")
       ])
     }
     let ids = patches.map { String($0.dropLast(".patch".count)) }
     for id in only where !ids.contains(id) {
-      complaints.append(
+      problems.append(
         MutantError("\(directory): found no \(id).patch; expected one of \(ids.joined(separator: ", "))"))
     }
     for (id, name) in zip(ids, patches) where only.isEmpty || only.contains(id) {
       let path = "\(directory)/\(name)"
       guard let text = try? String(contentsOfFile: path, encoding: .utf8) else {
-        complaints.append(MutantError("\(path): cannot be read as text"))
+        problems.append(MutantError("\(path): cannot be read as text"))
         continue
       }
-      do { mutants.append(try Mutant(text, path: path)) } catch { complaints.append(error) }
+      do { mutants.append(try Mutant(text, path: path)) } catch { problems.append(error) }
     }
-    if !complaints.isEmpty { throw Complaints(all: complaints) }
+    if !problems.isEmpty { throw ReadErrors(all: problems) }
     return mutants
   }
 
-  package struct Complaints: Error, CustomStringConvertible {
+  package struct ReadErrors: Error, CustomStringConvertible {
     package let all: [any Error]
 
     package var description: String { all.map { "\($0)" }.joined(separator: "\n") }

@@ -1,15 +1,16 @@
 import Foundation
 
-/// A scenario that was found with a mutant and then shrunk. The mutant fails it with any seed, always by the same
-/// check, and the program without the defect passes it.
+/// A shrunk scenario that reproduces a mutant's defect. The mutant fails the same check with any seed, and the
+/// unmodified program passes.
 package struct Regression: Hashable, Sendable {
   /// The mutant's id.
   package let mutant: String
-  /// The invariant that is violated, or the expectation that is missed, without a restriction such as "of writes".
+  /// The name of the violated invariant or expectation, without a qualifier such as "of writes".
   package let checker: String
   package let path: String
 
-  /// - Returns: nil unless the file name consists of mutant, check and number: `D01-election-safety-2.yaml`.
+  /// Parses a file name that consists of mutant, check and number, such as `D01-election-safety-2.yaml`. Returns
+  /// nil for other names.
   package init?(path: String) {
     let name = (path as NSString).lastPathComponent
     guard name.hasSuffix(".yaml") else { return nil }
@@ -23,28 +24,28 @@ package struct Regression: Hashable, Sendable {
   /// The number of seeds that are tried, beginning with the scenario's own.
   package static let seeds = 5
 
-  /// Runs the regression and describes what is wrong with it; nil if nothing is, or if the user interrupted it.
+  /// Runs the regression. Returns an error message, or nil if it behaved as expected or was interrupted.
   ///
   /// - Parameters:
   ///   - executable: the path of the mutant's program.
   ///   - core: the path of the program without the defect.
-  package func complaint(
+  package func problem(
     _ executable: String, core: String, firstSeed: UInt64, log: String,
     isInterrupted: @escaping @Sendable () -> Bool
   ) throws -> String? {
-    func state(of program: String) throws -> Hunt.State {
-      var state = Hunt.State(key: "", mutant: mutant, scenario: path, firstSeed: firstSeed)
-      let hunt = Hunt(executable: program, scenarioPath: path, log: log, jobs: 1, isInterrupted: isInterrupted)
-      try hunt.go(on: &state, upTo: Self.seeds) { _ in }
+    func state(of program: String) throws -> MutantHunt.State {
+      var state = MutantHunt.State(key: "", mutant: mutant, scenario: path, firstSeed: firstSeed)
+      let hunt = MutantHunt(executable: program, scenarioPath: path, log: log, jobs: 1, isInterrupted: isInterrupted)
+      try hunt.resume(&state, upTo: Self.seeds) { _ in }
       return state
     }
     let failures = try state(of: executable).detections
     let onCore = try state(of: core)
     guard !isInterrupted() else { return nil }
     if let alarm = onCore.detections.first {
-      return "\(path): the core without the defect fails it: \(alarm.checker) with seed \(alarm.seed)"
+      return "\(path): the unmodified program fails it: \(alarm.checker) with seed \(alarm.seed)"
     }
-    if onCore.inconclusive > 0 { return "\(path): proves nothing on the core without the defect" }
+    if onCore.inconclusive > 0 { return "\(path): inconclusive on the unmodified program" }
     if let other = failures.first(where: { $0.checker.components(separatedBy: " of ")[0] != checker }) {
       return "\(path): found \(other.checker) with seed \(other.seed) on \(mutant); expected \(checker)"
     }

@@ -1,16 +1,16 @@
 import FaultlinePrimitives
 import Foundation
 
-/// A page that shows which defects were found, by which checks, and after how many seeds.
+/// A Markdown report of which defects were found, by which checks, and after how many seeds.
 package struct Scoreboard: Sendable {
   package struct Entry: Sendable {
     package let mutant: Mutant
-    /// One for each scenario that was tried.
-    package let hunts: [Hunt.State]
-    /// Why there are no hunts; nil if there are.
+    /// The mutant's hunts, one per scenario.
+    package let hunts: [MutantHunt.State]
+    /// The reason that the mutant could not be tested, or nil if it was tested.
     package let failure: String?
 
-    package init(mutant: Mutant, hunts: [Hunt.State], failure: String? = nil) {
+    package init(mutant: Mutant, hunts: [MutantHunt.State], failure: String? = nil) {
       self.mutant = mutant
       self.hunts = hunts
       self.failure = failure
@@ -18,7 +18,7 @@ package struct Scoreboard: Sendable {
 
     /// The scenario that finds the defect with the fewest seeds, the check that reports it there most often, and the
     /// number of seeds; the names are empty if the defect was not found.
-    package var soonest: (scenario: String, checker: String, seeds: Interval) {
+    package var fastestDetection: (scenario: String, checker: String, seeds: DetectionInterval) {
       let best = hunts.filter { !$0.genuine.isEmpty }.min {
         // Rates are compared by multiplication, so that equal rates are equal in spite of rounding.
         ($0.seeds * $1.genuine.count, $0.scenario) < ($1.seeds * $0.genuine.count, $1.scenario)
@@ -28,14 +28,14 @@ package struct Scoreboard: Sendable {
       let seeds = best?.seeds ?? hunts.map(\.seeds).max() ?? 0
       return (
         best?.scenario ?? "", Self.checks(best?.genuine ?? []).first?.name ?? "",
-        Interval(detections: count, seeds: seeds, stopped: count >= Hunt.enough)
+        DetectionInterval(detections: count, seeds: seeds, stopped: count >= MutantHunt.targetDetections)
       )
     }
 
     package var isFound: Bool { hunts.contains { !$0.genuine.isEmpty } }
 
     /// The checks that report a defect, the most frequent first.
-    fileprivate static func checks(_ detections: [Hunt.Detection]) -> [(name: String, count: Int)] {
+    fileprivate static func checks(_ detections: [MutantHunt.Detection]) -> [(name: String, count: Int)] {
       Dictionary(grouping: detections, by: \.checker).map { (name: $0.key, count: $0.value.count) }
         .sorted { ($1.count, $0.name) < ($0.count, $1.name) }
     }
@@ -52,7 +52,7 @@ package struct Scoreboard: Sendable {
     self.seeds = seeds
   }
 
-  /// “27 of 28 defects found: safety 20 of 20, liveness 7 of 8”.
+  /// A one-line summary, such as "27 of 28 defects found: safety 20 of 20, liveness 7 of 8".
   package var sentence: String {
     func count(_ kind: Mutant.Kind?) -> String {
       let those = entries.filter { kind == nil || $0.mutant.kind == kind }
@@ -74,20 +74,20 @@ package struct Scoreboard: Sendable {
 
         ./faultline-lab mutants --seeds \(seeds)
 
-    Each defect of `Tests/Mutants` is planted in the core alone, built, and hunted in every scenario of `scenarios/hunt` with
-    seeds of its own until \(Hunt.enough) of them have found it, or there were \(HumanFormat.count(UInt64(seeds))). A detection is a broken invariant, a missed
-    expectation, a crash or a run that does not end; what is first in its run counts. Each was tried on the core without
-    the defect, which failed at \(falseAlarms.isEmpty ? "none of these seeds" : falseAlarms.joined(separator: ", ") + "; these do not count").
+    Each patch in `Tests/Mutants` is applied and built separately. The mutant then runs every scenario in
+    `scenarios/hunt` with its own seeds, until \(MutantHunt.targetDetections) seeds detect the defect or \(HumanFormat.count(UInt64(seeds))) seeds have run.
+    A detection is the first violated invariant, violated expectation, crash or hang in a run. Each detecting seed was
+    rerun on the unmodified program, which failed with \(falseAlarms.isEmpty ? "none of these seeds" : falseAlarms.joined(separator: ", ") + "; these do not count").
 
     \(table)
 
-    Seeds to detection are the mean in the scenario that needs fewest, with its exact 95 % interval: negative binomial where the
-    hunt ended with the tenth detection, Clopper and Pearson's where it ended with the last seed. Where nothing was found in k seeds
-    one detection takes more than k/3 of them, with the same confidence. CPU seconds are those of all scenarios.
+    "Seeds to detection" is the mean in the most effective scenario, with its exact 95 % confidence interval:
+    negative binomial if the hunt stopped at the tenth detection, and Clopper-Pearson if it stopped at the seed limit.
+    If k seeds found nothing, the mean exceeds k/3 with the same confidence. CPU seconds are summed over all scenarios.
 
     ## By scenario
 
-    Detections in seeds.
+    Each cell shows the number of detections and the number of seeds run.
 
     \(matrix)
 
@@ -104,7 +104,7 @@ package struct Scoreboard: Sendable {
       ]
       return "| \(cells.joined(separator: " | ")) |"
     }
-    let head = "| | defect | kind | found by | seeds to detection | in | CPU s |\n|---|---|---|---|---|---|---|"
+    let head = "| | defect | kind | found by | seeds to detection | scenario | CPU s |\n|---|---|---|---|---|---|---|"
     return ([head] + rows).joined(separator: "\n")
   }
 
@@ -122,7 +122,7 @@ package struct Scoreboard: Sendable {
     return ([head] + rows).joined(separator: "\n")
   }
 
-  /// With one decimal below 10, and as an integer from there on.
+  /// Formats a number with one decimal place if it is below 10, and otherwise as an integer.
   static func number(_ number: Double) -> String {
     number < 9.95 ? String(format: "%.1f", number) : HumanFormat.count(UInt64(number.rounded()))
   }
@@ -131,7 +131,7 @@ package struct Scoreboard: Sendable {
 extension Scoreboard.Entry {
   fileprivate var verdict: (checker: String, seeds: String, scenario: String) {
     if let failure { return (failure, "–", "–") }
-    let (scenario, _, seeds) = soonest
+    let (scenario, _, seeds) = fastestDetection
     guard let mean = seeds.mean, let atMost = seeds.atMost else {
       return ("**not found**", "> \(Scoreboard.number(seeds.atLeast))", "each")
     }

@@ -6,7 +6,7 @@ import Foundation
 /// taken from an earlier build.
 package struct TypeCheck: Sendable {
   private let swiftc: String
-  /// The directory with the `*.swiftmodule` files of that build.
+  /// The directory with the `*.swiftmodule` files of an earlier build.
   private let modules: String
   private let tree: WorkTree
 
@@ -24,12 +24,12 @@ package struct TypeCheck: Sendable {
   }
 
   /// The compiler's first error; nil if the mutant compiles.
-  package func complaint(of mutant: Mutant, in sources: [String: String]) throws -> String? {
+  package func problem(of mutant: Mutant, in sources: [String: String]) throws -> String? {
     let planted = try mutant.planted(in: sources)
     let manager = FileManager.default
-    let place = "\(tree.directory)/check/\(mutant.id)"
-    try? manager.removeItem(atPath: place)
-    defer { try? manager.removeItem(atPath: place) }
+    let destination = "\(tree.directory)/check/\(mutant.id)"
+    try? manager.removeItem(atPath: destination)
+    defer { try? manager.removeItem(atPath: destination) }
     // Modules come before those that import them. Programs are last.
     let order = ["Base/Primitives", "Base/Telemetry", "Base/Node", "Protocols/Raft", "Protocols/RaftHosting"]
     let directories = Set(mutant.paths.map(Self.directory)).sorted {
@@ -41,16 +41,16 @@ package struct TypeCheck: Sendable {
       var files: [String] = []
       for (path, text) in planted.sorted(by: { $0.key < $1.key })
       where path.hasPrefix("Sources/\(directory)/") && path.hasSuffix(".swift") {
-        let file = "\(place)/\(path)"
+        let file = "\(destination)/\(path)"
         try manager.createDirectory(
           atPath: (file as NSString).deletingLastPathComponent, withIntermediateDirectories: true)
         try Data(text.utf8).write(to: URL(fileURLWithPath: file))
         files.append(file)
       }
       // If other modules are changed too, they are compiled against this changed module.
-      let module = ["-emit-module", "-emit-module-path", "\(place)/\(target).swiftmodule"]
+      let module = ["-emit-module", "-emit-module-path", "\(destination)/\(target).swiftmodule"]
       let mode = directories.count > 1 ? module : ["-typecheck"]
-      if let complaint = try compile(target, files, mode, place) { return complaint }
+      if let problem = try compile(target, files, mode, destination) { return problem }
     }
     return nil
   }
@@ -68,13 +68,13 @@ package struct TypeCheck: Sendable {
       .filter { FileManager.default.fileExists(atPath: "\($0)/module.modulemap") }.flatMap { ["-I", $0] }
   }
 
-  private func compile(_ target: String, _ files: [String], _ mode: [String], _ place: String) throws -> String? {
+  private func compile(_ target: String, _ files: [String], _ mode: [String], _ destination: String) throws -> String? {
     let arguments = [
       "-module-name", target, "-parse-as-library", "-package-name", package, "-swift-version", "6",
-      "-enable-upcoming-feature", "ExistentialAny", "-I", place, "-I", modules,
+      "-enable-upcoming-feature", "ExistentialAny", "-I", destination, "-I", modules,
     ]
     let compiler = try ChildProcess([swiftc] + mode + arguments + systemLibraries + files, errors: .output)
-    let said = compiler.rest()
-    return compiler.wait().status == 0 ? nil : MutantBuilder.error(in: said)
+    let toolOutput = compiler.rest()
+    return compiler.wait().status == 0 ? nil : MutantBuilder.error(in: toolOutput)
   }
 }

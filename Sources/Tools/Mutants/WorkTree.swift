@@ -6,7 +6,7 @@ import Foundation
 package struct WorkTree: Sendable {
   /// The directory of the package itself, which is never changed.
   package let home: String
-  /// The directory for everything that belongs to mutants.
+  /// The working directory for mutant builds, executables and logs.
   package let directory: String
 
   /// - Parameter home: a directory with `Package.swift` and `Sources`.
@@ -17,7 +17,7 @@ package struct WorkTree: Sendable {
 
   package var tree: String { "\(directory)/tree" }
 
-  /// Guides the optimizer. It is the only file among the sources that is not text.
+  /// The profile for profile-guided optimization, which is the only binary file in `Sources`.
   private static let profile = "Sources/release.profdata"
 
   /// The package's sources by path.
@@ -45,11 +45,11 @@ package struct WorkTree: Sendable {
       if !isDirectory.boolValue { try manager.removeItem(atPath: "\(tree)/Sources/\(path)") }
     }
     for (path, text) in files.sorted(by: { $0.key < $1.key }) {
-      let place = "\(tree)/\(path)"
-      if (try? String(contentsOfFile: place, encoding: .utf8)) == text { continue }
+      let destination = "\(tree)/\(path)"
+      if (try? String(contentsOfFile: destination, encoding: .utf8)) == text { continue }
       try manager.createDirectory(
-        atPath: (place as NSString).deletingLastPathComponent, withIntermediateDirectories: true)
-      try Data(text.utf8).write(to: URL(fileURLWithPath: place))
+        atPath: (destination as NSString).deletingLastPathComponent, withIntermediateDirectories: true)
+      try Data(text.utf8).write(to: URL(fileURLWithPath: destination))
     }
     // The manifest refers to these, which must therefore exist. No defect changes them.
     for path in ["Tests", Self.profile]
@@ -61,7 +61,7 @@ package struct WorkTree: Sendable {
   // MARK: Names
 
   /// The directories that cannot affect the verdict of a check.
-  private static let indifferent = [
+  private static let irrelevantDirectories = [
     "Live", "Library", "Tools", "Experiments/Reports", "Experiments/Pages", "Experiments/Results",
   ]
 
@@ -72,7 +72,7 @@ package struct WorkTree: Sendable {
     var digest = Digest()
     digest.fold(bytes: Array(mutant.text.utf8))
     for (path, text) in sources.sorted(by: { $0.key < $1.key })
-    where path.hasSuffix(".swift") && (comparesItself || !indifferent.contains { path.hasPrefix("Sources/\($0)/") })
+    where path.hasSuffix(".swift") && (comparesItself || !irrelevantDirectories.contains { path.hasPrefix("Sources/\($0)/") })
     {
       digest.fold(bytes: Array(path.utf8))
       digest.fold(bytes: Array(text.utf8))
@@ -80,13 +80,13 @@ package struct WorkTree: Sendable {
     return "\(mutant.id)-\(digest.hexadecimal.prefix(12))"
   }
 
-  /// Copies the program without a defect, because its original file may be rebuilt in the meantime.
-  package func keepCore(_ program: String) throws -> String {
-    let place = executable(named: "core")
+  /// Copies the unmodified executable, because the original may be rebuilt while mutants are tested.
+  package func copyBaseline(_ program: String) throws -> String {
+    let destination = executable(named: "core")
     try FileManager.default.createDirectory(atPath: "\(directory)/bin", withIntermediateDirectories: true)
-    try? FileManager.default.removeItem(atPath: place)
-    try FileManager.default.copyItem(atPath: program, toPath: place)
-    return place
+    try? FileManager.default.removeItem(atPath: destination)
+    try FileManager.default.copyItem(atPath: program, toPath: destination)
+    return destination
   }
 
   package func executable(named name: String) -> String { "\(directory)/bin/\(name)" }

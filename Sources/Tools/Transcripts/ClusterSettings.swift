@@ -6,7 +6,7 @@ struct ClusterSettings: Hashable, Sendable {
   struct Disk: Hashable, Sendable {
     var log: [Term]?
     var term: Term?
-    /// nil if not given; `.some(nil)` for no vote.
+    /// The stored vote: nil if unspecified, and `.some(nil)` for an explicit lack of a vote.
     var vote: Int??
   }
 
@@ -37,7 +37,7 @@ struct ClusterSettings: Hashable, Sendable {
   var impossibility: String? {
     for node in 0..<count {
       let log = log(of: node)
-      let name = Words.node(node)
+      let name = TranscriptText.node(node)
       if log.contains(0) || zip(log, log.dropFirst()).contains(where: { $0 > $1 }) {
         return "\(name)'s log has terms that fall; from 1 on they only rise"
       }
@@ -56,15 +56,15 @@ struct ClusterSettings: Hashable, Sendable {
         let other = log(of: right)
         guard let last = zip(mine, other).enumerated().filter({ $1.0 == $1.1 }).last?.offset else { continue }
         if mine[...last] != other[...last] {
-          return "\(Words.node(right)) and \(Words.node(left)) agree at index \(last + 1) and not before it"
+          return "\(TranscriptText.node(right)) and \(TranscriptText.node(left)) agree at index \(last + 1) and not before it"
         }
       }
     }
     return nil
   }
 
-  /// A term that is in a log has had a leader, so the stored terms and votes must not allow the election of another
-  /// one.
+  /// Describes a term that could get a second leader, or nil if there is none. A term that appears in a log already
+  /// had a leader, so the stored terms and votes must not allow another election in it.
   private var secondElection: String? {
     for term in Set((0..<count).flatMap { log(of: $0) }).sorted() {
       let behind = (0..<voters).count { self.term(of: $0) < term }

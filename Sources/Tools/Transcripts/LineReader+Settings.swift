@@ -18,31 +18,31 @@ extension LineReader {
     let beginning = next
     var election = (low: Nanoseconds.milliseconds(150), high: Nanoseconds.milliseconds(300))
     var heartbeat = Nanoseconds.milliseconds(50)
-    var sticks: Bool?
-    var places: (election: Token?, heartbeat: Token?)
+    var stickiness: Bool?
+    var positions: (election: Token?, heartbeat: Token?)
     while !isAtEnd {
       let token = take()
       let (key, value) = try Self.pair(token)
       switch key.text {
       case "election":
         election = try Self.range(value)
-        places.election = token
+        positions.election = token
       case "heartbeat":
         guard let length = Self.duration(value.text), length >= .milliseconds(1) else {
           throw ScriptError(at: value, expected: "a duration such as 50ms, at least 1ms")
         }
         heartbeat = length
-        places.heartbeat = token
-      case "leader-stickiness": sticks = try Self.isOn(value)
+        positions.heartbeat = token
+      case "leader-stickiness": stickiness = try Self.isOn(value)
       default: try Self.set(key, value, &settings)
       }
     }
     // The default is the value of `check-quorum`, which may come later in the line.
-    settings.rules.leaderStickiness = sticks ?? settings.rules.checkQuorum
+    settings.rules.leaderStickiness = stickiness ?? settings.rules.checkQuorum
     do throws(InvalidTiming) {
       settings.rules.timing = try Timing(electionTimeout: election.low, election.high, heartbeat: heartbeat)
     } catch {
-      throw ScriptError((places.heartbeat ?? places.election ?? beginning).column, error.detail)
+      throw ScriptError((positions.heartbeat ?? positions.election ?? beginning).column, error.detail)
     }
     if let reason = settings.impossibility {
       throw ScriptError(beginning.column, "no Raft leaves such disks: \(reason)")
@@ -82,7 +82,7 @@ extension LineReader {
     case "reads": settings.rules.limits.reads = try number(value, 1...1_000_000)
     case "voters": settings.voters = try number(value, 1...settings.count)
     case "trailing": settings.rules.limits.trailing = try number(value, 0...1_000_000)
-    case "piece": settings.rules.limits.snapshotPiece = try number(value, 1...100_000_000)
+    case "piece": settings.rules.limits.snapshotChunkBytes = try number(value, 1...100_000_000)
     case "snapshot-in-flight": settings.rules.limits.snapshotBytesInFlight = try number(value, 1...100_000_000)
     case "log", "term", "vote": try set(key.text, value, nodes: settings.count, &settings.common)
     default:
@@ -106,7 +106,7 @@ extension LineReader {
         disk.log = []
         return
       }
-      let parts = value.text.split(separator: ",", omittingEmptySubsequences: false).map { whole($0) }
+      let parts = value.text.split(separator: ",", omittingEmptySubsequences: false).map { parseNumber($0) }
       guard parts.count <= 10_000, !parts.contains(nil) else {
         throw ScriptError(at: value, expected: "the terms of entries such as 1,1,2, or none")
       }
@@ -129,7 +129,7 @@ extension LineReader {
   }
 
   private static func number(_ value: Token, _ range: ClosedRange<Int>) throws(ScriptError) -> Int {
-    guard let number = whole(value.text), range.contains(Int(number)) else {
+    guard let number = parseNumber(value.text), range.contains(Int(number)) else {
       throw ScriptError(at: value, expected: "a number from \(range.lowerBound) to \(range.upperBound)")
     }
     return Int(number)

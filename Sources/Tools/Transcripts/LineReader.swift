@@ -3,7 +3,7 @@ import FaultlinePrimitives
 /// Parses the tokens of a line one after the other.
 struct LineReader {
   private let tokens: [Token]
-  private var place = 0
+  private var position = 0
   /// The number of nodes that exist.
   let nodes: Int
 
@@ -12,18 +12,18 @@ struct LineReader {
     self.nodes = nodes
   }
 
-  var next: Token { tokens[place] }
+  var next: Token { tokens[position] }
   var isAtEnd: Bool { next.kind == .end }
 
   mutating func take() -> Token {
     let token = next
-    if !isAtEnd { place += 1 }
+    if !isAtEnd { position += 1 }
     return token
   }
 
   mutating func takeSign(_ text: String) -> Bool {
     guard next.kind == .sign, next.text == text else { return false }
-    place += 1
+    position += 1
     return true
   }
 
@@ -31,7 +31,7 @@ struct LineReader {
     guard isAtEnd else { throw ScriptError(at: next, expected: "the end of the line") }
   }
 
-  /// Takes a token that must be one of these words, in upper or lower case.
+  /// Consumes a token that must match one of `words`, ignoring case.
   mutating func choice(_ words: [String]) throws(ScriptError) -> String {
     let token = take()
     if token.kind == .word, let word = words.first(where: { $0.lowercased() == token.text.lowercased() }) {
@@ -48,7 +48,7 @@ struct LineReader {
   // MARK: Nodes
 
   func isNode(_ token: Token) -> Bool {
-    token.kind == .word && token.text.first == "n" && Self.whole(token.text.dropFirst()) != nil
+    token.kind == .word && token.text.first == "n" && Self.parseNumber(token.text.dropFirst()) != nil
   }
 
   mutating func node() throws(ScriptError) -> Int {
@@ -62,21 +62,21 @@ struct LineReader {
   var nodeRange: String { nodes == 0 ? "add nodes first" : nodes == 1 ? "the node n1" : "a node, n1 to n\(nodes)" }
 
   static func node(_ text: some StringProtocol, nodes: Int) -> Int? {
-    guard text.first == "n", let number = whole(text.dropFirst()), number >= 1, number <= nodes else { return nil }
+    guard text.first == "n", let number = parseNumber(text.dropFirst()), number >= 1, number <= nodes else { return nil }
     return Int(number) - 1
   }
 
   // MARK: Numbers
 
   /// Parses a number of one to nine digits. The limit keeps later calculations from overflowing.
-  static func whole(_ text: some StringProtocol) -> UInt64? {
+  static func parseNumber(_ text: some StringProtocol) -> UInt64? {
     guard (1...9).contains(text.utf8.count), text.utf8.allSatisfy({ (48...57).contains($0) }) else { return nil }
     return UInt64(text)
   }
 
   mutating func count(_ range: ClosedRange<Int>, of what: String) throws(ScriptError) -> Int {
     let token = take()
-    guard let number = Self.whole(token.text), range.contains(Int(number)) else {
+    guard let number = Self.parseNumber(token.text), range.contains(Int(number)) else {
       throw ScriptError(at: token, expected: "\(what), \(range.lowerBound) to \(range.upperBound)")
     }
     return Int(number)
@@ -86,7 +86,7 @@ struct LineReader {
   static func duration(_ text: some StringProtocol) -> Nanoseconds? {
     let units: [(String, Int64)] = [("ms", 1_000_000), ("us", 1_000), ("s", 1_000_000_000)]
     for (unit, size) in units where text.hasSuffix(unit) {
-      return whole(text.dropLast(unit.count)).flatMap { $0 <= 1_000_000 ? Nanoseconds(Int64($0) * size) : nil }
+      return parseNumber(text.dropLast(unit.count)).flatMap { $0 <= 1_000_000 ? Nanoseconds(Int64($0) * size) : nil }
     }
     return nil
   }
@@ -95,7 +95,7 @@ struct LineReader {
     let token = take()
     guard let value = Self.duration(token.text), value > .zero, value <= longest else {
       throw ScriptError(
-        at: token, expected: "\(what) such as 250us, 50ms or 2s, above 0 and at most \(Words.duration(longest))")
+        at: token, expected: "\(what) such as 250us, 50ms or 2s, above 0 and at most \(TranscriptText.duration(longest))")
     }
     return value
   }

@@ -1,15 +1,15 @@
-/// Splits text that arrives in pieces into lines. Only LF and CR LF end a line. A byte order mark at the beginning is
+/// Incrementally splits a byte stream into lines. Only LF and CRLF end a line. A leading byte order mark is
 /// skipped.
 package struct Lines: Sendable {
   private var bytes: [UInt8] = []
-  /// The offset of the next line, and the offset up to which it is known to have no line end.
+  /// The offset of the next line. The bytes from here to `searched` are known to contain no newline.
   private var start = 0
   private var searched = 0
   private var isFirst = true
 
   package init() {}
 
-  /// Returns the lines of a complete text. A line end at the end of the text does not begin another line.
+  /// Splits a complete string into lines. A trailing newline does not start another line.
   package static func all(in text: String) -> [String] {
     var lines = Lines()
     lines.append(text.utf8)
@@ -32,14 +32,20 @@ package struct Lines: Sendable {
       searched = bytes.count
       return nil
     }
-    defer { (start, searched) = (end + 1, end + 1) }
+    defer {
+      start = end + 1
+      searched = end + 1
+    }
     return text(upTo: end > start && bytes[end - 1] == 13 ? end - 1 : end)
   }
 
-  /// Returns the text after the last line end; nil if there is none.
+  /// Returns the text after the last newline, or nil if there is none.
   package mutating func rest() -> String? {
     guard start < bytes.count else { return nil }
-    defer { (start, searched) = (bytes.count, bytes.count) }
+    defer {
+      start = bytes.count
+      searched = bytes.count
+    }
     return text(upTo: bytes.count)
   }
 

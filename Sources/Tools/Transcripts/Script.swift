@@ -3,22 +3,22 @@
 ///
 /// The script controls everything: time, the order and loss of messages, and which writes become durable.
 package struct Script: Sendable {
-  private var stage = Stage()
+  private var stage = ScriptedCluster()
 
   package init() {}
 
-  /// The first words of all commands.
-  package static var words: [String] { Command.words }
+  /// The names of all commands.
+  package static var words: [String] { ScriptCommand.words }
 
-  /// Carries out one line.
+  /// Executes one line.
   ///
   /// - Returns: the lines of the output; nil if the line is blank or a comment.
-  /// - Throws: if the line is invalid or cannot be carried out now. In that case nothing has changed.
+  /// - Throws: if the line is invalid or cannot be executed in the current state, which is then left unchanged.
   package mutating func execute(_ line: String) throws(ScriptError) -> [String]? {
-    guard let command = try Command.parse(line, for: stage) else { return nil }
+    guard let command = try ScriptCommand.parse(line, for: stage) else { return nil }
     command.perform(&stage)
-    let account = stage.takeAccount()
-    return account.isEmpty ? ["nothing happens"] : account
+    let output = stage.takeOutput()
+    return output.isEmpty ? ["nothing happens"] : output
   }
 
   /// The current states of the servers, in order.

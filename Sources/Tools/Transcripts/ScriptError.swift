@@ -1,6 +1,6 @@
-/// The error for a line of a script that cannot be carried out. It has no line number; the caller adds that.
+/// An error in one line of a script. The caller adds the line number.
 package struct ScriptError: Error, Hashable, Sendable, CustomStringConvertible {
-  /// The column in characters, from 1.
+  /// The 1-based column, in characters.
   package let column: Int
   package let message: String
 
@@ -17,8 +17,8 @@ package struct ScriptError: Error, Hashable, Sendable, CustomStringConvertible {
     self.init(token.column, "found \(token.shown), expected \(expected)\(hint)")
   }
 
-  /// Returns the word with the smallest edit distance to `text`; nil if that is above 1 and above a third of the word's
-  /// length.
+  /// Returns the word with the smallest edit distance to `text`, or nil if that distance exceeds both 1 and a third
+  /// of the word's length.
   static func nearest(to text: String, among words: [String]) -> String? {
     guard text.count <= 40 else { return nil }
     let ranked = words.map { (word: $0, distance: distance(Array(text.lowercased()), Array($0.lowercased()))) }
@@ -26,16 +26,16 @@ package struct ScriptError: Error, Hashable, Sendable, CustomStringConvertible {
     return best.distance <= max(1, best.word.count / 3) ? best.word : nil
   }
 
-  /// The Levenshtein distance: the number of letters to insert, remove or replace.
+  /// The Levenshtein distance: the number of characters to insert, remove or replace.
   private static func distance(_ left: [Character], _ right: [Character]) -> Int {
     var row = Array(0...right.count)
     for (position, letter) in left.enumerated() {
       var diagonal = row[0]
       row[0] = position + 1
-      for (place, other) in right.enumerated() {
+      for (offset, other) in right.enumerated() {
         let replaced = diagonal + (letter == other ? 0 : 1)
-        diagonal = row[place + 1]
-        row[place + 1] = min(replaced, row[place] + 1, row[place + 1] + 1)
+        diagonal = row[offset + 1]
+        row[offset + 1] = min(replaced, row[offset] + 1, row[offset + 1] + 1)
       }
     }
     return row[right.count]

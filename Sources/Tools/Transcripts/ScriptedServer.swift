@@ -32,7 +32,7 @@ struct ScriptedServer: Sendable {
   var electionTimerRuns = false
   var heartbeatDue: Instant?
   private(set) var durable: Content
-  /// The content with everything that was written since.
+  /// The disk content including writes that are not durable yet.
   var volatile: Content
   /// Writes in flight, the oldest first.
   private(set) var writes: [(number: WriteNumber, content: Content)] = []
@@ -149,7 +149,8 @@ struct ScriptedServer: Sendable {
   /// - Parameter keepsLog: whether the entries of the oldest write in flight became durable, but not its term and vote.
   mutating func crash(keepsLog: Bool) {
     if keepsLog, let write = writes.first {
-      (durable.first, durable.entries) = (write.content.first, write.content.entries)
+      durable.first = write.content.first
+      durable.entries = write.content.entries
     }
     isUp = false
     writes = []

@@ -1,7 +1,7 @@
 import FaultlineRaft
 
 extension Message {
-  /// All names of messages in scripts.
+  /// The message names that scripts can use.
   static let scriptNames = [
     "PreVote", "PreVoteReply", "RequestVote", "VoteReply", "AppendEntries", "Heartbeat", "AppendReply", "ReadIndex",
     "ReadIndexReply", "InstallSnapshot", "SnapshotReply", "TimeoutNow",
@@ -46,7 +46,7 @@ extension LineReader {
   /// Parses `[n1->n2] [KIND] [COUNT|all]`, with `*` for any node, or the numbers of messages: `m3 m1`.
   mutating func selection() throws(ScriptError) -> Selection {
     var selection = Selection()
-    while next.text.first == "m", let number = Self.whole(next.text.dropFirst()), next.kind == .word {
+    while next.text.first == "m", let number = Self.parseNumber(next.text.dropFirst()), next.kind == .word {
       guard !selection.numbers.contains(number) else { throw ScriptError(at: next, expected: "each message once") }
       selection.numbers.append(number)
       _ = take()
@@ -61,7 +61,7 @@ extension LineReader {
       guard takeSign("->") else { throw ScriptError(at: arrow, expected: "'->' between sender and receiver") }
       selection.to = try endpoint()
     }
-    if next.kind == .word, next.text != "all", Self.whole(next.text) == nil {
+    if next.kind == .word, next.text != "all", Self.parseNumber(next.text) == nil {
       let token = next
       let names = Message.scriptNames
       selection.kind = try? choice(names)
@@ -83,7 +83,7 @@ extension LineReader {
     return selection
   }
 
-  /// Parses a node; nil for any.
+  /// Parses a node name. Returns nil for the wildcard `*`.
   private mutating func endpoint() throws(ScriptError) -> Int? {
     if next.kind == .word, next.text == "*" {
       _ = take()

@@ -35,16 +35,16 @@ package struct ServerState: Sendable {
   }
 
   /// The state as a readable line.
-  var sentence: String {
-    let name = Words.node(id)
-    guard isUp else { return "\(name): down, term \(term), vote \(Words.name(vote)), log \(Words.log(self))" }
-    return "\(name): \(role.name) in term \(term), vote \(Words.name(vote)), leader \(Words.name(leader)), "
-      + "commit \(commit), log \(Words.log(self))" + (isFirst ? "" : ", of \(Words.configuration(configuration))")
+  var summary: String {
+    let name = TranscriptText.node(id)
+    guard isUp else { return "\(name): down, term \(term), vote \(TranscriptText.name(vote)), log \(TranscriptText.log(self))" }
+    return "\(name): \(role.name) in term \(term), vote \(TranscriptText.name(vote)), leader \(TranscriptText.name(leader)), "
+      + "commit \(commit), log \(TranscriptText.log(self))" + (isFirst ? "" : ", of \(TranscriptText.configuration(configuration))")
   }
 
   /// The state as a JSON object on one line.
   package var json: String {
-    func name(_ node: Int?) -> String { node.map { "\"\(Words.node($0))\"" } ?? "null" }
+    func name(_ node: Int?) -> String { node.map { "\"\(TranscriptText.node($0))\"" } ?? "null" }
     let entries = log.map { "[\($0.0),\($0.1)]" }.joined(separator: ",")
     let snapshot = snapshot.map { "\"snapshot\":[\($0.0),\($0.1)]," } ?? ""
     func names(_ nodes: [NodeID]) -> String { nodes.map { name($0.index) }.joined(separator: ",") }
@@ -60,13 +60,13 @@ package struct ServerState: Sendable {
   }
 }
 
-extension Words {
+extension TranscriptText {
   static func name(_ node: Int?) -> String { node.map { self.node($0) } ?? "none" }
 
   /// Returns the terms of the log's entries, such as `1 1 2`. A snapshot comes first, with the index and term of its
   /// last entry: `[3:1] 1 2`.
   static func log(_ state: ServerState) -> String {
-    let snapshot = state.snapshot.map { ["[\(place($0.0, $0.1))]"] } ?? []
+    let snapshot = state.snapshot.map { ["[\(position($0.0, $0.1))]"] } ?? []
     let log = snapshot + state.log.map { "\($0.1)" }
     return log.isEmpty ? "empty" : log.joined(separator: " ")
   }

@@ -1,13 +1,13 @@
-/// A word, a quoted text, or one of the signs `|` and `->`, with its column.
+/// A word, a quoted string, or one of the operators `|` and `->`, with its column.
 struct Token: Hashable, Sendable {
   enum Kind: Hashable, Sendable { case word, quoted, sign, end }
 
   let kind: Kind
   let text: String
-  /// The column in characters, from 1.
+  /// The 1-based column, in characters.
   let column: Int
 
-  /// A part of this word, with its own column.
+  /// Returns a token for a substring of this word, with the column adjusted.
   func part(_ part: Substring) -> Token {
     Token(kind: .word, text: String(part), column: column + text[..<part.startIndex].count)
   }
@@ -26,55 +26,55 @@ struct Token: Hashable, Sendable {
   static func all(in line: String) throws(ScriptError) -> [Token] {
     let letters = Array(line)
     var tokens: [Token] = []
-    var place = 0
-    while place < letters.count {
-      let letter = letters[place]
+    var position = 0
+    while position < letters.count {
+      let letter = letters[position]
       if letter.isWhitespace {
-        place += 1
+        position += 1
       } else if letter == "#" {
         break
       } else if letter == "\"" {
-        tokens.append(try quoted(letters, &place))
+        tokens.append(try quoted(letters, &position))
       } else if letter == "|" {
-        tokens.append(Token(kind: .sign, text: "|", column: place + 1))
-        place += 1
-      } else if isArrow(letters, place) {
-        tokens.append(Token(kind: .sign, text: "->", column: place + 1))
-        place += 2
+        tokens.append(Token(kind: .sign, text: "|", column: position + 1))
+        position += 1
+      } else if isArrow(letters, position) {
+        tokens.append(Token(kind: .sign, text: "->", column: position + 1))
+        position += 2
       } else {
-        let start = place
-        while place < letters.count, !letters[place].isWhitespace, letters[place] != "|", letters[place] != "\"",
-          !isArrow(letters, place)
-        { place += 1 }
-        tokens.append(Token(kind: .word, text: String(letters[start..<place]), column: start + 1))
+        let start = position
+        while position < letters.count, !letters[position].isWhitespace, letters[position] != "|", letters[position] != "\"",
+          !isArrow(letters, position)
+        { position += 1 }
+        tokens.append(Token(kind: .word, text: String(letters[start..<position]), column: start + 1))
       }
     }
-    tokens.append(Token(kind: .end, text: "", column: place + 1))
+    tokens.append(Token(kind: .end, text: "", column: position + 1))
     return tokens
   }
 
-  private static func isArrow(_ letters: [Character], _ place: Int) -> Bool {
-    letters[place] == "-" && place + 1 < letters.count && letters[place + 1] == ">"
+  private static func isArrow(_ letters: [Character], _ position: Int) -> Bool {
+    letters[position] == "-" && position + 1 < letters.count && letters[position + 1] == ">"
   }
 
-  private static func quoted(_ letters: [Character], _ place: inout Int) throws(ScriptError) -> Token {
-    let start = place
+  private static func quoted(_ letters: [Character], _ position: inout Int) throws(ScriptError) -> Token {
+    let start = position
     var text = ""
-    place += 1
-    while place < letters.count, letters[place] != "\"" {
-      if letters[place] == "\\" {
-        place += 1
-        guard place < letters.count, letters[place] == "\"" || letters[place] == "\\" else {
-          throw ScriptError(place, "found a lone '\\' in a quoted text, expected \\\" or \\\\")
+    position += 1
+    while position < letters.count, letters[position] != "\"" {
+      if letters[position] == "\\" {
+        position += 1
+        guard position < letters.count, letters[position] == "\"" || letters[position] == "\\" else {
+          throw ScriptError(position, "found a lone '\\' in a quoted text, expected \\\" or \\\\")
         }
       }
-      text.append(letters[place])
-      place += 1
+      text.append(letters[position])
+      position += 1
     }
-    guard place < letters.count else {
+    guard position < letters.count else {
       throw ScriptError(start + 1, "found a quoted text without an end, expected a closing '\"'")
     }
-    place += 1
+    position += 1
     return Token(kind: .quoted, text: text, column: start + 1)
   }
 }

@@ -1,6 +1,6 @@
 /// A test that consists of blocks of commands, each followed by a line `----` and the expected output.
 package struct Transcript: Sendable {
-  /// The lines before the rule `----`, comments included, and the expected output after it.
+  /// The lines before the `----` separator, including comments, and the expected output after it.
   private struct Block {
     var commands: [String] = []
     var expected: [String] = []
@@ -10,27 +10,27 @@ package struct Transcript: Sendable {
 
   package static let rule = "----"
 
-  /// Parses a transcript. A block ends at the first empty line after its rule `----`. Empty lines before the rule
-  /// belong to the block.
+  /// Parses a transcript. A block ends at the first empty line after its `----` separator. Empty lines before the
+  /// separator belong to the block.
   package init(_ text: String) {
     var blocks: [Block] = []
     var block = Block()
-    var isBehindRule = false
+    var isAfterSeparator = false
     for line in Lines.all(in: text) {
-      if isBehindRule, line.isEmpty {
+      if isAfterSeparator, line.isEmpty {
         blocks.append(block)
         block = Block()
-        isBehindRule = false
-      } else if isBehindRule {
+        isAfterSeparator = false
+      } else if isAfterSeparator {
         block.expected.append(line)
       } else if line == Self.rule {
-        isBehindRule = true
+        isAfterSeparator = true
       } else if !line.isEmpty || !block.commands.isEmpty {
         block.commands.append(line)
       }
     }
     while block.commands.last?.isEmpty ?? false { block.commands.removeLast() }
-    if !block.commands.isEmpty || isBehindRule { blocks.append(block) }
+    if !block.commands.isEmpty || isAfterSeparator { blocks.append(block) }
     self.blocks = blocks
   }
 
@@ -52,13 +52,13 @@ package struct Transcript: Sendable {
 
   /// Runs all blocks.
   ///
-  /// - Returns: the transcript with the actual output, and all blocks in which that differs from the expected one.
+  /// - Returns: the transcript with the actual output, and the blocks whose output was not as expected.
   package func run() -> (text: String, differences: [Difference]) {
     var script = Script()
     var differences: [Difference] = []
     var texts: [String] = []
     for block in blocks {
-      let found = Self.account(of: block.commands, in: &script)
+      let found = Self.output(of: block.commands, in: &script)
       if found != block.expected {
         differences.append(Difference(commands: block.commands, expected: block.expected, found: found))
       }
@@ -67,18 +67,18 @@ package struct Transcript: Sendable {
     return (texts.joined(separator: "\n"), differences)
   }
 
-  /// Returns the output of a block. If it has several commands, each is repeated before its own output.
-  private static func account(of commands: [String], in script: inout Script) -> [String] {
-    var accounts: [(command: String, lines: [String])] = []
+  /// Returns the output of a block. If it has several commands, each is echoed before its own output.
+  private static func output(of commands: [String], in script: inout Script) -> [String] {
+    var outputs: [(command: String, lines: [String])] = []
     for line in commands {
       do throws(ScriptError) {
         guard let lines = try script.execute(line) else { continue }
-        accounts.append((line, lines))
+        outputs.append((line, lines))
       } catch {
-        accounts.append((line, ["error at \(error)"]))
+        outputs.append((line, ["error at \(error)"]))
       }
     }
-    guard accounts.count > 1 else { return accounts.first?.lines ?? [] }
-    return accounts.flatMap { ["> \($0.command)"] + $0.lines }
+    guard outputs.count > 1 else { return outputs.first?.lines ?? [] }
+    return outputs.flatMap { ["> \($0.command)"] + $0.lines }
   }
 }

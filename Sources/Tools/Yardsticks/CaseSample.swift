@@ -4,6 +4,6 @@ import FaultlineSearch
 package enum CaseSample: Sendable {
   case elections(ElectionSeries)
   case runs(RunTally)
-  /// The sum of a measure over the runs; nil if one of them violated an invariant or did not reach its end.
+  /// The sum of a measure over the runs; nil if one of them violated an invariant or did not finish.
   case total(Double?)
 }

@@ -17,9 +17,9 @@ package struct ElectionSeries: Sendable {
 
   package var count: Int { durations.count + censored }
 
-  /// What is stored for each election. It is small because there may be millions of them.
-  private struct Kept {
-    /// -1 if the election was not decided.
+  /// The result of one election, kept compact because there may be millions.
+  private struct CompactResult {
+    /// The duration of the election, or -1 if it was not decided.
     let nanoseconds: Int64
     let terms: UInt32
     let isSplit: Bool
@@ -42,7 +42,7 @@ package struct ElectionSeries: Sendable {
   ) {
     guard let trial = ElectionTrial(scenario),
       let all = concurrently(
-        seeds: seeds, jobs: jobs, slice: 256, finished: finished, { Kept(trial.run(seed: $0)) })
+        seeds: seeds, jobs: jobs, slice: 256, finished: finished, { CompactResult(trial.run(seed: $0)) })
     else { return nil }
     let decided = all.filter { $0.nanoseconds >= 0 }
     durations = decided.map { Double($0.nanoseconds) }.sorted()

@@ -4,7 +4,7 @@ import FaultlineScenarios
 import FaultlineWorld
 import Foundation
 
-/// The probability of a split vote in closed form, after chapter 9 of Ongaro's dissertation. The formula assumes that
+/// The probability of a split vote in closed form, from chapter 9 of Ongaro's dissertation. The formula assumes that
 /// `up` of `servers` are running, that all their timers start together, and that every message takes the same time.
 ///
 /// A vote is split if so many servers become candidates before they hear from the first one that no candidate can reach
@@ -13,7 +13,7 @@ import Foundation
 package struct SplitVoteTheory: Hashable, Sendable {
   package let servers: Int
   package let up: Int
-  /// The one-way latency, as a share of the width of the election timeout range.
+  /// The one-way latency, as a fraction of the width of the election timeout range.
   package let latency: Double
 
   /// - Precondition: a majority of the servers is up, and the latency is from 0 to 1.
@@ -51,11 +51,11 @@ package struct SplitVoteTheory: Hashable, Sendable {
   /// Whether the servers behave as the formula assumes, and start without any state. An election is measured from the
   /// start of the run to the first leader.
   private static func isPlain(_ raft: RaftSettings) -> Bool {
-    raft.begin == .init() && raft.voters == nil && !raft.randomises && !raft.rules.preVote && !raft.rules.backsOff
+    raft.begin == .init() && raft.voters == nil && !raft.randomizes && !raft.rules.preVote && !raft.rules.backsOff
       && raft.rules.timing.candidate == nil && raft.election.from == .loss && raft.election.until == .elected
   }
 
-  /// Whether nothing disturbs messages and timers.
+  /// Whether the scenario has an ideal network, ideal disks and exact clocks, as the formula assumes.
   private static func isPlain(_ scenario: Scenario) -> Bool {
     let link = scenario.network.base
     let isWhole = link.loss.isZero && link.drop.isZero && link.corruption.isZero && link.duplication.isZero
@@ -67,7 +67,8 @@ package struct SplitVoteTheory: Hashable, Sendable {
       && scenario.clocks == .init(base: .exact) && scenario.choices.isEmpty && scenario.schedule == .plan(.earliest)
   }
 
-  /// Σ C(up, k) lᵏ (1 − l)^(up − k) for k from c − 1 to `up`, with l for the latency.
+  /// The probability of a split vote: Σ C(up, k) lᵏ (1 − l)^(up − k) for k from c − 1 to `up`, where l is the
+  /// latency.
   package var probability: Double {
     let least = up - servers / 2
     var sum = 0.0

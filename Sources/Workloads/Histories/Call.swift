@@ -2,38 +2,39 @@ import FaultlineNode
 
 /// An operation in a history, from its invocation to its outcome.
 package struct Call: Sendable {
-  /// Its index in the history.
-  package let place: Int
+  /// The operation's index in the history.
+  package let position: Int
   package let number: UInt64
   package let client: String
   package let operation: Operation
-  /// Whether a read was promised the current state.
+  /// Whether the operation is guaranteed to observe the current state, unlike a session or stale read.
   package let isCurrent: Bool
-  /// nil if the history has none.
+  /// The operation's outcome, or nil if the history records none.
   package internal(set) var outcome: Outcome?
-  /// When it began and ended, as in `History.Entry`.
+  /// The invocation time, in the same units as `History.Entry.call`.
   package let call: Int64
   package var end: Int64 { outcome?.kind == .info ? .max : stop }
-  /// When its client stopped waiting, whatever the outcome.
+  /// The time at which the client stopped waiting, regardless of the outcome.
   package internal(set) var stop = Int64.max
 
   package var isOK: Bool { outcome?.kind == .ok }
-  /// Whether it is one of a run's final reads. The reads with which clients watch changes spread have far greater numbers.
+  /// Whether the operation is one of the run's final reads. Reads that monitor propagation have much higher
+  /// numbers.
   package var isFinal: Bool { (RequestID.firstFinal..<2 * RequestID.firstFinal).contains(number) }
-  /// The node that was asked; nil if the history does not say.
+  /// The node that the request was sent to, or nil if the history does not record it.
   package var server: String? { outcome?.server ?? operation.server }
 }
 
 extension History {
-  /// The invocations and outcomes of `calls`, in the order in which they happened. An invocation has no `outcome`. At one
-  /// time, invocations come first, because operations that touch are concurrent.
+  /// The invocations and outcomes of `calls` in chronological order. An invocation has no `outcome`. At equal
+  /// times, invocations come first, because operations whose intervals touch are concurrent.
   package var events: some Sequence<(call: Call, outcome: Outcome?)> {
-    let invocations = calls.indices.map { (order: (operations[$0].call, 0, $0), place: $0, isEnd: false) }
+    let invocations = calls.indices.map { (order: (operations[$0].call, 0, $0), position: $0, isEnd: false) }
     let ends = calls.indices.filter { calls[$0].outcome != nil }.map {
-      (order: (operations[$0].end, 1, operations[$0].endPlace), place: $0, isEnd: true)
+      (order: (operations[$0].end, 1, operations[$0].endPosition), position: $0, isEnd: true)
     }
     return (invocations + ends).sorted { $0.order < $1.order }.lazy.map { [calls] in
-      (call: calls[$0.place], outcome: $0.isEnd ? calls[$0.place].outcome : nil)
+      (call: calls[$0.position], outcome: $0.isEnd ? calls[$0.position].outcome : nil)
     }
   }
 }

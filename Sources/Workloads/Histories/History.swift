@@ -1,9 +1,10 @@
 import FaultlineNode
 
-/// The requests of clients and the responses to them, from one simulation run or one file. Operations refer to keys and
-/// values by their numbers in `data`.
+/// The client requests and responses from one simulation run or history file. Operations refer to keys and values
+/// by their indices in `data`.
 package struct History: Sendable {
-  /// What an operation does to its key. An operation of another workload than a store counts as `read` or `add`.
+  /// The way in which an operation accesses its key. In workloads other than key-value stores, every operation is a
+  /// `read` or an `add`.
   package enum Access: UInt8, Sendable, CaseIterable {
     case read, write, cas, delete, append, add
 
@@ -19,18 +20,18 @@ package struct History: Sendable {
     }
   }
 
-  package enum Ending: UInt8, Sendable {
+  package enum Completion: UInt8, Sendable {
     case ok
-    /// The compare-and-set took place but found another value.
+    /// The compare-and-set executed but found a different value.
     case mismatch
-    /// The operation certainly did not take place.
+    /// The operation definitely did not take effect.
     case fail
-    /// It is not known whether the operation took place.
+    /// The operation may or may not have taken effect.
     case unknown
   }
 
   /// The consistency that was guaranteed to a read, which can be weaker than linearizability.
-  package enum Promise: UInt8, Sendable {
+  package enum ReadConsistency: UInt8, Sendable {
     case linearizable, session, stale
   }
 
@@ -38,38 +39,38 @@ package struct History: Sendable {
   package struct Entry: Sendable {
     package var process: Int32
     package var function: Access
-    package var outcome = Ending.unknown
-    package var promise = Promise.linearizable
+    package var outcome = Completion.unknown
+    package var consistency = ReadConsistency.linearizable
     package var key: Int32
     /// The value that is written or added, or that a read returned.
     package var value: Int32
     /// The value that a compare-and-set expects.
     package var expected: Int32
-    /// The time of the call. Times are only compared with each other: in a run they are nanoseconds of virtual time, in
-    /// a file they number the events, and events with equal times have the same number.
+    /// The invocation time. Only the relative order of times matters: in a run they are virtual nanoseconds, and in
+    /// a file they are event ranks, with simultaneous events sharing a rank.
     package var call: Int64
     /// The time of the response; `Int64.max` if there was none or the outcome is unknown.
     package var end: Int64
     /// The number of log entries that the response reflects; 0 if that is not known.
     package var index: UInt64 = 0
-    /// The operation's number in the history or, if it has none, the line of its call.
+    /// The operation's number in the history or, if it has none, the line number of its invocation.
     package var number: UInt64
-    /// The positions of the call and the end among all events of the history. They order events of one process that
-    /// have the same time.
-    package private(set) var callPlace: Int = 0
-    package private(set) var endPlace: Int = .max
+    /// The position of the invocation among all events of the history. Positions order simultaneous events of one
+    /// process.
+    package private(set) var callPosition: Int = 0
+    package private(set) var endPosition: Int = .max
 
-    fileprivate mutating func called(at place: Int) { callPlace = place }
-    fileprivate mutating func ended(at place: Int) { endPlace = place }
+    fileprivate mutating func called(at position: Int) { callPosition = position }
+    fileprivate mutating func ended(at position: Int) { endPosition = position }
 
-    /// Whether this operation certainly ended before `other` began: it ended at an earlier time or, if both are of the
-    /// same process, at the same time but earlier in the history.
+    /// Whether this operation definitely completed before `other` was invoked: at an earlier time or, within one
+    /// process, at the same time but earlier in the history.
     package func precedes(_ other: Entry) -> Bool {
-      end < other.call || (end == other.call && process == other.process && endPlace < other.callPlace)
+      end < other.call || (end == other.call && process == other.process && endPosition < other.callPosition)
     }
 
     /// Whether this operation ends before `other`. If the times are equal, the position in the history decides.
-    func endsBefore(_ other: Entry) -> Bool { (end, endPlace) < (other.end, other.endPlace) }
+    func endsBefore(_ other: Entry) -> Bool { (end, endPosition) < (other.end, other.endPosition) }
 
     /// Creates an operation whose outcome is unknown.
     package init(
@@ -87,8 +88,8 @@ package struct History: Sendable {
     }
   }
 
-  /// Where an operation stands in its file, and the times given there. This is only for display: checkers compare
-  /// `call` and `end` of the operation.
+  /// An operation's source location and timestamps in its history file. Used only for display; checkers compare
+  /// `Entry.call` and `Entry.end`.
   package struct Origin: Sendable {
     package static let unknown = Int64.min
 
@@ -105,19 +106,20 @@ package struct History: Sendable {
   }
 
   package private(set) var operations: ContiguousArray<Entry> = []
-  /// Each operation with its whole arguments and results. It is empty for a store, whose entries say everything.
+  /// The operations with their full arguments and results. Empty for a key-value history, which `operations`
+  /// describes completely.
   package internal(set) var calls: [Call] = []
-  /// For each operation, where it stands in the file; empty for a simulation run.
+  /// The source location of each operation. Empty for a simulation run.
   package var origins: ContiguousArray<Origin> = []
-  /// Whether the numbers of the operations come from the history itself.
+  /// Whether the history supplies its own operation numbers.
   package var isNumbered = true
-  /// The value of each object before the first operation; 0 if the objects do not exist at first.
+  /// The value of each object before the first operation, or 0 if objects are initially absent.
   package private(set) var initial: Int32 = 0
   private var eventCount = 0
   private var values = ValueNumbers()
-  /// All values, by number. Number 0 is `null`.
+  /// All interned values, indexed by value number. Number 0 is `null`.
   package var data: [Value] { values.values }
-  /// Names of processes, by number.
+  /// The process names, indexed by process number.
   package private(set) var processes: [String] = []
   // Never iterated: the order would not be deterministic.
   private var processNumbers: [String: Int32] = [:]
@@ -126,7 +128,7 @@ package struct History: Sendable {
 
   package init(initial: Value) { self.initial = number(of: initial) }
 
-  /// Returns a history of other operations that has the same values.
+  /// Returns a copy with different operations and the same value table.
   func with(_ operations: ContiguousArray<Entry>) -> History {
     var other = self
     other.operations = operations
@@ -152,31 +154,34 @@ package struct History: Sendable {
     return operations.count - 1
   }
 
+  /// Records the outcome of the operation at an index.
+  ///
   /// - Parameters:
-  ///   - value: what a read returned, or what was written according to the outcome; nil keeps the value of the call.
-  ///   - expected: what a compare-and-set expected according to the outcome; nil keeps the value of the call.
+  ///   - value: the value read or written according to the outcome, or nil to keep the invocation's value.
+  ///   - expected: the expected value of a compare-and-set according to the outcome, or nil to keep the
+  ///     invocation's.
   package mutating func end(
-    _ place: Int, _ outcome: Ending, value: Int32?, expected: Int32? = nil, index: UInt64, at time: Int64
+    _ position: Int, _ outcome: Completion, value: Int32?, expected: Int32? = nil, index: UInt64, at time: Int64
   ) {
-    operations[place].outcome = outcome
-    operations[place].ended(at: eventCount)
+    operations[position].outcome = outcome
+    operations[position].ended(at: eventCount)
     eventCount += 1
-    if let value { operations[place].value = value }
-    if let expected { operations[place].expected = expected }
-    operations[place].index = index
+    if let value { operations[position].value = value }
+    if let expected { operations[position].expected = expected }
+    operations[position].index = index
     // An operation of unknown outcome may still take effect at any later time.
-    operations[place].end = outcome == .unknown ? .max : time
+    operations[position].end = outcome == .unknown ? .max : time
   }
 
   package func text(_ number: Int32) -> String { data[Int(number)].description }
 
-  /// Whether appends to an object add elements to a list. Otherwise they add to the end of a text.
-  package func appendsElements(_ places: [Int]) -> Bool {
+  /// Whether the appends among these operations add list elements rather than extend a string.
+  package func appendsElements(_ positions: [Int]) -> Bool {
     func isList(_ number: Int32) -> Bool { if case .list = data[Int(number)] { true } else { false } }
     func isText(_ number: Int32) -> Bool { if case .text = data[Int(number)] { true } else { false } }
     return isList(initial)
-      || places.contains { place in
-        let operation = operations[place]
+      || positions.contains { position in
+        let operation = operations[position]
         return operation.function == .append
           ? !isText(operation.value) : isList(operation.value) || isList(operation.expected)
       }

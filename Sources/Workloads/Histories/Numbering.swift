@@ -1,11 +1,11 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// Numbers pairs of integers from 0 on, in the order in which they first appear. A `Dictionary` would take most of the time of reading
-/// a history.
+/// Assigns consecutive numbers from 0 to integer pairs, in order of first appearance. A `Dictionary` would dominate
+/// the time to parse a history.
 struct Numbering: Sendable {
   private(set) var entries: ContiguousArray<(value: Int64, group: Int32)> = []
-  /// A hash table with open addressing, of which at most half is in use. A free slot has -1.
+  /// An open-addressing hash table with a load factor of at most 0.5. Free slots hold -1.
   private var slots = ContiguousArray<Int32>(repeating: -1, count: 16)
 
   var count: Int { entries.count }
@@ -21,7 +21,8 @@ struct Numbering: Sendable {
     return number
   }
 
-  /// Eight consecutive values have neighboring slots, which saves cache misses in a large table.
+  /// Finds the slot for a pair. Runs of eight consecutive values map to adjacent slots, which reduces cache misses
+  /// in a large table.
   @inline(__always)
   private func slot(of value: Int64, in group: Int32) -> Int {
     let hash = avalanche(UInt64(bitPattern: value >> 3 &+ Int64(group) &* 0x1E37_79B9_7F4A_7C15))
@@ -40,11 +41,11 @@ struct Numbering: Sendable {
   }
 }
 
-/// Numbers values in the order in which they first appear. Number 0 is `null`.
+/// Interns values, numbering them in order of first appearance. Number 0 is `null`.
 struct ValueNumbers: Sendable {
   private(set) var values: [Value] = [.null]
   private var integers = Numbering()
-  /// In the order of `integers`.
+  /// The value number of each entry in `integers`.
   private var numbersOfIntegers: [Int32] = []
   // Never iterated: the order would not be deterministic.
   private var others: [Value: Int32] = [:]
@@ -54,8 +55,8 @@ struct ValueNumbers: Sendable {
     switch value {
     case .null: return 0
     case .integer(let integer):
-      let place = Int(integers.number(of: integer))
-      guard place == numbersOfIntegers.count else { return numbersOfIntegers[place] }
+      let position = Int(integers.number(of: integer))
+      guard position == numbersOfIntegers.count else { return numbersOfIntegers[position] }
       numbersOfIntegers.append(next)
     default:
       if let known = others[value] { return known }

@@ -1,23 +1,24 @@
 import FaultlineNode
 
-/// Why a history is wrong: one sentence, and the few operations that show it.
+/// Evidence that a history is invalid: a one-sentence summary and the few operations that demonstrate it.
 package struct Proof: Hashable, Sendable, Codable {
   package struct Line: Hashable, Sendable, Codable {
-    /// How sentences refer to the operation, such as `T12`; empty if none does.
+    /// The label that messages use for the operation, such as `T12`, or empty if it has none.
     package var label = ""
-    /// Its client, its arguments and results, and its place in the history.
+    /// A description of the operation's client, arguments, results and location in the history.
     package var text: String
     package var number: UInt64
-    /// Its beginning and its end: nanoseconds in a run, and a rank among the events of a file. An unknown outcome has no end.
+    /// The invocation time: nanoseconds in a run, or the event's rank in a file.
     package var call: Int64
+    /// The completion time, or nil if the outcome is unknown.
     package var end: Int64?
   }
 
-  /// Says that one operation comes before another one.
+  /// An ordering dependency between two operations.
   package struct Edge: Hashable, Sendable, Codable {
-    /// Indices in `operations`.
+    /// The indices in `operations` of the earlier and the later operation.
     package var from, to: Int
-    /// `ww`, `wr`, `rw`, `process` or `realtime`.
+    /// The dependency type: `ww`, `wr`, `rw`, `process` or `realtime`.
     package var kind: String
     package var reason: String
   }
@@ -26,31 +27,31 @@ package struct Proof: Hashable, Sendable, Codable {
   package var name: String
   package var sentence: String
   package var operations: [Line]
-  /// They form a cycle, if there are any.
+  /// The edges of the dependency cycle, or empty if the proof is not a cycle.
   package var edges: [Edge] = []
   /// Whether no shorter cycle of this kind exists.
   package var isShortest = true
-  /// What else was found in the history.
+  /// A note on other findings in the history.
   package var remark: String?
 
-  /// When the last of the operations ended.
+  /// The latest completion time among the operations.
   package var end: Int64? { operations.compactMap(\.end).max() }
 
-  /// The sentence, with the reasons if they are few.
+  /// The summary sentence, followed by the reason for each edge if there are at most four.
   package var brief: String {
     edges.isEmpty || edges.count > 4 ? sentence : "\(sentence): " + edges.map(\.reason).joined(separator: "; ")
   }
 
-  /// The words that introduce the edges.
-  package var cycleWords: String {
+  /// The heading that introduces the list of edges.
+  package var cycleHeading: String {
     "Each would have to come before the next one, in the shortest cycle"
-      + (isShortest ? "" : " that the search has found within its budget")
+      + (isShortest ? "" : " found within the search budget")
   }
 
   package var text: String {
     var lines = ["\(name): \(sentence)."]
     lines += operations.map { "  " + ($0.label.isEmpty ? "" : "\($0.label), ") + $0.text }
-    if !edges.isEmpty { lines.append("\(cycleWords):") }
+    if !edges.isEmpty { lines.append("\(cycleHeading):") }
     lines += edges.map { "  \(operations[$0.from].label) → \(operations[$0.to].label) (\($0.kind)): \($0.reason)" }
     if let remark { lines.append("The check \(remark).") }
     return lines.joined(separator: "\n")
@@ -58,22 +59,22 @@ package struct Proof: Hashable, Sendable, Codable {
 }
 
 extension Proof {
-  /// - Parameter calls: those of `history` that show it, in any order.
+  /// Creates a proof from the calls in `history` that demonstrate the violation, given in any order.
   package init(_ name: String, _ sentence: String, _ calls: [Call], in history: History) {
-    let lines = Set(calls.map(\.place)).sorted().map { place in
-      let call = history.calls[place]
-      let entry = history.operations[place]
-      let known = LinearizabilityExplanation.Line(history, place)
-      let origin = history.origins.isEmpty ? nil : history.origins[place]
+    let lines = Set(calls.map(\.position)).sorted().map { position in
+      let call = history.calls[position]
+      let entry = history.operations[position]
+      let known = LinearizabilityExplanation.Line(history, position)
+      let origin = history.origins.isEmpty ? nil : history.origins[position]
       let location = LinearizabilityExplanation.Line.location(
         entry, origin, history.isNumbered, known.call, known.end)
-      return Line(entry, "\(call.client): \(call.words) (\(location))")
+      return Line(entry, "\(call.client): \(call.summary) (\(location))")
     }
     self.init(name: name, sentence: sentence, operations: lines)
   }
 
   package init(_ explanation: LinearizabilityExplanation, in history: History) {
-    let lines = explanation.proof.map { Line(history.operations[$0.place], $0.text) }
+    let lines = explanation.proof.map { Line(history.operations[$0.position], $0.text) }
     self.init(name: "not linearizable", sentence: explanation.sentence, operations: lines)
   }
 }
@@ -85,8 +86,8 @@ extension Proof.Line {
 }
 
 extension Call {
-  /// `add 3 on n1 → ok`
-  fileprivate var words: String {
+  /// A short description of the call, such as `add 3 on n1 → ok`.
+  fileprivate var summary: String {
     let arguments = [operation.key, outcome?.argument ?? operation.value].filter { $0 != .null }.compactMap {
       $0?.brief
     }

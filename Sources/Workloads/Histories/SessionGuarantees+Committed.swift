@@ -1,15 +1,15 @@
 import FaultlinePrimitives
 
-/// Checks what is guaranteed even to a stale read: it returns a state that has existed.
+/// Checks the guarantee that applies even to stale reads: a read returns a state that actually existed.
 extension SessionGuarantee {
-  /// What is known about the writes to one key.
+  /// The definite and possible writes to one key.
   private struct Writes {
-    /// The writes that certainly took effect, by the index of their log entry.
+    /// The writes that definitely took effect, sorted by log index.
     var certain: [(index: UInt64, value: Int32)] = []
     /// Values that the key may have had at any time, because the outcome or the log index of their write is unknown; 0
     /// for a deletion.
     var possible: Set<Int32> = []
-    /// Whether the key has appends or additions. Its reads are not checked then.
+    /// Whether the key has appends or set additions, in which case its reads are not checked.
     var isUnchecked = false
 
     /// The value after the first `index` log entries; 0 (`none`) before the first write.
@@ -22,19 +22,19 @@ extension SessionGuarantee {
   func checkCommittedReads(_ history: History) -> Verdict {
     let writes = Self.writes(history)
     var checked = false
-    for place in history.operations.indices {
-      let read = history.operations[place]
+    for position in history.operations.indices {
+      let read = history.operations[position]
       guard read.function == .read, read.outcome == .ok, read.index > 0 else { continue }
       let known = writes[read.key] ?? Writes()
       guard !known.isUnchecked else { continue }
       checked = true
       let value = known.value(after: read.index)
       if read.value == value || known.possible.contains(read.value) { continue }
-      let line = LinearizabilityExplanation.Line(history, place)
+      let line = LinearizabilityExplanation.Line(history, position)
       return .violated(
         "\(line.text) at log index \(read.index), but the value at that index was \(history.text(value))")
     }
-    return checked ? .held : .unchecked
+    return checked ? .passed : .unchecked
   }
 
   // The dictionary is only iterated by `mapValues`, for which the order does not matter.

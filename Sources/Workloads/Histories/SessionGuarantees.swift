@@ -1,22 +1,20 @@
-/// What clients can rely on although they read from servers that lag behind. Three guarantees apply to each client
-/// ("Session Guarantees for Weakly Consistent Replicated Data", Terry et al., 1994), and one applies to all reads. Each
-/// is checked with the log indices in the answers: the number of log entries that the answering server's state
-/// contained.
+/// A guarantee for clients that read from lagging servers. Three guarantees apply per client ("Session Guarantees
+/// for Weakly Consistent Replicated Data", Terry et al., 1994), and one applies to all reads. Each is checked using
+/// the log index in a response: the number of log entries that the responding server had applied.
 package enum SessionGuarantee: String, Sendable, CaseIterable {
-  /// A read reflects every write that the client had finished before it.
+  /// A read reflects every write that the same client completed earlier.
   case readYourWrites = "read-your-writes"
-  /// A read reflects everything that was reflected by the reads that the client had finished before it.
+  /// A read reflects at least the state observed by the same client's earlier reads.
   case monotonicReads = "monotonic-reads"
   /// A client's writes take effect in the order in which it made them.
   case monotonicWrites = "monotonic-writes"
-  /// A read returns the value that the log entries up to its index produce for its key. The value may be old, but it
-  /// has existed.
+  /// A read returns the key's value as of the read's log index. The value may be stale, but it was committed.
   case committedReads = "committed-reads"
 
   package enum Verdict: Sendable {
-    case held
+    case passed
     case violated(String)
-    /// The history has no operations with which this could be checked, or their answers have no log index.
+    /// The history has no operations to which the guarantee applies, or their responses carry no log index.
     case unchecked
   }
 
@@ -24,8 +22,8 @@ package enum SessionGuarantee: String, Sendable, CaseIterable {
     self == .committedReads ? checkCommittedReads(history) : checkOrder(history)
   }
 
-  /// What a history lacks if there is nothing to check.
-  package var need: String {
+  /// The reason to report if a history has no operations to which the guarantee applies.
+  package var uncheckedReason: String {
     switch self {
     case .readYourWrites: "no client read after a write of its own"
     case .monotonicReads: "no client read again after a read"
@@ -34,36 +32,35 @@ package enum SessionGuarantee: String, Sendable, CaseIterable {
     }
   }
 
-  /// Stale reads guarantee no order and are left out.
+  /// Checks a per-client ordering guarantee. Stale reads guarantee no order and are skipped.
   private func checkOrder(_ history: History) -> Verdict {
     var clients = [Client](repeating: Client(), count: history.processes.count)
     var checked = false
-    // In the order of the calls. Earlier operations count only if they ended before the call.
-    for place in history.operations.indices {
-      let operation = history.operations[place]
-      guard operation.promise != .stale, operation.outcome == .ok || operation.outcome == .mismatch,
+    // Iterate in invocation order. An earlier operation counts only if it completed before the invocation.
+    for position in history.operations.indices {
+      let operation = history.operations[position]
+      guard operation.consistency != .stale, operation.outcome == .ok || operation.outcome == .mismatch,
         operation.index > 0
       else { continue }
       let process = Int(operation.process)
       let isRead = operation.function == .read
       clients[process].advance(to: operation, in: history)
-      let owed = self == .monotonicReads ? clients[process].read : clients[process].written
-      if isChecked(read: isRead), let owed {
+      let requiredState = self == .monotonicReads ? clients[process].read : clients[process].written
+      if isChecked(read: isRead), let requiredState {
         checked = true
-        if owed.index > operation.index { return .violated(sentence(history, place, after: owed.place)) }
+        if requiredState.index > operation.index { return .violated(sentence(history, position, after: requiredState.position)) }
       }
-      clients[process].add(.init(index: operation.index, place: place), isRead: isRead)
+      clients[process].add(.init(index: operation.index, position: position), isRead: isRead)
     }
-    return checked ? .held : .unchecked
+    return checked ? .passed : .unchecked
   }
 
   private func isChecked(read: Bool) -> Bool { self == .monotonicWrites ? !read : read }
 
-  private func sentence(_ history: History, _ place: Int, after earlier: Int) -> String {
-    let (late, early) = (
-      LinearizabilityExplanation.Line(history, place), LinearizabilityExplanation.Line(history, earlier)
-    )
-    let after = history.operations[place].index
+  private func sentence(_ history: History, _ position: Int, after earlier: Int) -> String {
+    let late = LinearizabilityExplanation.Line(history, position)
+    let early = LinearizabilityExplanation.Line(history, earlier)
+    let after = history.operations[position].index
     let before = history.operations[earlier].index
     return
       "\(late.text) at log index \(after), although it had reached log index \(before) earlier: \(early.text)"
@@ -71,7 +68,7 @@ package enum SessionGuarantee: String, Sendable, CaseIterable {
 
   private struct Mark: Sendable {
     let index: UInt64
-    let place: Int
+    let position: Int
   }
 
   /// The highest log indices that a client's finished writes and reads have reached.
@@ -83,14 +80,14 @@ package enum SessionGuarantee: String, Sendable, CaseIterable {
     mutating func add(_ mark: Mark, isRead: Bool) { open.append((mark, isRead)) }
 
     mutating func advance(to next: History.Entry, in history: History) {
-      for done in open where history.operations[done.mark.place].precedes(next) {
+      for done in open where history.operations[done.mark.position].precedes(next) {
         if done.isRead {
           if done.mark.index > read?.index ?? 0 { read = done.mark }
         } else if done.mark.index > written?.index ?? 0 {
           written = done.mark
         }
       }
-      open.removeAll { history.operations[$0.mark.place].precedes(next) }
+      open.removeAll { history.operations[$0.mark.position].precedes(next) }
     }
   }
 }

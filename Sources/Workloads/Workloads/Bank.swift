@@ -5,21 +5,23 @@ import FaultlinePrimitives
 
 // An account that was never written has the balance `initial`, so a bank needs no setup.
 extension Function {
-  /// Moves money as its value says: `{"from": 0, "to": 1, "amount": 3, "initial": 10}`. Returns `false`, and changes nothing, if the
-  /// balance does not suffice.
+  /// Transfers money as specified by the operation's value: `{"from": 0, "to": 1, "amount": 3, "initial": 10}`.
+  /// Returns `false` and changes nothing if the balance is insufficient.
   public static let transfer = Function("transfer", of: "bank")
-  /// Has the value `{"accounts": 8, "initial": 10}`, and returns the list of all balances, from account 0 on.
+  /// Returns all balances as a list, starting with account 0. The operation's value has the form `{"accounts": 8,
+  /// "initial": 10}`.
   public static let readBalances = Function("read", of: "bank")
 }
 
-/// Clients move money between accounts, and read all of them in one transaction, as in Jepsen's test of this name.
+/// A workload that transfers money between accounts and reads all balances in one transaction, as in Jepsen's bank
+/// test.
 package struct Bank: Workload {
   private static let initial: Int64 = 10
 
   private var accounts: UInt64 = 8
   /// Whether a balance may be below zero.
-  package var allowsDebts = false
-  /// The money in all accounts; nil if the history tells.
+  package var allowsNegativeBalances = false
+  /// The expected sum of all balances, or nil to derive it from the history.
   package var total: Int64?
 
   package var name: String { "bank" }
@@ -27,7 +29,7 @@ package struct Bank: Workload {
     [
       Key(
         "accounts", \.accounts, .integer(2...1_000),
-        "For the workload `bank`: the number of accounts. Each begins with 10.")
+        "For the `bank` workload: the number of accounts. Each starts with a balance of 10.")
     ]
   }
   package var functions: [Function] { [.transfer, .readBalances] }
@@ -49,7 +51,7 @@ package struct Bank: Workload {
     return Operation(.transfer, value: .map(members.mapValues { .integer(Int64($0)) }))
   }
 
-  /// The balances in the order of their accounts' names. Jepsen's histories have a map.
+  /// Returns the balances that a read returned, in account order. Jepsen histories use a map instead of a list.
   private static func balances(_ call: Call) -> [(key: String, value: Value)] {
     let value = call.outcome?.value ?? .null
     return value.list?.enumerated().map { ("\($0)", $1) } ?? value.members
@@ -58,13 +60,13 @@ package struct Bank: Workload {
   package func check(_ history: History) -> WorkloadVerdict {
     let reads = history.calls.filter { $0.operation.function == .readBalances && $0.isOK }
     let transfers = history.calls.filter { $0.operation.function == .transfer && $0.outcome?.kind != .fail }
-    guard let first = reads.first else { return .inconclusive("not checked: no read has succeeded") }
-    // Jepsen's histories do not say what the bank began with, so their first read does.
+    guard let first = reads.first else { return .inconclusive("not checked: no read succeeded") }
+    // Jepsen histories do not record the initial balances, so use the first read.
     let initial = first.operation.value?["initial"]?.integer
     let count = initial == nil ? nil : first.operation.value?["accounts"]?.integer.map { min(max($0, 0), 1_000) }
     let start =
       count.map { (0..<$0).map { (key: "\($0)", value: Value.integer(initial ?? 0)) } } ?? Self.balances(first)
-    // A read may leave out empty accounts.
+    // A read may omit empty accounts.
     let named = transfers.flatMap { [$0.operation.value?["from"], $0.operation.value?["to"]] }.compactMap {
       $0?.description
     }
@@ -79,17 +81,17 @@ package struct Bank: Workload {
       let balances = Self.balances(read)
       let sum = balances.reduce(Int128(0)) { $0 + Int128($1.value.integer ?? 0) }
       if let (name, value) = balances.first(where: { !names.contains($0.key) || $0.value.integer == nil }) {
-        let words =
+        let phrase =
           names.contains(name) ? "\(value.brief) as the balance of account \(name)" : "the unknown account \(name)"
-        return .violated(Anomaly("replies-are-valid", read, "returned \(words)"))
+        return .violated(Anomaly("replies-are-valid", read, "returned \(phrase)"))
       }
       guard sum == total else {
         let concurrent = transfers.filter { $0.isOK && $0.call <= read.end && read.call <= $0.end }.prefix(3)
-        let words = "returned balances with the total \(sum), but the bank has \(total)"
+        let phrase = "returned balances with the total \(sum), but the bank has \(total)"
         return .violated(
-          Anomaly("total-is-constant", read, words, besides: (count == nil ? [first] : []) + concurrent))
+          Anomaly("total-is-constant", read, phrase, related: (count == nil ? [first] : []) + concurrent))
       }
-      if !allowsDebts, let (name, value) = balances.first(where: { $0.value.integer ?? 0 < 0 }) {
+      if !allowsNegativeBalances, let (name, value) = balances.first(where: { $0.value.integer ?? 0 < 0 }) {
         return .violated(
           Anomaly("no-balance-is-negative", read, "returned the balance \(value) for account \(name)"))
       }
@@ -98,7 +100,7 @@ package struct Bank: Workload {
       }
     }
     let done = transfers.filter { $0.isOK && $0.outcome?.value != .truth(false) }
-    // Some transfer has to be under way during another operation.
+    // At least one transfer must overlap another operation.
     var end = (transfer: Int64.min, any: Int64.min)
     let overlaps = (done + reads).sorted { $0.call < $1.call }.contains { call in
       let isTransfer = call.operation.function == .transfer
@@ -108,27 +110,26 @@ package struct Bank: Workload {
     guard overlaps || count == nil else {
       return .inconclusive("no transfer overlapped another operation; use more clients or a higher rate")
     }
-    return .held("\(HumanFormat.count(UInt64(reads.count), "read")) had the total \(total)")
+    return .passed("\(HumanFormat.count(UInt64(reads.count), "read")) had the total \(total)")
   }
 
-  /// A transfer that is lost as a whole leaves the total as it is.
+  /// Checks the final balances for an entirely lost transfer, which would leave the total unchanged.
   private func lostTransfer(_ read: Call, _ transfers: [Call], initial: Int64) -> Anomaly? {
-    var bounds: [String: (least: Int128, most: Int128)] = [:]
+    var bounds: [String: (minimum: Int128, maximum: Int128)] = [:]
     for transfer in transfers where transfer.outcome?.value != .truth(false) && transfer.call <= read.end {
       let amount = Int128(transfer.operation.value?["amount"]?.integer ?? 0)
       for (side, change) in [("from", -amount), ("to", amount)] {
         let name = "\(transfer.operation.value?[side] ?? .null)"
         let isCertain = transfer.end < read.call
-        bounds[name, default: (0, 0)].least += isCertain ? change : min(change, 0)
-        bounds[name, default: (0, 0)].most += isCertain ? change : max(change, 0)
+        bounds[name, default: (0, 0)].minimum += isCertain ? change : min(change, 0)
+        bounds[name, default: (0, 0)].maximum += isCertain ? change : max(change, 0)
       }
     }
     for (name, value) in Self.balances(read) {
-      let (least, most) = (
-        Int128(initial) + (bounds[name]?.least ?? 0), Int128(initial) + (bounds[name]?.most ?? 0)
-      )
-      guard !(least...most).contains(Int128(value.integer ?? 0)) else { continue }
-      let expected = least == most ? "\(least)" : "between \(least) and \(most)"
+      let minimum = Int128(initial) + (bounds[name]?.minimum ?? 0)
+      let maximum = Int128(initial) + (bounds[name]?.maximum ?? 0)
+      guard !(minimum...maximum).contains(Int128(value.integer ?? 0)) else { continue }
+      let expected = minimum == maximum ? "\(minimum)" : "between \(minimum) and \(maximum)"
       return Anomaly(
         "no-transfer-is-lost", read,
         "has \(value) in account \(name) at the end, but the transfers leave \(expected)")

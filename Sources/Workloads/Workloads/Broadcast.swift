@@ -4,20 +4,20 @@ import FaultlineNode
 import FaultlinePrimitives
 
 extension Function {
-  /// Gives a node a message, an integer, which it passes on to all others.
+  /// Sends an integer message to a node, which must propagate it to all other nodes.
   public static let broadcast = Function("add", of: "broadcast")
-  /// Returns the messages that a node has, as a list.
+  /// Returns the list of messages that a node has received.
   public static let readMessages = Function("read", of: "broadcast")
 }
 
-/// A growing set whose nodes are told their neighbors.
+/// A grow-only set workload in which each node is assigned a list of neighbors.
 package struct Broadcast: Workload {
   package var topology = BroadcastTopology.grid
   private let set = GrowingSet(add: .broadcast, read: .readMessages)
 
   package var name: String { "broadcast" }
   package var keys: [Key<Self>] {
-    [Key("topology", \.topology, .word, "For the workload `broadcast`: which neighbors each node is given.")]
+    [Key("topology", \.topology, .word, "For the `broadcast` workload: the neighbor topology of the nodes.")]
   }
   package var functions: [Function] { self.set.functions }
   package var otherFunctions: [Function] { self.set.otherFunctions }
@@ -31,10 +31,9 @@ package struct Broadcast: Workload {
   package func check(_ history: History) -> WorkloadVerdict { set.check(history) }
 }
 
-/// The neighbors that the nodes of a broadcast are told to use. The names and shapes are those of Maelstrom's option
-/// `--topology`.
+/// The neighbor topology of the broadcast workload. Names and shapes match Maelstrom's `--topology` option.
 package enum BroadcastTopology: String, CaseIterable, Sendable {
-  /// The smallest square that has room for all nodes, filled row by row.
+  /// The smallest square grid that fits all nodes, filled row by row.
   case grid
   case line
   /// Every node is a neighbor of every other.
@@ -42,7 +41,7 @@ package enum BroadcastTopology: String, CaseIterable, Sendable {
   /// Trees in which each node has up to two, three or four children. `tree` is `tree2`.
   case tree, tree2, tree3, tree4
 
-  /// The numbers of a node's neighbors, from 0 and in ascending order.
+  /// Returns the zero-based indices of a node's neighbors, in ascending order.
   package func neighbors(of node: Int, among count: Int) -> [Int] {
     func tree(_ width: Int) -> [Int] {
       let children = (1...width).map { node * width + $0 }

@@ -3,14 +3,14 @@ import FaultlineNode
 import FaultlinePrimitives
 
 extension Function {
-  /// Adds its value, an integer, to the counter, which begins at 0.
+  /// Adds the operation's integer value to the counter, which starts at 0.
   public static let addAmount = Function("add", of: "counter")
-  /// Returns the counter.
+  /// Returns the counter's value.
   public static let readCounter = Function("read", of: "counter")
 }
 
-/// Clients add amounts to one counter, and read it. A read lies between the least and the greatest sum that the additions
-/// allow, as in the checker `counter` of Jepsen.
+/// A workload that adds to and reads a single counter. Each read must lie between the minimum and maximum possible
+/// sums, as in Jepsen's `counter` checker.
 package struct Counter: Workload {
   static let strict = Counter(name: "counter", amounts: 1..<5, isEventual: false)
   static let growing = Counter(name: "g-counter", amounts: 0..<5, isEventual: true)
@@ -41,29 +41,30 @@ package struct Counter: Workload {
     return anomaly(in: history) { latest.contains($0.number) }
   }
 
-  /// - Parameter isCurrent: whether a read has to include all acknowledged additions.
+  /// Returns the first read outside the possible range. `isCurrent` selects the reads that must include all
+  /// acknowledged additions.
   private func anomaly(in history: History, isCurrent: (Call) -> Bool) -> Anomaly? {
     var possible = Amounts()
     var acknowledged = Amounts()
-    // For each open read, what it has to contain.
-    var owed: [Int: Amounts] = [:]
+    // The additions that each pending read must include.
+    var requiredAmounts: [Int: Amounts] = [:]
     for (call, outcome) in history.events {
       let amount = Int128(call.operation.value?.integer ?? 0)
       switch (call.operation.function, outcome?.kind) {
       case (.addAmount, nil): possible.add(amount)
       case (.addAmount, .ok): acknowledged.add(amount)
       case (.addAmount, .fail): possible.add(amount, times: -1)
-      case (.readCounter, nil): if isCurrent(call) { owed[call.place] = acknowledged }
+      case (.readCounter, nil): if isCurrent(call) { requiredAmounts[call.position] = acknowledged }
       case (.readCounter, .ok):
-        let certain = owed.removeValue(forKey: call.place) ?? Amounts()
-        let least = certain.positive + possible.negative
-        let greatest = possible.positive + certain.negative
+        let certain = requiredAmounts.removeValue(forKey: call.position) ?? Amounts()
+        let minimum = certain.positive + possible.negative
+        let maximum = possible.positive + certain.negative
         let sum = outcome?.value?.integer.map { Int128($0) }
-        if let sum, least <= sum, sum <= greatest { continue }
+        if let sum, minimum <= sum, sum <= maximum { continue }
         let isPossible = sum.map { possible.negative <= $0 && $0 <= possible.positive } ?? false
         return Anomaly(
           isPossible ? "no-addition-is-lost" : "nothing-invented", call,
-          "returned \(outcome?.value ?? .null); the sum of all additions so far is between \(least) and \(greatest)"
+          "returned \(outcome?.value ?? .null); the sum of all additions so far is between \(minimum) and \(maximum)"
         )
       default: break
       }
@@ -71,7 +72,7 @@ package struct Counter: Workload {
     return nil
   }
 
-  /// The sums of the amounts of each sign.
+  /// Separate sums of the positive and the negative amounts.
   private struct Amounts {
     var positive: Int128 = 0
     var negative: Int128 = 0

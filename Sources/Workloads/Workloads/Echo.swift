@@ -3,11 +3,11 @@ import FaultlineNode
 import FaultlinePrimitives
 
 extension Function {
-  /// Returns its value.
+  /// Returns the operation's value unchanged.
   public static let echo = Function("echo", of: "echo")
 }
 
-/// Each answer is the text of its request. This is the first of Maelstrom's workloads.
+/// Maelstrom's echo workload, in which each response must repeat the string in its request.
 package struct Echo: Workload {
   package var name: String { "echo" }
   package var functions: [Function] { [.echo] }
@@ -22,7 +22,7 @@ package struct Echo: Workload {
 
   private func anomaly(in history: History) -> Anomaly? {
     for case (let call, let outcome?) in history.events where outcome.kind == .ok {
-      // Maelstrom's histories have the whole reply.
+      // Maelstrom histories record the entire reply body.
       guard outcome.value?["echo"] ?? outcome.value != call.operation.value else { continue }
       return Anomaly(
         "echo-returns-the-text", call,

@@ -3,20 +3,20 @@ import FaultlineNode
 import FaultlinePrimitives
 
 extension Workload {
-  /// Checks that all servers have given the same answers to the final reads.
+  /// Checks that all servers returned the same results for the final reads.
   ///
-  /// A write of unknown outcome can take effect between two of them. So a difference counts only if there is no such write, or if the
-  /// first server has answered the same before and after the other one.
+  /// A write with an unknown outcome can take effect between two reads. A difference therefore counts only if there
+  /// is no such write, or if the first server returned the same result before and after the other was read.
   ///
-  /// - Parameter first: the number of the first final read that counts.
+  /// - Parameter first: the operation number of the first final read to compare.
   package func compareReplicas(in events: [HistoryEvent], from first: UInt64 = RequestID.firstFinal)
     -> HistoryVerdict<String>
   {
-    typealias Answer = (server: Value, value: Value, from: Instant, until: Instant)
-    var answers = [[Value?]: [Answer]]()
+    typealias ReadResult = (server: Value, value: Value, from: Instant, until: Instant)
+    var responses = [[Value?]: [ReadResult]]()
     var requests = [[Value?]]()
     var open: [UInt64: HistoryEvent] = [:]
-    // A read that has failed counts as missing until it is repeated with success.
+    // A failed read counts as missing until a retry succeeds.
     var missing: Set<[Value?]> = []
     for event in events where event.operation >= first {
       guard let invocation = open.updateValue(event, forKey: event.operation) else { continue }
@@ -28,18 +28,18 @@ extension Workload {
       missing.remove(read)
       guard let server = event["server"] ?? invocation["server"] else { continue }
       let request = [invocation["key"], invocation["value"]]
-      if answers[request] == nil { requests.append(request) }
-      answers[request, default: []].append((server, canonical(event["value"] ?? .null), invocation.at, event.at))
+      if responses[request] == nil { requests.append(request) }
+      responses[request, default: []].append((server, canonical(event["value"] ?? .null), invocation.at, event.at))
     }
     guard missing.isEmpty else { return .inconclusive("not checked: a final read did not succeed") }
-    let servers = Set(answers.values.joined().map(\.server)).count
+    let servers = Set(responses.values.joined().map(\.server)).count
     guard servers > 1 else {
       return .inconclusive("not checked: the final reads went through fewer than two servers")
     }
     let isSettled = !events.contains { $0.kind == .outcome(.info) }
     var isChanging = false
     for request in requests {
-      let all = (answers[request] ?? []).sorted { $0.from < $1.from }
+      let all = (responses[request] ?? []).sorted { $0.from < $1.from }
       guard let first = all.first, let last = all.last, let other = all.first(where: { $0.value != first.value })
       else { continue }
       guard isSettled || last.value == first.value && first.until <= other.from && other.until <= last.from else {
@@ -53,7 +53,7 @@ extension Workload {
     guard !isChanging else {
       return .inconclusive("the final reads differ, but a write of unknown outcome may have come between them")
     }
-    return .held("\(servers) servers gave the same answers")
+    return .passed("\(servers) servers returned the same results")
   }
 
   private func canonical(_ value: Value) -> Value {
@@ -68,7 +68,7 @@ extension Workload {
       }
       return "only the first has \(only[0]), and only the second \(only[1])"
     }
-    // Of a transaction, one step is enough.
+    // For a transaction, show only the first step that differs.
     let step = zip(first.elements, second.elements).first { $0 != $1 && $0.list != nil }
     return "they returned \((step?.0 ?? first).brief) and \((step?.1 ?? second).brief)"
   }

@@ -3,10 +3,11 @@ import FaultlineLanguage
 import FaultlineNode
 import FaultlinePrimitives
 
-/// Clients add elements to one set, and read it. Each element is followed through all reads, as by Jepsen's checker `set-full`.
+/// A workload that adds elements to one set and tracks each element across all reads, like Jepsen's `set-full`
+/// checker.
 ///
-/// An element is known once its addition, or a read that has it, has ended. It is lost if the last read lacks it, and began after it was
-/// known. It is stale if such a read lacks it, and a later one has it.
+/// An element is known once its addition, or a read that contains it, completes. It is lost if the last read began
+/// after that and lacks it. It is stale if a read that began after that lacks it, but a later read contains it.
 package struct FullSet: Workload {
   package var allowsStaleReads = true
   private let set = GrowingSet()
@@ -16,7 +17,7 @@ package struct FullSet: Workload {
     [
       Key(
         "stale_reads", \.allowsStaleReads, .word(["allowed": true, "forbidden": false]),
-        "For the workload `set-full`: whether a read may lack an element for a while after it was acknowledged.")
+        "For the `set-full` workload: whether reads may temporarily miss an acknowledged element.")
     ]
   }
   package var functions: [Function] { self.set.functions }
@@ -35,10 +36,11 @@ package struct FullSet: Workload {
 
   private struct Element {
     let addition: Call
-    /// The operation that ended first of those that prove its presence.
+    /// The earliest completed operation that proves the element's presence.
     var proof: Call?
-    /// Indices of reads, in the order of their calls.
+    /// The index, in invocation order, of the last read that contains the element.
     var lastPresent = -1
+    /// The index, in invocation order, of the last read that lacks the element.
     var lastAbsent = -1
   }
 
@@ -46,31 +48,31 @@ package struct FullSet: Workload {
     if case .violated(let anomaly) = set.check(history) { return .violated(anomaly) }
     let reads = history.calls.filter { $0.operation.function == .readSet && $0.isOK }.sorted { $0.call < $1.call }
     var elements = [Element]()
-    var places = [Value: Int]()
+    var positions = [Value: Int]()
     for call in history.calls where call.operation.function == .addElement && call.outcome?.kind != .fail {
-      if let place = places[call.operation.value ?? .null] {
-        if call.end < elements[place].proof?.end ?? .max { elements[place].proof = call }
+      if let position = positions[call.operation.value ?? .null] {
+        if call.end < elements[position].proof?.end ?? .max { elements[position].proof = call }
         continue
       }
-      places[call.operation.value ?? .null] = elements.count
+      positions[call.operation.value ?? .null] = elements.count
       elements.append(Element(addition: call, proof: call.isOK ? call : nil))
     }
     var isRead = [Int](repeating: -1, count: elements.count)
     var neverAbsent = Array(elements.indices)
     for (index, read) in reads.enumerated().reversed() {
       for value in read.outcome?.value?.elements ?? [] {
-        guard let place = places[value] else {
+        guard let position = positions[value] else {
           return .violated(
-            Anomaly("nothing-invented", read, "returned the element \(value), whose addition has failed"))
+            Anomaly("nothing-invented", read, "returned the element \(value), whose addition failed"))
         }
-        guard exchange(&isRead[place], with: index) != index else {
+        guard exchange(&isRead[position], with: index) != index else {
           return .violated(
             Anomaly("no-element-is-duplicated", read, "returned a duplicate: the element \(value) occurs twice"))
         }
-        elements[place].lastPresent = max(elements[place].lastPresent, index)
-        if read.end < elements[place].proof?.end ?? .max { elements[place].proof = read }
+        elements[position].lastPresent = max(elements[position].lastPresent, index)
+        if read.end < elements[position].proof?.end ?? .max { elements[position].proof = read }
       }
-      for place in neverAbsent where isRead[place] != index { elements[place].lastAbsent = index }
+      for position in neverAbsent where isRead[position] != index { elements[position].lastAbsent = index }
       neverAbsent.removeAll { isRead[$0] != index }
     }
     return verdict(on: elements, reads)
@@ -82,18 +84,18 @@ package struct FullSet: Workload {
     let stale = missed.filter { $0.lastPresent > $0.lastAbsent && reads[$0.lastAbsent].isCurrent }
     if let element = lost.first ?? (allowsStaleReads ? nil : stale.first), let proof = element.proof {
       let known = proof.operation.function == .readSet ? "had been read" : "had been acknowledged"
-      let more = lost.count > 1 ? "; \(lost.count) elements are lost in all" : ""
-      let words =
-        "\(lost.isEmpty ? "returned a stale set without" : "has lost") the element \(element.addition.operation.value ?? .null)"
+      let more = lost.count > 1 ? "; \(lost.count) elements were lost in total" : ""
+      let phrase =
+        "\(lost.isEmpty ? "returned a stale set without" : "lost") the element \(element.addition.operation.value ?? .null)"
       return .violated(
         Anomaly(
           lost.isEmpty ? "no-read-is-stale" : "no-element-is-lost", reads[element.lastAbsent],
-          "\(words), which \(known)\(more)",
-          besides: [element.addition, proof]))
+          "\(phrase), which \(known)\(more)",
+          related: [element.addition, proof]))
     }
     let stable = elements.count { $0.lastPresent > $0.lastAbsent }
     guard stable > 0 else { return .inconclusive("not checked: no element was read after its addition") }
-    let counts = "\(HumanFormat.count(UInt64(stable), "element")) stable, \(stale.count) of them stale for a while"
-    return .held("\(counts), \(elements.count - stable) never read")
+    let counts = "\(HumanFormat.count(UInt64(stable), "element")) stable, \(stale.count) of them temporarily stale"
+    return .passed("\(counts), \(elements.count - stable) never read")
   }
 }

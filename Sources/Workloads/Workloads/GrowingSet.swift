@@ -3,13 +3,14 @@ import FaultlineNode
 import FaultlinePrimitives
 
 extension Function {
-  /// Adds its value, an integer, to the set.
+  /// Adds the operation's integer value to the set.
   public static let addElement = Function("add", of: "set")
   /// Returns the elements of the set as a list.
   public static let readSet = Function("read", of: "set")
 }
 
-/// Clients add elements to one set, and read it. A read may lack elements, but has none that nobody has added.
+/// A workload that adds to and reads a grow-only set. A read may miss elements, but must not return one that was
+/// never added.
 package struct GrowingSet: Workload {
   var add = Function.addElement
   var read = Function.readSet
@@ -33,27 +34,27 @@ package struct GrowingSet: Workload {
       let elements = Set(read.outcome?.value?.elements ?? [])
       let lost = additions.first { $0.end < read.call && !elements.contains($0.operation.value ?? .null) }
       guard let lost else { continue }
-      let words = "still lacks the acknowledged element \(lost.operation.value ?? .null) after settling"
-      return Anomaly("no-element-is-lost", read, words, besides: [lost])
+      let phrase = "still lacks the acknowledged element \(lost.operation.value ?? .null) after settling"
+      return Anomaly("no-element-is-lost", read, phrase, related: [lost])
     }
     return nil
   }
 
   private func anomaly(in history: History) -> Anomaly? {
     let adds = [add] + otherFunctions
-    // For each element, its additions that have not certainly failed.
+    // The number of additions of each element that did not definitely fail.
     var additions: [Value: Int] = [:]
     for (call, outcome) in history.events {
-      let answer = outcome?.value ?? .null
+      let response = outcome?.value ?? .null
       switch (adds.contains(call.operation.function) ? add : call.operation.function, outcome?.kind) {
       case (add, nil): additions[call.operation.value ?? .null, default: 0] += 1
       case (add, .fail): additions[call.operation.value ?? .null, default: 0] -= 1
       case (read, .ok):
-        guard answer.integer == nil, answer.text == nil, answer.map == nil else {
-          return Anomaly("replies-are-valid", call, "returned \(answer); expected a list of elements")
+        guard response.integer == nil, response.text == nil, response.map == nil else {
+          return Anomaly("replies-are-valid", call, "returned \(response); expected a list of elements")
         }
-        guard let element = answer.elements.first(where: { additions[$0, default: 0] == 0 }) else { continue }
-        return Anomaly("nothing-invented", call, "returned the element \(element), which nobody has added")
+        guard let element = response.elements.first(where: { additions[$0, default: 0] == 0 }) else { continue }
+        return Anomaly("nothing-invented", call, "returned the element \(element), which was never added")
       default: break
       }
     }

@@ -2,20 +2,21 @@ import FaultlineHistories
 import FaultlineNode
 import FaultlinePrimitives
 
-// The value of both is the token with which the client holds the lock, or `null` if it does not.
+// For both functions, the value is the client's current lock token, or `null` if it does not hold the lock.
 extension Function {
-  /// Waits for the lock, and returns its fencing token. A client that holds the lock confirms that it still does. It fails if it cannot
-  /// get or keep the lock.
+  /// Acquires the lock and returns its fencing token, or confirms ownership if the client already holds it. Fails
+  /// if the lock cannot be acquired or was lost.
   public static let acquire = Function("acquire", of: "lock")
-  /// Gives the lock up, if the client holds it.
+  /// Releases the lock if the client holds it.
   public static let release = Function("release", of: "lock")
 }
 
-/// Clients compete for one lock. A client holds it from the end of a successful `acquire` until it begins to release it, or until
-/// it learns that it cannot confirm it.
+/// A workload in which clients compete for one lock. A client holds the lock from the completion of a successful
+/// `acquire` until it invokes `release` or fails to confirm its ownership.
 ///
-/// No lock with a lease can keep two clients from holding it, if one of them pauses. With fencing, it only has to give out tokens that
-/// increase, so that a resource can reject the earlier holder (Kleppmann, "How to do distributed locking", 2016).
+/// A lease-based lock cannot guarantee mutual exclusion if a client pauses. With fencing, it only needs to issue
+/// increasing tokens, so that a resource can reject the earlier holder (Kleppmann, "How to do distributed locking",
+/// 2016).
 package struct Lock: Workload {
   static let plain = Lock(name: "lock", isFenced: false)
   static let fenced = Lock(name: "fenced-lock", isFenced: true)
@@ -43,8 +44,8 @@ package struct Lock: Workload {
     let grants = history.calls.filter { $0.operation.function == .acquire && $0.isOK }
     if isFenced, let anomaly = Self.checkTokens(grants.filter { !$0.wasHolding }) { return .violated(anomaly) }
     if !history.calls.contains(where: { $0.outcome?.argument != nil }) {
-      // Jepsen's clients do not say whether they hold the lock.
-      switch Linearizability(Mutex(hasOwner: isFenced), budget: Linearizability.standardBudget / 10).check(history)
+      // Jepsen's clients do not report whether they hold the lock.
+      switch Linearizability(Mutex(hasOwner: isFenced), budget: Linearizability.defaultBudget / 10).check(history)
       {
       case .linearizable: break
       case .unexplained(let call): return .violated(Self.explain(call, grants))
@@ -56,9 +57,9 @@ package struct Lock: Workload {
     }
     guard Set(grants.map(\.client)).count > 1, Self.isContended(history) else {
       return .inconclusive(
-        "the lock was not contended: no client asked for it while another one held it, and then got it")
+        "the lock was not contended: no client requested it while another held it and then acquired it")
     }
-    return .held("the lock was granted \(HumanFormat.count(UInt64(grants.count { !$0.wasHolding }), "time"))")
+    return .passed("the lock was granted \(HumanFormat.count(UInt64(grants.count { !$0.wasHolding }), "time"))")
   }
 
   private static func checkHolders(_ history: History) -> Anomaly? {
@@ -66,7 +67,7 @@ package struct Lock: Workload {
     var holdings: [(grant: Call, next: Call?)] = []
     var last: [String: Int] = [:]
     for call in history.calls where call.outcome?.argument != nil {
-      if let place = last.removeValue(forKey: call.client), call.wasHolding { holdings[place].next = call }
+      if let position = last.removeValue(forKey: call.client), call.wasHolding { holdings[position].next = call }
       guard call.operation.function == .acquire, call.isOK else { continue }
       last[call.client] = holdings.count
       holdings.append((call, nil))
@@ -75,8 +76,8 @@ package struct Lock: Workload {
     var longest: (grant: Call, next: Call)?
     for (grant, next) in holdings.sorted(by: { $0.grant.end < $1.grant.end }) {
       if let longest, grant.end < end(longest.next), grant.client != longest.grant.client {
-        let words = "gave the lock to \(grant.client) while \(longest.grant.client) held it"
-        return Anomaly("one-holder-at-a-time", grant, words, besides: [longest.grant, longest.next])
+        let phrase = "gave the lock to \(grant.client) while \(longest.grant.client) held it"
+        return Anomaly("one-holder-at-a-time", grant, phrase, related: [longest.grant, longest.next])
       }
       if let next, end(next) > longest.map({ end($0.next) }) ?? .min { longest = (grant, next) }
     }
@@ -95,16 +96,16 @@ package struct Lock: Workload {
     }
     var latest: (token: Int64, grant: Call)?
     let sorted = tokens.sorted { $0.token < $1.token }
-    for (place, (token, grant)) in sorted.enumerated() {
-      if place > 0, sorted[place - 1].token == token {
-        let other = sorted[place - 1].grant
+    for (position, (token, grant)) in sorted.enumerated() {
+      if position > 0, sorted[position - 1].token == token {
+        let other = sorted[position - 1].grant
         return Anomaly(
           "tokens-increase", grant, "gave the token \(token) to both \(other.client) and \(grant.client)",
-          besides: [other])
+          related: [other])
       }
       if let latest, grant.end < latest.grant.call {
-        let words = "gave \(latest.grant.client) the token \(latest.token) after \(grant.client) had got \(token)"
-        return Anomaly("tokens-increase", latest.grant, words, besides: [grant])
+        let phrase = "gave \(latest.grant.client) the token \(latest.token) after \(grant.client) had received \(token)"
+        return Anomaly("tokens-increase", latest.grant, phrase, related: [grant])
       }
       if grant.call > latest?.grant.call ?? .min { latest = (token, grant) }
     }
@@ -125,17 +126,17 @@ package struct Lock: Workload {
   }
 
   private static func explain(_ call: Call, _ grants: [Call]) -> Anomaly {
-    let holder = grants.filter { $0.end <= call.end && $0.place != call.place }.max { $0.end < $1.end }
-    let words =
+    let holder = grants.filter { $0.end <= call.end && $0.position != call.position }.max { $0.end < $1.end }
+    let phrase =
       call.operation.function == .acquire
       ? "gave the lock to \(call.client) while \(holder?.client ?? "another client") held it"
       : "let \(call.client) release a lock that it did not hold"
     return Anomaly(
-      "one-holder-at-a-time", call, "\(words), so the history is not linearizable",
-      besides: holder.map { [$0] } ?? [])
+      "one-holder-at-a-time", call, "\(phrase), so the history is not linearizable",
+      related: holder.map { [$0] } ?? [])
   }
 
-  /// Knossos's model. With an owner, only the holder can release it.
+  /// The mutex model from Knossos. If `hasOwner` is true, only the holder can release the lock.
   private struct Mutex: SequentialSpecification {
     let hasOwner: Bool
     var holder: String?

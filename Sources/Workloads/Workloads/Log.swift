@@ -4,19 +4,20 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-// A client remembers how far it has read each log, so the values of `poll` and `commit_offsets` are maps from keys to offsets.
+// Each client tracks its position in each log, so the values of `poll` and `commit_offsets` are maps from keys to
+// offsets.
 extension Function {
-  /// Appends its value to the log of its key, and returns the offset.
+  /// Appends the operation's value to the log identified by its key, and returns the offset.
   public static let send = Function("send", of: "log")
-  /// Returns for each key of its value a list of pairs of an offset and a message, from the given offset on.
+  /// Returns a list of offset-message pairs for each requested log, starting at the requested offset.
   public static let poll = Function("poll", of: "log")
-  /// Commits the offsets.
+  /// Commits the given offset of each log.
   public static let commitOffsets = Function("commit_offsets", of: "log")
-  /// Returns the committed offset of each key in its value, a list.
+  /// Returns the committed offset of each log listed in the operation's value.
   public static let listOffsets = Function("list_committed_offsets", of: "log")
 }
 
-/// Logs in the manner of Kafka. A log has one message at each offset, and offsets can be left out.
+/// A workload on Kafka-style logs. Each offset holds at most one message, and offsets may have gaps.
 package struct Log: Workload {
   private var logs = KeyDistribution.uniform(count: 16)
 
@@ -24,7 +25,8 @@ package struct Log: Workload {
   package var keys: [Key<Self>] { [Key("keys", \.logs, .keys, "The number of logs.")] }
   package var functions: [Function] { [.send, .poll, .commitOffsets, .listOffsets] }
   package var probedFunctions: [Function] { [.send, .poll, .listOffsets] }
-  /// A server may limit the messages of a poll, so only an empty one shows the end. Of several, some client gets a second one.
+  /// Returns several polls, so that some client polls twice. A server may limit the batch size, so only an empty
+  /// poll proves that the end was reached.
   package func finalReads(after operations: UInt64) -> [Operation] {
     Array(repeating: Operation(.poll, value: names), count: Int(min(operations, 8)))
   }
@@ -76,11 +78,12 @@ package struct Log: Workload {
       }
       if let anomaly = logs.end(call, outcome) { return .violated(anomaly) }
     }
-    return logs.anomalyOfTransactions.map { .violated($0) } ?? logs.verdict
+    return logs.transactionAnomaly.map { .violated($0) } ?? logs.verdict
   }
 }
 
-/// A part of an operation. In Jepsen's histories, each operation is a list of steps: `[:send k [offset message]]` and `[:poll {k pairs}]`.
+/// One step of a log operation. In Jepsen histories, each operation is a list of `[:send k [offset message]]` and
+/// `[:poll {k pairs}]` steps.
 private enum LogStep {
   case send(key: String, message: Value, offset: Int64?)
   case poll(Value)
@@ -100,43 +103,43 @@ private enum LogStep {
   }
 }
 
-/// What the answers so far say about the logs.
+/// The state of the logs as inferred from the responses so far.
 private struct KnownLogs {
   private struct Known {
-    /// The messages that were sent and have not failed, each with its offset if that is known.
+    /// The messages whose sends did not fail, each with its offset if known.
     var sent: [Value: Int64?] = [:]
     var messages: [Int64: Value] = [:]
-    /// The offsets that clients may have asked to commit.
+    /// The offsets that clients may have tried to commit.
     var committed: Set<Int64> = []
     /// The offsets of acknowledged messages, ascending, each with the number of invocations before its acknowledgment.
     var acknowledged: [(offset: Int64, after: Int, send: Call)] = []
     var polled: Set<Int64> = []
-    /// The polls, each with the offset from which it should have returned all messages, and those that it has returned.
+    /// The polls, each with its starting offset and the offsets that it returned.
     var polls: [(from: Int64, offsets: [Int64], call: Call)] = []
-    /// The last final poll that has returned nothing, and where it began.
+    /// The last final poll that returned nothing, and its starting offset.
     var end: (offset: Int64, call: Call)?
-    /// The sends that have taken effect, in the order of their outcomes.
+    /// The sends that took effect, in completion order.
     var sends: [(message: Value, call: Call)] = []
   }
 
   private var logs: [String: Known] = [:]
   private var invocations = 0
-  /// Jepsen's consumers that have subscribed, and so can be moved at any time.
+  /// The Jepsen consumers that use `subscribe`, whose positions a rebalance can change at any time.
   private var subscribers: Set<String> = []
-  /// For its other consumers, where each goes on to read.
+  /// The next offset to read, by consumer and log. Ignored for consumers in `subscribers`.
   private var positions: [String: [String: Int64]] = [:]
-  /// Jepsen ends a history with polls of everything.
-  private var lastPollOfJepsen: Call?
+  /// The last poll of a Jepsen history, which ends by polling all logs completely.
+  private var lastJepsenPoll: Call?
 
-  /// For each key and message that a successful operation has polled, those operations.
+  /// The successful operations that polled each pair of key and message.
   private var readers: [[Value]: [Call]] = [:]
   /// The operations that both send and poll.
   private var transactions: [Call] = []
 
   init(_ history: History) {
     for call in history.calls where call.isOK {
-      for case .poll(let answer) in LogStep.steps(of: call, call.outcome) {
-        for (key, pairs) in answer.members {
+      for case .poll(let response) in LogStep.steps(of: call, call.outcome) {
+        for (key, pairs) in response.members {
           for pair in pairs.elements {
             readers[[.text(key), pair.elements.last ?? .null], default: []].append(call)
           }
@@ -145,7 +148,7 @@ private struct KnownLogs {
     }
   }
 
-  /// The successful operations that have polled a message of this one.
+  /// Returns the successful operations that polled a message sent by `call`.
   private func readers(of call: Call) -> [Call] {
     LogStep.steps(of: call, nil).flatMap { step -> [Call] in
       if case .send(let key, let message, _) = step { readers[[.text(key), message]] ?? [] } else { [] }
@@ -158,7 +161,7 @@ private struct KnownLogs {
       logs[key, default: Known()].sent[message] = .some(nil)
     }
     guard call.operation.function == .commitOffsets else { return }
-    // If the history does not say which offsets were sent, they can be any that were read.
+    // If the history does not record the offsets sent, any offset that was read is possible.
     guard let offsets = call.outcome?.argument else {
       for (key, log) in logs { logs[key]?.committed.formUnion(log.messages.keys) }
       return
@@ -176,10 +179,10 @@ private struct KnownLogs {
       let keys = call.operation.value?.elements.map(\.description) ?? []
       positions[call.client] = positions[call.client]?.filter { keys.contains($0.key) }
     } else if name != "txn", outcome.kind != .ok || !["send", "poll"].contains(name) {
-      // The consumer can be anywhere. That of a transaction that has not committed is where it was before.
+      // The consumer's position is now unknown. An uncommitted transaction, in contrast, leaves it unchanged.
       positions[call.client] = nil
     }
-    // A transaction of unknown outcome has committed as a whole if any of its messages was polled.
+    // A transaction with an unknown outcome committed entirely if any of its messages was polled.
     let hasCommitted = outcome.kind == .ok || outcome.kind == .info && !readers(of: call).isEmpty
     guard hasCommitted else {
       notePolls(ofAborted: call)
@@ -195,32 +198,32 @@ private struct KnownLogs {
         logs[key]?.sends.append((message, call))
         guard let offset else { continue }
         if let anomaly = enter(message, key, offset, call) { return anomaly }
-        // Nobody knows when a send of unknown outcome has taken effect.
+        // A send with an unknown outcome may have taken effect at any time.
         let invocations = outcome.kind == .ok ? invocations : .max
-        let place = firstAcknowledged(in: key, from: offset)
-        logs[key]!.acknowledged.insert((offset, invocations, call), at: place)
-      case .poll(let answer):
+        let position = firstAcknowledged(in: key, from: offset)
+        logs[key]!.acknowledged.insert((offset, invocations, call), at: position)
+      case .poll(let response):
         guard outcome.kind == .ok else {
           positions[call.client] = nil
           continue
         }
         let isJepsen = outcome.value?.list != nil
-        if isJepsen { lastPollOfJepsen = call }
+        if isJepsen { lastJepsenPoll = call }
         let position = isJepsen && !subscribers.contains(call.client) ? positions[call.client] : nil
         let offsets = outcome.argument?.map?.compactMapValues(\.integer) ?? position ?? [:]
-        for key in Set(offsets.keys).union(answer.members.map(\.key)).sorted() {
-          if let anomaly = poll(key, answer[key] ?? .null, from: offsets[key], call) { return anomaly }
+        for key in Set(offsets.keys).union(response.members.map(\.key)).sorted() {
+          if let anomaly = poll(key, response[key] ?? .null, from: offsets[key], call) { return anomaly }
         }
       }
     }
     return nil
   }
 
-  /// A transaction that has not committed must not have skipped messages either.
+  /// Records the polls of an uncommitted transaction, which must not skip messages either.
   private mutating func notePolls(ofAborted call: Call) {
     guard !subscribers.contains(call.client), var next = positions[call.client] else { return }
-    for case .poll(let answer) in LogStep.steps(of: call, call.outcome) {
-      for (key, pairs) in answer.members {
+    for case .poll(let response) in LogStep.steps(of: call, call.outcome) {
+      for (key, pairs) in response.members {
         guard let first = pairs.elements.first?.elements.first?.integer, let from = next.removeValue(forKey: key)
         else { continue }
         logs[key]?.polls.append((from, [first], call))
@@ -228,25 +231,25 @@ private struct KnownLogs {
     }
   }
 
-  /// A transaction must not poll a message before the transaction that has sent it has committed. So it cannot poll its own messages,
-  /// and no transactions can poll each other's in a cycle (Adya's G1c).
-  var anomalyOfTransactions: Anomaly? {
-    var open = Dictionary(uniqueKeysWithValues: transactions.map { ($0.place, readers(of: $0)) })
+  /// The first case of a transaction polling an uncommitted message: either its own, or another's in a cycle of
+  /// transactions (Adya's G1c).
+  var transactionAnomaly: Anomaly? {
+    var open = Dictionary(uniqueKeysWithValues: transactions.map { ($0.position, readers(of: $0)) })
     for first in transactions {
       var path = [first]
-      var onPath: Set = [first.place]
+      var onPath: Set = [first.position]
       while let last = path.last {
-        guard let next = open[last.place]?.popLast() else {
-          onPath.remove(path.removeLast().place)
+        guard let next = open[last.position]?.popLast() else {
+          onPath.remove(path.removeLast().position)
           continue
         }
-        guard onPath.insert(next.place).inserted else {
-          let cycle = Array(path.drop { $0.place != next.place }.dropFirst())
-          let words =
+        guard onPath.insert(next.position).inserted else {
+          let cycle = Array(path.drop { $0.position != next.position }.dropFirst())
+          let phrase =
             cycle.isEmpty
             ? "let a transaction poll its own message before it had committed"
             : "let \(cycle.count + 1) transactions poll each other's messages in a cycle (G1c)"
-          return Anomaly("only-committed-messages-are-polled", next, words, besides: cycle)
+          return Anomaly("only-committed-messages-are-polled", next, phrase, related: cycle)
         }
         path.append(next)
       }
@@ -254,7 +257,7 @@ private struct KnownLogs {
     return nil
   }
 
-  /// What shows only once the offsets of all messages are known.
+  /// The verdict of the checks that require the offsets of all messages to be known.
   var verdict: WorkloadVerdict {
     var polled = 0
     var unseen = 0
@@ -270,24 +273,24 @@ private struct KnownLogs {
       for (message, call) in log.sends {
         guard case let offset?? = log.sent[message],
           let last = lastSends.updateValue((offset, call), forKey: call.client), offset < last.offset,
-          last.call.end < call.call || last.call.place == call.place
+          last.call.end < call.call || last.call.position == call.position
         else { continue }
-        let words = "gave \(call.client) the offset \(offset) of \(key) after \(last.offset)"
-        return .violated(Anomaly("offsets-ascend", call, words, besides: [last.call]))
+        let phrase = "gave \(call.client) the offset \(offset) of \(key) after \(last.offset)"
+        return .violated(Anomaly("offsets-ascend", call, phrase, related: [last.call]))
       }
       for (offset, _, send) in log.acknowledged where !log.polled.contains(offset) {
         unseen += 1
-        guard let poll = log.end.flatMap({ $0.offset <= offset ? $0.call : nil }) ?? lastPollOfJepsen,
+        guard let poll = log.end.flatMap({ $0.offset <= offset ? $0.call : nil }) ?? lastJepsenPoll,
           send.end < poll.call || poll.outcome?.value?.list != nil && log.polled.contains(where: { $0 > offset })
         else { continue }
-        let words =
+        let phrase =
           "never returned message \(log.messages[offset] ?? .null), which it had acknowledged at offset \(offset) of \(key)"
-        return .violated(Anomaly("no-message-is-lost", poll, words, besides: [send]))
+        return .violated(Anomaly("no-message-is-lost", poll, phrase, related: [send]))
       }
       polled += log.polled.count
     }
-    guard polled > 0 else { return .inconclusive("not checked: no poll has returned a message") }
-    return .held(
+    guard polled > 0 else { return .inconclusive("not checked: no poll returned a message") }
+    return .passed(
       "\(HumanFormat.count(UInt64(polled), "message")) polled, and \(unseen) acknowledged but never polled")
   }
 
@@ -300,7 +303,7 @@ private struct KnownLogs {
     guard let known = logs[key]?.sent[message] else {
       return Anomaly(
         "nothing-invented", call,
-        "returned message \(message) of \(key), which nobody has sent, or whose send has failed")
+        "returned message \(message) of \(key), which was never sent or whose send failed")
     }
     if let other = logs[key]!.messages[offset], other != message {
       return Anomaly(
@@ -317,20 +320,21 @@ private struct KnownLogs {
     return nil
   }
 
-  /// - Parameter first: where the poll began to read; nil if the history does not say.
+  /// Checks and records a poll's result for one log. `first` is the starting offset, or nil if the history does not
+  /// record it.
   private mutating func poll(_ key: String, _ pairs: Value, from first: Int64?, _ call: Call) -> Anomaly? {
     var next = first
     for pair in pairs.elements {
       guard pair.elements.count == 2, let offset = pair.elements[0].integer else {
         return Anomaly("replies-are-valid", call, "returned \(pair) for \(key); expected an offset and a message")
       }
-      let least = next ?? offset
-      guard offset >= least else {
-        return Anomaly("offsets-ascend", call, "returned offset \(offset) of \(key); expected at least \(least)")
+      let minimum = next ?? offset
+      guard offset >= minimum else {
+        return Anomaly("offsets-ascend", call, "returned offset \(offset) of \(key); expected at least \(minimum)")
       }
       if let anomaly = enter(pair.elements[1], key, offset, call) { return anomaly }
-      let passed = logs[key]!.acknowledged[firstAcknowledged(in: key, from: least)...].prefix { $0.offset < offset }
-      if let skipped = passed.first(where: { $0.after <= call.place })?.offset {
+      let passed = logs[key]!.acknowledged[firstAcknowledged(in: key, from: minimum)...].prefix { $0.offset < offset }
+      if let skipped = passed.first(where: { $0.after <= call.position })?.offset {
         return Anomaly(
           "no-message-is-skipped", call,
           "skipped offset \(skipped) of \(key), which was acknowledged before the poll, and returned offset \(offset)"
@@ -355,10 +359,10 @@ private struct KnownLogs {
       return Anomaly(
         "replies-are-valid", call, "returned \(committed) as the committed offset of \(key); expected a number")
     }
-    // Many programs say with 0 or -1 that nothing was committed.
+    // Many programs return 0 or -1 if nothing was committed.
     guard offset > 0, logs[key]?.committed.contains(offset) != true else { return nil }
     return Anomaly(
       "nothing-invented", call,
-      "returned \(offset) as the committed offset of \(key), which no client has committed")
+      "returned \(offset) as the committed offset of \(key), which no client committed")
   }
 }

@@ -2,11 +2,11 @@ import FaultlineHistories
 import FaultlineNode
 import FaultlinePrimitives
 
-/// Each key is written once, and transactions read a group of keys. No two of them may see the writes in opposite orders. Parallel
-/// snapshot isolation allows that, and snapshot isolation does not (Sovran and others, "Transactional storage for geo-replicated
-/// systems", 2011, section 3.3).
+/// A workload that writes each key once and reads groups of keys in transactions. No two reads may observe writes
+/// in opposite orders. Parallel snapshot isolation allows such a long fork, but snapshot isolation does not (Sovran
+/// et al., "Transactional storage for geo-replicated systems", 2011, section 3.3).
 package struct LongFork: Workload {
-  /// The operations about one group. Any of them can be a write, of the key that has its number.
+  /// The number of consecutive operations that share a key group. A write uses its operation number as its key.
   private static let groupSize: UInt64 = 8
 
   package var name: String { "long-fork" }
@@ -34,7 +34,7 @@ package struct LongFork: Workload {
     let steps = history.calls.filter { $0.outcome?.kind != .fail }.flatMap { $0.operation.value?.elements ?? [] }
       .map(\.elements)
     let written = Set(steps.filter { $0.first == "w" }.map { $0.dropFirst() })
-    // A history without any write shows only its reads.
+    // A history without writes recorded only its reads, so their values cannot be checked.
     guard history.calls.contains(where: { $0.operation.value?.elements.first?.elements.first == "w" }) else {
       return nil
     }
@@ -43,15 +43,15 @@ package struct LongFork: Workload {
       guard let read = reads.first(where: { !written.contains($0.dropFirst()) }) else { continue }
       return Anomaly(
         "nothing-invented", call,
-        "returned \(read[2]) for key \(read[1]), which nobody has written, or whose write has failed")
+        "returned \(read[2]) for key \(read[1]), which was never written or whose write failed")
     }
     return nil
   }
 
   package func check(_ history: History) -> WorkloadVerdict {
-    // The reads of each group, with the keys that they have found.
+    // The reads of each group, with the keys that they found.
     var groups: [[(call: Call, found: Set<Value>)]] = []
-    var places: [Set<Value>: Int] = [:]
+    var positions: [Set<Value>: Int] = [:]
     var acknowledged: [Value: Call] = [:]
     for call in history.calls where call.isOK {
       let steps = (call.outcome?.value?.elements ?? []).map(\.elements)
@@ -65,16 +65,16 @@ package struct LongFork: Workload {
       if call.isFinal,
         let lost = steps.first(where: { $0[2] == .null && acknowledged[$0[1]]?.end ?? .max < call.call })
       {
-        let words = "lacks key \(lost[1]) at the end, although its write was acknowledged"
+        let phrase = "lacks key \(lost[1]) at the end, although its write was acknowledged"
         return .violated(
-          Anomaly("no-write-is-lost", call, words, besides: [acknowledged[lost[1]]].compactMap(\.self)))
+          Anomaly("no-write-is-lost", call, phrase, related: [acknowledged[lost[1]]].compactMap(\.self)))
       }
       let keys = Set(steps.map { $0[1] })
-      if places[keys] == nil {
-        places[keys] = groups.count
+      if positions[keys] == nil {
+        positions[keys] = groups.count
         groups.append([])
       }
-      groups[places[keys] ?? 0].append((call, Set(steps.filter { $0[2] != .null }.map { $0[1] })))
+      groups[positions[keys] ?? 0].append((call, Set(steps.filter { $0[2] != .null }.map { $0[1] })))
     }
     var partial = 0
     for reads in groups.map({ $0.sorted { $0.found.count < $1.found.count } }) {
@@ -83,13 +83,13 @@ package struct LongFork: Workload {
         guard let own = first.found.subtracting(second.found).map(\.description).min(),
           let other = second.found.subtracting(first.found).map(\.description).min()
         else { continue }
-        let words =
+        let phrase =
           "showed \(second.call.client) the write of key \(other) without that of key \(own), and \(first.call.client) the opposite"
-        return .violated(Anomaly("no-long-fork", second.call, words, besides: [first.call]))
+        return .violated(Anomaly("no-long-fork", second.call, phrase, related: [first.call]))
       }
     }
     if let anomaly = Self.unwrittenValue(in: history) { return .violated(anomaly) }
-    guard partial > 0 else { return .inconclusive("not checked: no two reads of a group have both seen a write") }
-    return .held("\(HumanFormat.count(UInt64(partial), "pair")) of reads checked")
+    guard partial > 0 else { return .inconclusive("not checked: no two reads of a group both observed a write") }
+    return .passed("\(HumanFormat.count(UInt64(partial), "pair")) of reads checked")
   }
 }

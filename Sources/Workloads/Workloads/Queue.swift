@@ -3,19 +3,19 @@ import FaultlineNode
 import FaultlinePrimitives
 
 extension Function {
-  /// Puts its value, an integer, into the queue.
+  /// Adds the operation's integer value to the queue.
   public static let enqueue = Function("enqueue", of: "queue")
-  /// Takes an element out of the queue and returns it; `null` if there is none.
+  /// Removes and returns an element, or returns `null` if the queue is empty.
   public static let dequeue = Function("dequeue", of: "queue")
-  /// Takes all elements out of the queue, and returns them as a list.
+  /// Removes all elements from the queue and returns them as a list.
   public static let drain = Function("drain", of: "queue")
 }
 
-/// Clients put elements into one queue, and take them out. The order is not checked.
+/// A workload that enqueues and dequeues elements on one queue. Delivery order is not checked.
 package struct Queue: Workload {
-  /// Each element is delivered at most once, so a `dequeue` of unknown outcome may have taken one.
+  /// A queue with at-most-once delivery, in which a `dequeue` with an unknown outcome may have consumed an element.
   static let exact = Queue(name: "queue", isAtLeastOnce: false)
-  /// Each element is delivered at least once, as in Jepsen's checker of this name.
+  /// A queue with at-least-once delivery, as in Jepsen's `total-queue` checker.
   static let total = Queue(name: "total-queue", isAtLeastOnce: true)
 
   package let name: String
@@ -27,7 +27,7 @@ package struct Queue: Workload {
 
   package func finalReads(after operations: UInt64) -> [Operation] { [Operation(.drain)] }
 
-  /// Enqueues are more frequent, so that faults find elements to lose.
+  /// Generates more enqueues than dequeues, so that the queue holds elements that a fault could lose.
   package func operation(number: UInt64, choices: Choices) -> Operation {
     choices.draw(for: number, 0, below: 5) < 3
       ? Operation(.enqueue, value: .integer(Int64(number))) : Operation(.dequeue)
@@ -35,7 +35,8 @@ package struct Queue: Workload {
 
   package var probedFunctions: [Function] { [.enqueue, .dequeue] }
 
-  /// A broker delivers an unacknowledged element again only after a timeout.
+  /// Reports elements that an at-least-once queue has not delivered yet. A broker redelivers an unacknowledged
+  /// element only after a timeout.
   package func missingData(in history: History) -> Anomaly? {
     guard isAtLeastOnce, case .violated(let anomaly) = check(history) else { return nil }
     return anomaly.invariant == "no-element-is-lost" ? anomaly : nil
@@ -54,25 +55,26 @@ package struct Queue: Workload {
       for element in function == .drain ? value.elements : [value] {
         guard let count = attempts[element] else {
           return .violated(
-            Anomaly("nothing-invented", call, "returned the element \(element), which nobody has enqueued"))
+            Anomaly("nothing-invented", call, "returned the element \(element), which was never enqueued"))
         }
         if !isAtLeastOnce, let earlier = deliveries[element], earlier.count >= count {
           return .violated(
             Anomaly(
-              "no-element-is-duplicated", call, "returned a duplicate of the element \(element)", besides: earlier))
+              "no-element-is-duplicated", call, "returned a duplicate of the element \(element)", related: earlier))
         }
         deliveries[element, default: []].append(call)
       }
     }
     let delivered = "\(HumanFormat.count(UInt64(deliveries.count), "element")) delivered"
     let takes = history.calls.filter { $0.operation.function != .enqueue }
-    // Jepsen's tests of a total queue may end with dequeues instead, and its checker `queue` needs no drain.
+    // Jepsen's `total-queue` tests may end with dequeues instead of a drain, and its `queue` checker needs no
+    // drain.
     let ending = history.isNumbered || !isAtLeastOnce ? nil : takes.last
     guard let drain = takes.last(where: { $0.operation.function == .drain && $0.isOK }) ?? ending else {
       guard history.isNumbered || deliveries.isEmpty else {
-        return .held("\(delivered); without a drain, no loss shows")
+        return .passed("\(delivered); without a drain, losses cannot be detected")
       }
-      return .inconclusive("not checked for lost elements: no drain has succeeded")
+      return .inconclusive("not checked for lost elements: no drain succeeded")
     }
     var left = deliveries.mapValues(\.count)
     let lost = history.calls.filter { call in
@@ -81,7 +83,7 @@ package struct Queue: Workload {
       return left[call.operation.value ?? .null, default: 0] < 0
     }
     guard let first = lost.first else {
-      return deliveries.isEmpty ? .inconclusive("not checked: no element was delivered") : .held(delivered)
+      return deliveries.isEmpty ? .inconclusive("not checked: no element was delivered") : .passed(delivered)
     }
     let unknown = takes.filter { $0.end == .max && (!isAtLeastOnce || $0.operation.function == .drain) }
     guard !unknown.contains(where: { $0.operation.function == .drain }) else {
@@ -89,11 +91,11 @@ package struct Queue: Workload {
         "\(HumanFormat.count(UInt64(lost.count), "element")) may have been taken by a drain of unknown outcome")
     }
     guard lost.count > unknown.count else {
-      return .held("\(delivered); dequeues of unknown outcome explain \(lost.count) more")
+      return .passed("\(delivered); dequeues of unknown outcome explain \(lost.count) more")
     }
-    let excuse = unknown.isEmpty ? "" : ", and only \(unknown.count) dequeues have an unknown outcome"
+    let caveat = unknown.isEmpty ? "" : ", and only \(unknown.count) dequeues have an unknown outcome"
     let count = HumanFormat.count(UInt64(lost.count), "acknowledged element")
-    let words = "never delivered \(count), such as \(first.operation.value ?? .null)\(excuse)"
-    return .violated(Anomaly("no-element-is-lost", drain, words, besides: [first]))
+    let phrase = "never delivered \(count), such as \(first.operation.value ?? .null)\(caveat)"
+    return .violated(Anomaly("no-element-is-lost", drain, phrase, related: [first]))
   }
 }

@@ -1,23 +1,24 @@
 import FaultlineTelemetry
 
-/// How a get is answered, and which consistency this guarantees.
+/// The way in which a read is served, which determines its consistency guarantee.
 public enum ReadMode: UInt8, Hashable, Sendable, CaseIterable {
-  /// Through the log, like a write: linearizable.
+  /// The read goes through the log, like a write. Linearizable.
   case log
-  /// By the leader, after a round of messages has confirmed that it still leads (dissertation, 6.4): linearizable.
+  /// The leader serves the read after confirming its leadership with a round of messages (Raft dissertation, 6.4).
+  /// Linearizable.
   case readIndex
-  /// By the leader at once while it holds a lease (dissertation, 6.4.1): linearizable as long as the error of the
-  /// clocks stays within the limit that the rules set.
+  /// The leader serves the read immediately while it holds a lease (Raft dissertation, 6.4.1). Linearizable as long
+  /// as clock error stays within the configured bound.
   case lease
-  /// By any server, after the leader has told it which entries it must have applied: linearizable.
+  /// Any server serves the read after applying the log up to an index obtained from the leader. Linearizable.
   case follower
-  /// By any server that has applied everything that this client has seen. The client reads its own writes, and never an
-  /// older state than before.
+  /// Any server that has applied everything the client has seen serves the read. Guarantees read-your-writes and
+  /// monotonic reads.
   case session
-  /// By any server from the state that it has applied. This state is committed, but may be old.
+  /// Any server serves the read from its applied state, which is committed but may be stale.
   case stale
-  /// By the leader at once, without contacting the others. It claims the guarantee of `readIndex` but does not keep it.
-  /// This is the most common real defect of this kind, and is included to show what clients notice of it.
+  /// The leader serves the read immediately, without contacting other servers. This mode claims to be linearizable
+  /// but is not. It is the most common real-world bug of this kind, included to show how it affects clients.
   case local
 
   public var name: StaticText {
@@ -32,12 +33,12 @@ public enum ReadMode: UInt8, Hashable, Sendable, CaseIterable {
     }
   }
 
-  /// The shares, in thousandths of a percent and in the order of the cases, with which every get uses this mode.
-  package var alone: [UInt64] { Self.allCases.map { $0 == self ? 100_000 : 0 } }
+  /// The read mode weights that select only this mode, in thousandths of a percent and in case order.
+  package var exclusiveWeights: [UInt64] { Self.allCases.map { $0 == self ? 100_000 : 0 } }
 
-  /// Whether a server always answers it without contacting the others.
+  /// Whether a server always serves the read without contacting other servers.
   package var isLocal: Bool { self == .session || self == .stale || self == .local }
 
-  /// Whether only the leader answers it.
+  /// Whether only the leader can serve the read.
   package var needsLeader: Bool { self == .log || self == .readIndex || self == .lease || self == .local }
 }

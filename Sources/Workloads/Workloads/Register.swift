@@ -11,7 +11,7 @@ extension Function {
   public static let put = Function("put", of: "store")
   /// Removes the key.
   public static let delete = Function("delete", of: "store")
-  /// Sets the key to the value if it has the expected one. Otherwise the outcome is `mismatch`.
+  /// Sets the key to the value if its current value equals the expected one. Otherwise the outcome is `mismatch`.
   public static let cas = Function("cas", of: "store")
   /// Appends the value to the key's list.
   public static let append = Function("append", of: "store")
@@ -19,17 +19,17 @@ extension Function {
   public static let add = Function("add", of: "store")
 }
 
-/// A mix of operations on the keys of a store. `linearizable` and the session guarantees judge it.
+/// A workload with a mix of key-value operations, checked by `linearizable` and the session guarantees.
 package struct Register: Workload {
   package static let functions: [Function] = [.get, .put, .delete, .cas, .append, .add]
 
-  /// Maelstrom's workload.
+  /// Maelstrom's `lin-kv` workload.
   static let maelstrom = Register("lin-kv", weights: [50_000, 25_000, 0, 25_000])
-  /// Clients choose the operations, and report them.
+  /// The workload in which clients choose their own operations and report them.
   package static let reported = Register("own")
 
   package let name: String
-  /// The shares of `functions` in thousandths of a percent, 100,000 in all.
+  /// The weight of each entry in `Register.functions`, in thousandths of a percent. The weights sum to 100,000.
   package private(set) var weights: [UInt64]
   package private(set) var distribution: KeyDistribution { didSet { cumulative = [] } }
   /// The cumulative weights of the keys, scaled to 2⁶³, if the workload is `prepared`; empty for uniform keys.
@@ -39,7 +39,9 @@ package struct Register: Workload {
   private static let keyPurpose = Purpose(129, "workload-key")
   private static let expectedPurpose = Purpose(130, "workload-expected")
 
-  /// - Precondition: `weights` add up to 100,000; the last ones may be omitted. There are 1 to 10⁶ keys.
+  /// Creates a workload with the given operation mix and key distribution.
+  ///
+  /// - Precondition: `weights` sum to 100,000 (trailing zeros may be omitted), and there are 1 to 10⁶ keys.
   package init(
     _ name: String = "register", weights: [UInt64] = [50_000, 50_000], keys: KeyDistribution = .uniform(count: 16)
   ) {
@@ -70,14 +72,14 @@ package struct Register: Workload {
     ]
   }
 
-  /// `append` makes lists and `add` makes sets, which cannot be combined with `put`, `delete` or `cas`. A run has only one of
-  /// the two, because the checker treats them differently.
+  /// The format of the `mix` key. `append` (lists) and `add` (sets) cannot be combined with `put`, `delete` or
+  /// `cas`, or with each other, because the checker treats them differently.
   private static let mix = Format<[UInt64]>.shares(functions.map(\.name.description)).checked {
     weights, field throws(ScenarioError) in
     let used = Register(weights: weights).functions
     for function in [Function.append, .add] where used.contains(function) {
       guard let other = used.first(where: { $0 != function && $0 != .get }) else { continue }
-      throw field.error("'\(function.name)' goes with 'get' alone; found it beside '\(other.name)'")
+      throw field.error("'\(function.name)' can be combined only with 'get'; found it with '\(other.name)'")
     }
   }
 
@@ -91,28 +93,29 @@ package struct Register: Workload {
     ]
   }
 
-  // MARK: The checker
+  // MARK: Checking
 
   package var model: (any ConsistencyModel)? { functions.contains(.add) ? Linearizability.Model.set : .kv }
 
-  /// A store may promise any consistency, so the scenario says which one it expects.
-  package func check(_ history: History) -> WorkloadVerdict { .held("") }
+  /// Always passes. Stores differ in their consistency guarantees, so the scenario's expectations specify what to
+  /// check.
+  package func check(_ history: History) -> WorkloadVerdict { .passed("") }
 
-  /// Of more than a thousand keys, the first thousand are read.
+  /// Returns one read per key, limited to the first 1,000 keys.
   package func finalReads(after operations: UInt64) -> [Operation] {
     (0..<min(distribution.count, 1_000)).map { Operation(.get, key: .integer(Int64($0))) }
   }
 
-  // MARK: The generator
+  // MARK: Generating operations
 
-  /// The weights of a million keys take a while to compute.
+  /// A copy with precomputed cumulative key weights, which are slow to compute for a million keys.
   package var prepared: Register {
     var workload = self
     workload.cumulative = distribution.cumulativeWeights
     return workload
   }
 
-  /// The places in `functions`.
+  /// An operation kind. The raw value is its index in `Register.functions`.
   package enum Kind: Int { case get, put, delete, cas, append, add }
 
   /// An operation as plain numbers, which are faster to copy and compare. `expected` is nil for an absent key.
@@ -126,7 +129,8 @@ package struct Register: Workload {
     return operation
   }
 
-  /// Each operation writes its own number, so that a read tells which write it has seen.
+  /// Generates an operation in numeric form. Each operation writes its own number, so that a read identifies the
+  /// write it observed.
   package func numbers(of number: UInt64, _ choices: Choices) -> Numbers {
     let kind = kind(of: number, choices)
     let key = key(of: number, choices)
@@ -136,15 +140,15 @@ package struct Register: Workload {
     }
     // Without puts, and with unique values, one outdated guess would make all later guesses outdated too. Therefore there are
     // only a few values, as in Jepsen's register test, and one guess in six is right by chance.
-    let expected = choices.choose(Self.expectedPurpose, Entities(number), 0, below: Self.fewValues + 1)
-    let new = choices.choose(Self.expectedPurpose, Entities(number), 1, below: Self.fewValues) + 1
+    let expected = choices.choose(Self.expectedPurpose, Entities(number), 0, below: Self.valueCount + 1)
+    let new = choices.choose(Self.expectedPurpose, Entities(number), 1, below: Self.valueCount) + 1
     return (kind, key, Int64(new), expected == 0 ? nil : Int64(expected))
   }
 
-  private static let fewValues: UInt64 = 5
+  private static let valueCount: UInt64 = 5
 
-  /// The value of the key if operations take effect in the order of their numbers. This is right unless they are
-  /// reordered or fail. One compare-and-set in four expects the value before that, so that it should find another one.
+  /// Predicts the key's value for a compare-and-set, assuming that operations succeed in numerical order. One in
+  /// four predictions is deliberately the previous value, to cause a mismatch.
   private func latest(before number: UInt64, _ choices: Choices) -> Int64? {
     let key = key(of: number, choices)
     var isOutdated = expectsOutdated(number, choices)
@@ -162,7 +166,7 @@ package struct Register: Workload {
     return nil
   }
 
-  /// The number of earlier operations among which `latest` looks for a write.
+  /// The number of earlier operations that `latest` searches for a write.
   private static let horizon: UInt64 = 256
 
   private func expectsOutdated(_ number: UInt64, _ choices: Choices) -> Bool {

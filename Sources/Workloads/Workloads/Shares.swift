@@ -1,7 +1,7 @@
 import FaultlineLanguage
 import FaultlinePrimitives
 
-/// How a workload chooses its keys.
+/// The probability distribution from which a workload draws its keys.
 public enum KeyDistribution: Hashable, Sendable {
   /// `count` keys with equal probability.
   case uniform(count: Int)
@@ -21,15 +21,15 @@ public enum KeyDistribution: Hashable, Sendable {
     var sums: [Double] = []
     var sum = 0.0
     for rank in 1...count {
-      sum += Elementary.exponential(-power * Elementary.logarithm(Double(rank)))
+      sum += PortableMath.exponential(-power * PortableMath.logarithm(Double(rank)))
       sums.append(sum)
     }
     return sums.map { UInt64($0 / sum * 9223372036854775808.0) }
   }
 
-  /// The index of a random key.
+  /// Draws a random key index from the distribution.
   ///
-  /// - Parameter weights: `cumulativeWeights`, which are computed again if this is empty.
+  /// - Parameter weights: the cached `cumulativeWeights`, or empty to recompute them.
   package func choose(_ purpose: Purpose, _ about: Entities, _ choices: Choices, weights: [UInt64]) -> Int {
     guard case .zipf = self else { return Int(choices.choose(purpose, about, 0, below: UInt64(count))) }
     if case .number(let key)? = choices.fixed(purpose, about, 0) { return Int(min(key, UInt64(count - 1))) }
@@ -97,20 +97,20 @@ extension Format<[UInt64]> {
         let sum = shares.reduce(0, +)
         guard sum == 100_000 else {
           throw ScenarioError(
-            at: field.value.place,
+            at: field.value.location,
             "\(field.name) adds up to \(Units.decimalText(sum, scale: 3))%; expected exactly 100%")
         }
         return shares
       },
-      write: { shares in Spelling.map(zip(names, shares).filter { $0.1 > 0 }.map { ($0, share.write($1)) }) },
+      write: { shares in CanonicalYAML.map(zip(names, shares).filter { $0.1 > 0 }.map { ($0, share.write($1)) }) },
       schema: ScenarioSchema.map("Shares, which must add up to 100 %.", names.map { ($0, share.schema) }))
   }
 }
 
 extension Choices {
-  /// Returns the index of one of the shares, which are in thousandths of a percent and add up to 100,000.
+  /// Draws a random index weighted by `shares`, which are in thousandths of a percent and sum to 100,000.
   package func choose(_ purpose: Purpose, _ about: Entities, among shares: [UInt64]) -> Int {
-    // A certain result needs no random choice.
+    // Skip the random choice if only one result is possible.
     if let only = shares.firstIndex(of: 100_000) { return only }
     var ticket = choose(purpose, about, 0, below: 100_000)
     for (position, share) in shares.enumerated() {

@@ -3,11 +3,11 @@ import FaultlineNode
 import FaultlinePrimitives
 
 extension Function {
-  /// Runs a test, which has failed if the operation has.
+  /// Runs a test. A failed operation means a failed test.
   package static let test = Function("test", of: "tests")
 }
 
-/// Clients run a test command, such as `pytest`, again and again.
+/// A workload in which clients repeatedly run a test command, such as `pytest`.
 package struct TestRuns: Workload {
   package var name: String { "test" }
   package var functions: [Function] { [.test] }
@@ -24,6 +24,6 @@ package struct TestRuns: Workload {
     guard earlier.allSatisfy(\.isOK) else {
       return .inconclusive("a test did not end within `workload.timeout`")
     }
-    return .held("the test passed \(HumanFormat.count(UInt64(history.calls.count(where: \.isOK)), "time"))")
+    return .passed("the test passed \(HumanFormat.count(UInt64(history.calls.count(where: \.isOK)), "time"))")
   }
 }

@@ -3,11 +3,11 @@ import FaultlineNode
 import FaultlinePrimitives
 
 extension Function {
-  /// Returns a value that no other operation returns.
+  /// Returns a unique identifier.
   public static let generate = Function("generate", of: "ids")
 }
 
-/// Clients ask for identifiers, of which no two may be equal.
+/// A workload in which clients request identifiers, all of which must be unique.
 package struct UniqueIDs: Workload {
   package var name: String { "unique-ids" }
   package var functions: [Function] { [.generate] }
@@ -25,7 +25,7 @@ package struct UniqueIDs: Workload {
       guard let other = owners.updateValue(call, forKey: identifier) else { continue }
       return Anomaly(
         "identifiers-are-unique", call,
-        "gave \(call.client) the identifier \(identifier), which \(other.client) had got before", besides: [other])
+        "gave \(call.client) the identifier \(identifier), which \(other.client) had already received", related: [other])
     }
     return nil
   }

@@ -8,15 +8,17 @@ extension Function {
   public static let putWatched = Function("put", of: "watch")
   /// Removes the key, and returns the revision; `null` if the key was absent.
   public static let deleteWatched = Function("delete", of: "watch")
-  /// Discards the changes before the revision that is its value; does nothing if that is `null`.
+  /// Discards the changes before the revision given as the operation's value. Does nothing if the value is `null`.
   public static let compact = Function("compact", of: "watch")
-  /// Returns the changes from the revision that is its value on: `{"from": 5, "events": [[5, key, value], [6, key, null]]}`. If that
-  /// revision was compacted, it begins at the revision of the compaction, and says so in `from`.
+  /// Returns the changes starting at the revision given as the operation's value: `{"from": 5, "events": [[5, key,
+  /// value], [6, key, null]]}`. If that revision was compacted, the result starts at the compaction revision and
+  /// reports it in `from`.
   public static let watch = Function("watch", of: "watch")
 }
 
-/// Clients change keys and watch the changes, each from where it has stopped. The guarantees are those of etcd's watch API: events are
-/// ordered, unique and complete, and a watch can be resumed at any revision that was not compacted.
+/// A workload in which clients modify keys and watch the changes, each resuming where it left off. It checks the
+/// guarantees of etcd's watch API: events are ordered, unique and complete, and a watch can resume at any revision
+/// that was not compacted.
 package struct Watch: Workload {
   package var name: String { "watch" }
   package var functions: [Function] { [.putWatched, .deleteWatched, .compact, .watch] }
@@ -37,7 +39,7 @@ package struct Watch: Workload {
     }
   }
 
-  /// A client compacts at its own last change.
+  /// Returns the revision at which a watch resumes or, for a compaction, the revision of the client's last change.
   package func argument(of operation: Operation, remembering memory: [String: Value]) -> Value? {
     operation.function == .watch
       ? memory["next"] ?? 1 : operation.function == .compact ? memory["written"] ?? .null : nil
@@ -52,10 +54,10 @@ package struct Watch: Workload {
 
   private struct Change {
     let key, value: Value
-    /// The write, or else the watch that has shown it first.
+    /// The write that made the change or, if unknown, the first watch that reported it.
     let call: Call
 
-    var words: String { value == .null ? "the deletion of key \(key)" : "the write of \(value) to key \(key)" }
+    var phrase: String { value == .null ? "the deletion of key \(key)" : "the write of \(value) to key \(key)" }
   }
 
   package func check(_ history: History) -> WorkloadVerdict {
@@ -69,8 +71,8 @@ package struct Watch: Workload {
       }
       guard other.key != change.key || other.value != change.value || change.call.operation.function != .watch
       else { return nil }
-      let words = "has both \(other.words) and \(change.words) at revision \(revision)"
-      return Anomaly("one-event-for-each-revision", change.call, words, besides: [other.call])
+      let phrase = "has both \(other.phrase) and \(change.phrase) at revision \(revision)"
+      return Anomaly("one-event-for-each-revision", change.call, phrase, related: [other.call])
     }
     for call in history.calls where call.outcome?.kind != .fail {
       guard let key = call.operation.key else { continue }
@@ -91,7 +93,7 @@ package struct Watch: Workload {
         let change = Change(key: event[1], value: event[2], call: watch)
         guard attempts.contains([change.key, change.value]) else {
           return .violated(
-            Anomaly("nothing-invented", watch, "reported \(change.words), which nobody has asked for"))
+            Anomaly("nothing-invented", watch, "reported \(change.phrase), which no client requested"))
         }
         if let anomaly = enter(change, at: revision) { return .violated(anomaly) }
       }
@@ -103,16 +105,16 @@ package struct Watch: Workload {
       return .violated(anomaly)
     }
     let events = watches.reduce(0) { $0 + $1.events.count }
-    guard events > 0 else { return .inconclusive("not checked: no watch has returned an event") }
-    return .held("\(HumanFormat.count(UInt64(events), "event")) checked")
+    guard events > 0 else { return .inconclusive("not checked: no watch returned an event") }
+    return .passed("\(HumanFormat.count(UInt64(events), "event")) checked")
   }
 
-  /// In Jepsen's test of etcd, a watch returns the values since the last one, and the revision that it has reached. All watchers must
-  /// see the same values in the same order.
+  /// Checks a history from Jepsen's etcd test, in which a watch returns its latest revision and the values since
+  /// the previous watch. All watchers must see the same values in the same order.
   private static func checkLogs(_ history: History) -> WorkloadVerdict {
     let writes = history.calls.filter { $0.operation.function.name == "write" && $0.outcome?.kind != .fail }
     let written = Set(writes.compactMap(\.operation.value))
-    // A process that begins after this moment may continue the log of one that has crashed.
+    // A process that starts after this time may continue the log of a crashed process.
     let firstCrash = history.calls.filter { $0.outcome?.kind == .info }.map(\.stop).min() ?? .max
     var watchers: [String: (last: Value?, revision: Int64, seen: Set<Value>)] = [:]
     var successors: [Value: (value: Value, call: Call)] = [:]
@@ -127,7 +129,7 @@ package struct Watch: Workload {
       }
       for value in log {
         guard written.contains(value) else {
-          return .violated(Anomaly("nothing-invented", call, "reported \(value), which nobody has written"))
+          return .violated(Anomaly("nothing-invented", call, "reported \(value), which was never written"))
         }
         guard watcher.seen.insert(value).inserted else {
           return .violated(Anomaly("events-are-ordered", call, "reported a duplicate of \(value)"))
@@ -135,27 +137,27 @@ package struct Watch: Workload {
         if let last = watcher.last, let other = successors.updateValue((value, call), forKey: last),
           other.value != value
         {
-          let place = last == .null ? "first" : "after \(last)"
-          let words = "reported \(value) \(place) to one watcher, and \(other.value) to another"
-          return .violated(Anomaly("no-event-is-missed", call, words, besides: [other.call]))
+          let position = last == .null ? "first" : "after \(last)"
+          let phrase = "reported \(value) \(position) to one watcher, and \(other.value) to another"
+          return .violated(Anomaly("no-event-is-missed", call, phrase, related: [other.call]))
         }
         watcher.last = value
       }
       if call.operation.function.name == "final-watch", let last = watcher.last,
         let other = ends.updateValue((last, call), forKey: revision), other.value != last
       {
-        let words = "ended one watch with \(last) and another with \(other.value), both at revision \(revision)"
-        return .violated(Anomaly("no-event-is-missed", call, words, besides: [other.call]))
+        let phrase = "ended one watch with \(last) and another with \(other.value), both at revision \(revision)"
+        return .violated(Anomaly("no-event-is-missed", call, phrase, related: [other.call]))
       }
       watcher.revision = revision
       watchers[call.client] = watcher
     }
-    guard !successors.isEmpty else { return .inconclusive("not checked: no watch has returned an event") }
-    guard ends.count <= 1 else { return .inconclusive("the final watches have ended at different revisions") }
-    return .held("\(HumanFormat.count(UInt64(successors.count), "event")) checked")
+    guard !successors.isEmpty else { return .inconclusive("not checked: no watch returned an event") }
+    guard ends.count <= 1 else { return .inconclusive("the final watches ended at different revisions") }
+    return .passed("\(HumanFormat.count(UInt64(successors.count), "event")) checked")
   }
 
-  /// Each write has one revision, and revisions follow real time.
+  /// Checks that each write has exactly one revision and that revisions respect real-time order.
   private static func checkOrder(_ known: [(key: Int64, value: Change)]) -> Anomaly? {
     var revisions: [[Value]: (revision: Int64, call: Call)] = [:]
     var latest: (revision: Int64, call: Call)?
@@ -163,12 +165,12 @@ package struct Watch: Workload {
       if change.value != .null,
         let other = revisions.updateValue((revision, change.call), forKey: [change.key, change.value])
       {
-        let words = "has a duplicate: \(change.words) is at both revision \(other.revision) and \(revision)"
-        return Anomaly("events-are-ordered", change.call, words, besides: [other.call])
+        let phrase = "has a duplicate: \(change.phrase) is at both revision \(other.revision) and \(revision)"
+        return Anomaly("events-are-ordered", change.call, phrase, related: [other.call])
       }
       if let latest, change.call.end < latest.call.call {
-        let words = "gave a change the revision \(latest.revision) after it had reached \(revision)"
-        return Anomaly("events-are-ordered", latest.call, words, besides: [change.call])
+        let phrase = "gave a change the revision \(latest.revision) after it had reached \(revision)"
+        return Anomaly("events-are-ordered", latest.call, phrase, related: [change.call])
       }
       if change.call.operation.function != .watch, change.call.call > latest?.call.call ?? .min {
         latest = (revision, change.call)
@@ -177,40 +179,40 @@ package struct Watch: Workload {
     return nil
   }
 
-  /// - Parameter known: all changes, in the order of their revisions.
+  /// Checks that a watch returned a gapless, ordered range of `known`, which holds all changes sorted by revision.
   private static func check(_ watch: Call, _ known: [(key: Int64, value: Change)], _ compactions: [Call])
     -> Anomaly?
   {
-    let asked = (watch.outcome?.argument ?? watch.operation.value)?.integer ?? 1
-    let from = watch.outcome?.value?["from"]?.integer ?? asked
-    // A compaction whose client has died has left no argument.
+    let requested = (watch.outcome?.argument ?? watch.operation.value)?.integer ?? 1
+    let from = watch.outcome?.value?["from"]?.integer ?? requested
+    // A compaction has no recorded argument if its client crashed.
     let isCompacted = compactions.contains {
       $0.call <= watch.end && $0.outcome?.argument.map { $0.integer ?? 0 >= from } ?? true
     }
-    guard from == asked || from > asked && isCompacted else {
+    guard from == requested || from > requested && isCompacted else {
       return Anomaly(
         "watches-resume", watch,
-        "resumed a watch at revision \(from) instead of \(asked), although nobody compacted there")
+        "resumed a watch at revision \(from) instead of \(requested), although no client compacted at that revision")
     }
-    func missing(_ place: Int, _ words: String) -> Anomaly {
-      let (revision, change) = known[place]
+    func missing(_ position: Int, _ phrase: String) -> Anomaly {
+      let (revision, change) = known[position]
       let compaction = compactions.filter { $0.outcome?.argument?.integer == revision }.prefix(1)
       return Anomaly(
         "no-event-is-missed", watch,
-        "left \(change.words) at revision \(revision) out of a watch from revision \(from), \(words)",
-        besides: [change.call] + compaction)
+        "left \(change.phrase) at revision \(revision) out of a watch from revision \(from), \(phrase)",
+        related: [change.call] + compaction)
     }
-    var place = known.indices.partitioningIndex { known[$0].key >= from }
+    var position = known.indices.partitioningIndex { known[$0].key >= from }
     for revision in watch.events.compactMap({ $0[0].integer }) {
-      guard place < known.count, revision >= known[place].key else {
+      guard position < known.count, revision >= known[position].key else {
         return Anomaly(
           "events-are-ordered", watch,
           "reported revision \(revision) again or too late, in a watch from revision \(from)")
       }
-      guard revision == known[place].key else { return missing(place, "which went on with revision \(revision)") }
-      place += 1
+      guard revision == known[position].key else { return missing(position, "which continued with revision \(revision)") }
+      position += 1
     }
-    guard watch.isFinal, let last = known[place...].firstIndex(where: { $0.value.call.end < watch.call }) else {
+    guard watch.isFinal, let last = known[position...].firstIndex(where: { $0.value.call.end < watch.call }) else {
       return nil
     }
     return missing(last, "at the end of the run")

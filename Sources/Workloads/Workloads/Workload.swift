@@ -4,44 +4,45 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// What clients do, and how the answers are judged. A workload knows no program: a program has a client, which turns
-/// operations into requests.
+/// A generator of client operations and a checker for their results. Workloads are independent of programs: each
+/// program supplies a client that translates operations into requests.
 ///
-/// A new workload is a file with a type that conforms to this protocol, and an entry in `AnyWorkload.all`.
+/// To add a workload, create a type that conforms to this protocol and list it in `AnyWorkload.all`.
 package protocol Workload: Hashable, Sendable {
   /// The value of `workload.type`.
   var name: String { get }
-  /// Its own keys in the section `workload`.
+  /// The workload-specific keys of the scenario's `workload` section.
   var keys: [Key<Self>] { get }
-  /// The functions that its operations have with these settings.
+  /// The functions that the workload generates with its current settings.
   var functions: [Function] { get }
-  /// Further functions that the histories of other tools have.
+  /// Additional functions accepted in histories recorded by other tools.
   var otherFunctions: [Function] { get }
-  /// The generator. An operation depends only on its number and on the choices, so that others can be left out.
+  /// Generates an operation. The result depends only on `number` and `choices`, so that removing other operations
+  /// does not change it.
   func operation(number: UInt64, choices: Choices) -> Operation
-  /// The operations that together read everything that those with numbers below `operations` can have written.
+  /// Returns reads that together cover everything that the operations numbered below `operations` can have written.
   func finalReads(after operations: UInt64) -> [Operation]
-  /// Whether its checker proves little without final reads, so that a scenario has them unless it says otherwise.
+  /// Whether final reads are enabled by default, because the checker proves little without them.
   var needsFinalReads: Bool { get }
-  /// Whether a final read changes nothing, and means the same for each client.
+  /// Whether final reads are free of side effects and independent of the client that sends them.
   var hasPlainReads: Bool { get }
-  /// The argument that a client takes from what it remembers; nil if the operation has none.
+  /// Returns the argument that a client derives from its own state, or nil if the operation needs none.
   func argument(of operation: Operation, remembering memory: [String: Value]) -> Value?
-  /// Updates what a client remembers, which is lost with its process.
+  /// Updates a client's state after an operation. The state is lost when the client's process ends.
   func remember(_ operation: Operation, _ outcome: Outcome, in memory: inout [String: Value])
-  /// The checker. A violation is the first answer that no correct system gives.
+  /// Checks a history. A violation identifies the first response that no correct system could give.
   func check(_ history: History) -> WorkloadVerdict
-  /// For a workload that allows late delivery: acknowledged data that the latest final reads lack. Verification repeats the final
-  /// reads until there is none.
+  /// Reports acknowledged data that is missing from the latest final reads, for workloads that allow delayed
+  /// delivery. Verification repeats the final reads until this returns nil.
   func missingData(in history: History) -> Anomaly?
-  /// The functions that a healthy system performs for any client at any time. The first one overwrites nothing, unless the workload
-  /// has no other.
+  /// The functions used as recovery probes, which a healthy system performs for any client at any time. The first
+  /// must not overwrite data, unless the workload has no such function.
   var probedFunctions: [Function] { get }
-  /// What `linearizable` means for it; nil if it means nothing.
+  /// The model that the `linearizable` expectation checks, or nil if linearizability does not apply.
   var model: (any ConsistencyModel)? { get }
-  /// Changes that may make the settings simpler, in the order in which they are tried.
+  /// The simplifications of the settings that shrinking tries, in order.
   var simplifications: [@Sendable (inout Self) -> Void] { get }
-  /// An equal workload whose generator is faster, because it has computed tables in advance.
+  /// An equal workload with precomputed tables for faster generation.
   var prepared: Self { get }
 }
 
@@ -74,7 +75,7 @@ extension Workload {
   package var vocabulary: Vocabulary {
     (model as? Linearizability.Model).map { .store($0) } ?? .functions(functions + otherFunctions)
   }
-  /// Whether the scenario says which operations there are, and when. Otherwise the clients decide this themselves.
+  /// Whether the simulator generates and schedules the operations. If false, the clients choose their own.
   package var isGenerated: Bool { name != Register.reported.name }
 
   package var erasedKeys: [Key<AnyWorkload>] { keys.map { $0.within(\AnyWorkload[or: self]) } }
@@ -83,14 +84,14 @@ extension Workload {
   }
 }
 
-/// A workload of any type, as a value.
+/// A type-erased, hashable workload.
 package struct AnyWorkload: Hashable, Sendable {
   package var base: any Workload
 
   package init(_ base: any Workload) { self.base = base }
 
-  package subscript<W: Workload>(or standard: W) -> W {
-    get { base as? W ?? standard }
+  package subscript<W: Workload>(or fallback: W) -> W {
+    get { base as? W ?? fallback }
     set { base = newValue }
   }
 
@@ -98,21 +99,21 @@ package struct AnyWorkload: Hashable, Sendable {
   package func hash(into hasher: inout Hasher) { base.hash(into: &hasher) }
 }
 
-/// An answer that violates an invariant of a workload.
+/// A response that violates a workload invariant.
 package struct Anomaly: Sendable {
   package let invariant: StaticText
   package let call: Call
-  /// A sentence that says what was found and what was expected.
+  /// A message that describes what was found and what was expected.
   package let detail: String
-  /// The other operations that show it.
+  /// The other operations that demonstrate the violation.
   private let others: [Call]
 
-  /// - Parameter words: follow the name of the server.
-  init(_ invariant: StaticText, _ call: Call, _ words: String, besides others: [Call] = []) {
+  /// Creates an anomaly. The message is phrased to follow the server name.
+  init(_ invariant: StaticText, _ call: Call, _ phrase: String, related others: [Call] = []) {
     self.invariant = invariant
     self.call = call
     self.others = others
-    detail = "\(call.server ?? "the cluster") \(words)"
+    detail = "\(call.server ?? "the cluster") \(phrase)"
   }
 
   package func proof(in history: History) -> Proof { Proof("\(invariant)", detail, others + [call], in: history) }
@@ -121,14 +122,15 @@ package struct Anomaly: Sendable {
 package typealias WorkloadVerdict = HistoryVerdict<Anomaly>
 
 extension WorkloadVerdict {
-  /// The verdict on a history without an anomaly, if any result could have been one.
-  static func results(of history: History, atLeast least: Int = 1) -> Self {
+  /// Returns the verdict for a history without anomalies: passed, or inconclusive if it has too few results to
+  /// reveal one.
+  static func results(of history: History, atLeast minimum: Int = 1) -> Self {
     // Jepsen repeats the argument of an `add` as its result.
     let results = history.calls.count { $0.isOK && $0.operation.function.name != "add" }
-    guard results >= least else {
+    guard results >= minimum else {
       return .inconclusive("not checked: \(results == 0 ? "no" : "only one") operation has a result")
     }
-    return .held("\(HumanFormat.count(UInt64(results), "result")) checked")
+    return .passed("\(HumanFormat.count(UInt64(results), "result")) checked")
   }
 }
 
@@ -140,14 +142,14 @@ extension History {
   }
 }
 
-/// What one client of a workload remembers between its operations.
+/// The state that one workload client keeps between operations.
 package struct ClientMemory: Sendable {
   private let workload: any Workload
   private var memory: [String: Value] = [:]
 
   package init(_ workload: any Workload) { self.workload = workload }
 
-  /// The argument that is sent in the place of the operation's value; nil if the value is sent.
+  /// Returns the argument to send instead of the operation's value, or nil to send the value.
   package func argument(of operation: Operation) -> Value? { workload.argument(of: operation, remembering: memory) }
 
   package mutating func remember(_ operation: Operation, _ outcome: Outcome) {
@@ -155,22 +157,24 @@ package struct ClientMemory: Sendable {
   }
 }
 
-/// The operations of one run by their numbers: the generated ones, and the final reads.
+/// Maps a run's operation numbers to its generated operations and final reads.
 package struct Generator: RequestSource {
   package typealias Response = Outcome
 
   package let workload: any Workload
   package let finalReads: [Operation]
-  /// Changes an operation into one that the client can send.
+  /// A hook that adapts each operation to what the client can send.
   package var adapt: (@Sendable (inout Operation, _ number: UInt64, Choices) -> Void)?
 
+  /// Creates a generator and precomputes its final reads.
+  ///
   /// - Parameters:
-  ///   - operations: a bound for the numbers of the generated operations; nil if there are no final reads.
-  ///   - servers: the nodes through each of which everything is read; empty if the client cannot choose.
+  ///   - operations: an upper bound on the generated operation numbers, or nil for no final reads.
+  ///   - servers: the nodes that each receive all final reads, or empty if the client cannot choose a server.
   package init(_ workload: any Workload, readsAfter operations: UInt64? = nil, through servers: [String] = []) {
     self.workload = workload
     let reads = operations.map(workload.finalReads(after:)) ?? []
-    // The first server is read again at the end, which shows whether a late write has come between the reads.
+    // Read the first server again at the end, to detect a delayed write between the reads.
     let targets: [String?] =
       servers.isEmpty ? [nil] : servers + (servers.count > 1 && workload.hasPlainReads ? [servers[0]] : [])
     finalReads = targets.flatMap { server in
@@ -192,7 +196,8 @@ package struct Generator: RequestSource {
 }
 
 extension Choices {
-  /// A number below `bound` for an operation. Its choices are told apart by `occurrence`.
+  /// Draws a random number below `bound` for an operation. `occurrence` distinguishes multiple draws for the same
+  /// operation.
   func draw(for operation: UInt64, _ occurrence: UInt64, below bound: UInt64) -> UInt64 {
     choose(Purpose(81, "workload-operation"), Entities(operation), occurrence, below: bound)
   }

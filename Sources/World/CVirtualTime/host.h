@@ -1,4 +1,5 @@
-// The state of machines, and what the directories of this target offer each other. docs/internals/architecture.md describes the design.
+// Internal types of the tracer, which controls programs through ptrace. "The simulator" is the caller of this
+// library, and "the host" is the real machine. docs/internals/architecture.md describes the design.
 
 #ifndef HOST_H
 #define HOST_H
@@ -33,16 +34,18 @@
 #define MILLISECOND 1000000LL
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 #define SIGNAL_BIT(signal) (1ull << ((signal) - 1))
-/// The user and group of the programs on an isolated machine.
+/// The user and group ID of programs on an isolated machine.
 #define USER 1000
-/// `vt_program.most_looks` after new input.
-#define MOST_LOOKS 1000
-/// For how long a machine has been up when the run starts, and when its first program starts after a loss of power.
+/// The value to which new input resets `vt_program.max_polls`.
+#define MAX_POLLS 1000
+/// A machine's uptime at the start of a run (FIRST_UPTIME), and when its first program starts after a power loss
+/// (BOOT_TIME).
 #define FIRST_UPTIME (1000 * SECOND)
 #define BOOT_TIME (10 * SECOND)
-/// The duration of one clock read. Runtimes such as .NET double a loop until it takes more than a microsecond.
+/// The virtual duration of one clock read, in nanoseconds. Runtimes such as .NET double a loop until it takes over
+/// a microsecond.
 #define READ_TIME 1024
-/// A thread is preempted when clock reads have added up to this.
+/// The accumulated duration of clock reads after which a thread is preempted.
 #define TIME_SLICE MILLISECOND
 #define RELEASE "6.1.0"
 
@@ -59,19 +62,21 @@ typedef struct {
 
 // MARK: System calls
 
-/// A handler returns the result of its call, a negative `errno`, or one of the following.
-/// The kernel carries out the call.
+// A handler returns the result of its call, a negative `errno`, or one of the following values.
+/// Handler result: the kernel executes the call.
 #define NATIVE INT64_MIN
-/// The thread waits. Its handler runs again when the wait is over, unless `finish_call` ends the call.
+/// Handler result: the thread is blocked. The handler runs again when it wakes, unless `finish_call` completes the
+/// call.
 #define WAITS (INT64_MIN + 1)
-/// The handler has ended the call itself.
+/// Handler result: the handler completed the call itself.
 #define DONE (INT64_MIN + 2)
-/// The thread no longer exists.
+/// Handler result: the thread no longer exists.
 #define GONE (INT64_MIN + 3)
-/// The kernel's error for an interrupted call that is made again if the signal's handler has SA_RESTART.
+/// The kernel-internal error for an interrupted call that is restarted if the signal handler has SA_RESTART.
 #define ERESTARTSYS 512
 
-/// Defines the handler of a call. It gets the `machine`, the calling thread as `self`, and the call's arguments with these types.
+/// Defines a system call handler. The body receives `machine`, the calling thread as `self`, and the declared
+/// arguments.
 #define HANDLER(name, ...)                                                                                  \
   static int64_t typed_##name(vt_machine *machine, thread *self __VA_OPT__(, ) __VA_ARGS__);                 \
   int64_t handle_##name(thread *self) {                                                                     \
@@ -90,90 +95,91 @@ typedef struct {
 typedef struct {
   long number;
   uint64_t arguments[6];
-  /// Whether the handler has yet to end it.
+  /// Whether the handler has not completed the call yet.
   bool is_pending;
-  /// Whether the thread has waited in it, whether for time to pass because it had looked too often, and whether for a signal.
-  bool has_waited, has_napped, is_interrupted;
-  /// When it times out; 0 until `deadline` is asked. It moves with the wall clock if it is a reading of that.
+  /// Whether the thread blocked in this call, was throttled for polling too often, and was interrupted by a signal.
+  bool has_waited, was_throttled, is_interrupted;
+  /// The time at which the call times out, or 0 until computed. If `follows_wall` is set, wall-clock jumps shift
+  /// it.
   int64_t deadline;
   bool follows_wall;
-  /// The number of the socket for which it has waited, plus one.
+  /// The number of the socket that the call waited for, plus one.
   int awaited_socket;
-  /// How many bytes of a long transfer are done.
+  /// The number of bytes transferred so far in a multi-part transfer.
   uint64_t progress;
-  /// Where the signals are that it blocks, and those that it waits for; 0 if it has none.
+  /// The addresses of the signal sets that the call blocks and waits for, or 0 if it has none.
   pointer blocked_signals, awaited_signals;
-  /// Whether the kernel has carried out a call in its place, whether with other registers, and with which result.
+  /// Whether the kernel executed this call or a replacement, and whether the registers were modified for that.
   bool is_performed, has_other_registers;
   int64_t kernel_result;
-  /// Whether the observer has been told of the place before it, and whether it is owed the one after it.
-  bool is_announced, has_place;
+  /// Whether the trigger point before the call was reported, and whether the one after it must still be reported.
+  bool is_announced, has_trigger_point;
   vt_action action;
-  /// For a call that starts a thread: its flags, and `thread.cleared` of the new one.
+  /// The flags of a `clone` call. `clone_clear_tid` becomes the new thread's `clear_child_tid`.
   uint64_t clone_flags;
-  pointer clone_cleared;
+  pointer clone_clear_tid;
 } call;
 
-/// One line of `calls/table.h`.
+/// An entry of the system call table in `calls/table.h`.
 typedef struct {
   const char *name, *signature;
-  enum { UNKNOWN, HARMLESS, EMULATED, EMULATED_IF_ISOLATED, EMULATED_IF_SHARED, EMULATED_IN_CONTAINER, REFUSED, DECLINED } kind;
+  enum { UNKNOWN, HARMLESS, EMULATED, EMULATED_IF_ISOLATED, EMULATED_IF_SHARED, EMULATED_IN_CONTAINER, REJECTED, OPTIONAL } kind;
   int64_t (*handle)(thread *);
   int error;
 } call_entry;
 
 // MARK: Threads and processes
 
-/// What a thread waits for, besides its `due`.
+/// The event that a thread waits for, in addition to its deadline.
 typedef enum {
   READY,
   FUTEX,
-  /// A signal.
+  /// Waiting for a signal.
   SLEEP,
-  /// One of `files`.
+  /// Waiting for one of the descriptors in `files` to become ready.
   FILES,
-  /// A change of `call.awaited_socket`.
+  /// Waiting for an event on `call.awaited_socket`.
   SOCKET,
-  /// The end of a child process.
+  /// Waiting for a child process to exit.
   CHILD,
-  /// Anything that another thread or the network does. The handler then tries again.
+  /// Waiting for any activity of another thread or the network. The handler then retries the call.
   CHANGE,
-  /// The same for a thread that spins on memory.
+  /// Like CHANGE, but for a thread that spins on memory.
   SPIN,
-  /// A child process that uses the same memory, until it runs a program of its own.
+  /// Waiting for a `vfork` child to call `exec` or exit.
   SPAWN,
-  /// Nothing. The thread has polled or computed for long, and has to see time pass.
-  NAP,
-  /// The library's caller, which decides when a file is durable.
+  /// Waiting only for the deadline, so that virtual time advances while a thread polls or computes.
+  DELAY,
+  /// Waiting for the simulator to complete a sync.
   SYNC,
-  /// The other threads of its process: the first thread of a process ends last.
+  /// Waiting for the other threads of the process to exit, because the main thread must exit last.
   LAST,
 } wait_kind;
 
-/// Why the watchdog has stopped a thread.
-typedef enum { NOTHING, COMPUTING, BLOCKED, TOO_LARGE } finding;
+/// The reason why the watchdog stopped a thread.
+typedef enum { NOTHING, COMPUTING, BLOCKED, TOO_LARGE } watchdog_result;
 
 typedef struct {
   uint32_t real, effective, saved;
 } id_set;
 
-/// Who a thread seems to be; see users.c.
+/// The emulated user and group IDs of a thread; see users.c.
 typedef struct {
   id_set user, group;
   uint32_t groups[16];
   int group_count;
-  /// Whether it has asked to keep the rights of root when it becomes another user.
-  bool keeps_rights;
+  /// Whether the thread keeps root privileges when it changes its user (PR_SET_KEEPCAPS).
+  bool keeps_privileges;
 } credentials;
 
-/// Consecutive computations with clock reads in between; see computing.c.
+/// State for detecting a calibration loop: rounds of computation separated by clock reads; see computing.c.
 typedef struct {
-  /// `present` and `thread.busy_stops` during the current round.
+  /// The value of `current_time` during the current round. `stops` is the matching value of `thread.busy_stops`.
   int64_t clock;
   uint64_t stops;
-  /// Real processor times.
+  /// The start and length of the current round, and the length of the previous round, in real CPU time.
   int64_t start, length, previous_length;
-  /// The number of earlier rounds, each longer than the one before, and the number of rounds that were given virtual time.
+  /// The number of earlier rounds of increasing length, and the number of rounds that were charged virtual time.
   unsigned rounds, charges;
   bool has_unseen_rounds, is_charged, is_paused;
 } calibration;
@@ -182,64 +188,64 @@ struct thread {
   vt_machine *machine;
   process *process;
   credentials credentials;
-  /// The real number, and that by which programs know the thread.
-  pid_t tid, shown_tid;
+  /// The thread ID on the host, and the thread ID that programs see.
+  pid_t tid, virtual_tid;
   wait_kind waits;
   int64_t due;
-  /// Threads that are equal otherwise take turns in this order.
+  /// A sequence number that breaks scheduling ties between threads.
   uint64_t order;
-  /// As they were when `call` began.
+  /// The registers at the start of `call`.
   struct user_regs_struct registers;
   call call;
   long previous_call;
-  /// The call in words, from its beginning until it is logged.
+  /// The formatted description of the current call, kept until its result is logged.
   char *logged_call;
-  /// The signal that the thread gets when it goes on.
+  /// The signal to deliver when the thread resumes.
   int signal;
-  /// A status of `waitpid` that came while the host expected another; 0 if there is none.
+  /// An unexpected `waitpid` status that the tracer must still handle, or 0 if there is none.
   int missed_stop;
-  finding finding;
-  int64_t processor_time;
+  watchdog_result watchdog_result;
+  int64_t cpu_time;
 
-  /// The two paths of its call's place, each with a zero byte.
-  buffer place_paths;
-  /// Whether the caller holds it.
+  /// The two NUL-terminated paths of the current call's trigger point.
+  buffer trigger_paths;
+  /// Whether the thread is suspended by `vt_hold`.
   bool is_held;
-  /// The address of the breakpoint at which it stands; 0 if there is none.
+  /// The address of the breakpoint at which the thread is stopped, or 0 if there is none.
   pointer breakpoint;
 
-  /// FUTEX
+  /// The address of the futex during a FUTEX wait.
   pointer futex;
   uint32_t futex_bits, futex_value;
   bool is_futex_shared;
-  /// The address that is cleared when the thread ends, and on which others may wait.
-  pointer cleared;
-  /// FILES: the thread's descriptors, and copies of them that belong to the host.
+  /// The futex address that is cleared when the thread exits (CLONE_CHILD_CLEARTID).
+  pointer clear_child_tid;
+  /// The poll set during a FILES wait: the thread's descriptors, and the tracer's duplicates of them.
   struct pollfd *files, *copies;
   nfds_t file_count;
   /// The result of `signals_to_read` when the wait began.
   uint64_t polled_signals;
-  /// CHANGE and SPIN: `vt_machine.changes` when the wait began.
+  /// The value of `vt_machine.changes` at the start of a CHANGE or SPIN wait.
   uint64_t seen_changes;
-  /// SPIN: the number of instructions in its loop.
+  /// The number of instructions in the loop during a SPIN wait.
   int loop_length;
-  /// SPAWN: the child. CHANGE: the shown number of the process that has the lock for which it waits.
+  /// The child's PID during a SPAWN wait, and the virtual PID of the lock holder while waiting for a file lock.
   pid_t child, lock_holder;
 
-  /// Since it last waited: the number of its stops.
+  /// The number of ptrace stops since the thread last blocked.
   uint64_t busy_stops;
-  /// Since its last system call: the stops that programs cannot notice, how often the watchdog has found it computing, and the
-  /// real processor time of its process when that first happened.
+  /// The number of stops invisible to the program, and of watchdog stops, since the last system call.
+  /// `computing_since` is the real CPU time of the process at the first of those watchdog stops.
   uint64_t silent_stops, computing_stops;
   int64_t computing_since;
-  /// The monotonic clock at that moment.
+  /// The monotonic time of the first watchdog stop since the last system call.
   int64_t computing_began;
   calibration calibration;
-  /// The number of the real processor to which it is bound, plus one.
+  /// The index of the host CPU to which the thread is pinned, plus one.
   int processor;
 };
 
-/// The probes that were set in a process, and what is added to their addresses.
+/// The coverage probes installed in a process, and the load bias of their addresses.
 typedef struct {
   const vt_probe *all;
   size_t count;
@@ -248,42 +254,44 @@ typedef struct {
 
 struct process {
   vt_program *program;
-  pid_t pid, shown_pid;
-  /// A null pointer for the init process.
+  pid_t pid, virtual_pid;
+  /// The parent process, or NULL if the parent is the init process.
   process *parent;
   int pidfd;
-  /// The machine's uptime at its start, the processor time of all its threads, and that of its children that have ended.
-  int64_t started, processor_time, children_time;
-  /// Whether a signal may be pending, and whether another process has sent it SIGKILL or SIGSTOP.
+  /// The machine's uptime when the process started, the CPU time of its threads, and the CPU time of its reaped
+  /// children.
+  int64_t started, cpu_time, children_time;
+  /// Whether the process may have a pending signal, was sent SIGKILL, and is stopped by SIGSTOP.
   bool has_signals, is_killed, is_stopped;
-  /// Whether a signal for the whole process has been sent since one of its threads last had a turn.
+  /// Whether a process-directed signal was sent since a thread of this process last ran.
   bool has_new_signal;
-  /// The signals that it reads from a `signalfd`.
+  /// The signals that the process reads from a `signalfd`.
   uint64_t read_signals;
   struct rlimit limits[RLIM_NLIMITS];
   int nice, created_timers, exit_code;
-  /// Those in its memory; see places.c.
+  /// The breakpoints installed in the process; see places.c.
   buffer breakpoints;
   probe_table probes;
-  /// The goroutine that is or was held, until it goes on; 0 if there is none.
+  /// The goroutine suspended by `vt_hold`, or 0 if there is none. Stays set until the goroutine resumes.
   pointer goroutine;
   bool holds_goroutine;
-  /// Whether it runs a program in Go. Its monitor thread, whether that oversleeps, and how often it has to look before; see go.c.
+  /// Whether the process is a Go program, and whether its monitor thread is in an extended sleep. `required_checks`
+  /// counts the normal wakeups that must precede the next extended sleep; see go.c.
   bool is_go, is_monitor_resting;
   thread *monitor;
-  int owed_looks;
+  int required_checks;
   process *next;
 };
 
-/// A process that has ended, and for which its parent may not have waited yet.
+/// A terminated process that its parent may not have reaped yet.
 typedef struct {
-  pid_t pid, shown_pid;
-  int64_t processor_time;
+  pid_t pid, virtual_pid;
+  int64_t cpu_time;
 } zombie;
 
 struct vt_program {
   process *first;
-  /// Standard input, output and error: the host's end of each pipe, and the bytes that were not taken yet.
+  /// Standard input, output and error: the tracer's end of each pipe, and the unconsumed bytes.
   struct {
     int pipe;
     inode *inode;
@@ -291,59 +299,60 @@ struct vt_program {
   } streams[3];
   uint64_t random, shuffle, timestamps;
   bool shuffles_threads, is_covered;
-  /// With random threads, one call in 2^this is delayed.
+  /// With random thread scheduling, one in 2^`delay_bits` system calls is delayed.
   int delay_bits;
-  /// How often its threads may look for input in vain before time passes.
-  int most_looks;
+  /// The weighted number of unsuccessful polls after which a thread is throttled.
+  int max_polls;
   vt_status status;
-  /// The monotonic clock when the host last refused one of its calls.
-  int64_t refused_at;
-  /// The `vt_death`s that the caller has not taken yet.
+  /// The monotonic time at which the tracer last rejected a call of this program.
+  int64_t rejected_at;
+  /// The `vt_death` records that `vt_next_death` has not returned yet.
   buffer deaths;
   vt_program *next;
 };
 
 // MARK: Files and sockets
 
-/// A socket of another family than AF_UNIX. The program's descriptor is a Unix socket that carries no data; see readiness.c.
+/// A simulated socket of any family except AF_UNIX. The program's descriptor is a placeholder Unix socket; see
+/// readiness.c.
 typedef struct {
   int number, family, type, protocol;
-  /// The host's end of the Unix socket; -1 once it is closed.
+  /// The tracer's end of the Unix socket, or -1 after it is closed.
   int end;
   /// The events that `poll` reports for the program's end, and the number of bytes that make it readable.
   int events, tokens;
   bool listens;
   inode *inode;
-  /// The `socket_option`s that the program has set.
+  /// The socket options that the program set; see options.c.
   buffer options;
-  /// AF_NETLINK
+  /// The port ID and multicast groups of an AF_NETLINK socket.
   uint32_t port, groups;
 } virtual_socket;
 
-/// What the host knows about a file, a pipe or a socket.
+/// The tracer's state for a file, pipe or socket.
 struct inode {
   dev_t device;
   ino_t number;
-  /// The number that programs see; 0 until one has asked.
-  uint64_t shown_number;
+  /// The inode number that programs see, or 0 until first requested.
+  uint64_t virtual_number;
   virtual_socket *socket;
   struct timer *timer;
-  /// Receives what is written, if this is the standard output or error of a program.
+  /// The buffer that captures writes if this inode is a program's standard output or error.
   buffer *output;
-  /// Whether it is a Unix socket whose messages may have timestamps.
+  /// Whether the inode is a Unix socket whose messages may carry timestamps.
   bool has_timestamps;
-  /// Readings of the wall clock. They are not valid before `touch`.
+  /// Whether `touch` initialized the wall-clock timestamps below.
   bool has_times;
   int64_t accessed, modified, changed, born;
-  /// How often it has changed, and how many of these changes a sync has covered.
+  /// The number of changes to the inode, and how many of them were synced.
   uint64_t changes, synced_changes;
-  /// The measurement of memory that has counted it last.
+  /// The watchdog tick of the last memory measurement that counted this inode.
   uint64_t measured_tick;
 };
 
-/// The host's copy of a program's descriptor.
+/// The tracer's duplicate of a program's file descriptor.
 typedef struct {
-  /// A negative `errno`, or NATIVE, if there is no copy.
+  /// The handler result if duplication failed (a negative `errno` or NATIVE), or 0 on success.
   int64_t error;
   int copy;
   struct stat status;
@@ -359,41 +368,41 @@ typedef struct {
 /// The arguments of any call that reads or writes.
 typedef struct {
   bool writes;
-  /// -1 for the position of the descriptor.
+  /// The file offset, or -1 to use the file position.
   int64_t offset;
-  /// `RWF_APPEND` and the like.
+  /// Per-call flags such as `RWF_APPEND`.
   int file_flags;
-  /// Whether the call needs a socket. Only such a call has the following.
+  /// Whether the call requires a socket. The address and control fields apply only to such calls.
   bool is_message;
   int flags;
-  /// The other side's address. A call that receives has a `socklen_t` at `name_size_at`.
+  /// A pointer to the peer address. For a receive call, `name_size_at` points to its `socklen_t`.
   pointer name, name_size_at;
   socklen_t name_size;
-  /// Where the `msghdr` is, and its control messages; 0 if the call has none.
+  /// The addresses of the `msghdr` and of its control messages, or 0 if the call has none.
   pointer header, control;
   size_t control_size;
   buffers *data;
 } transfer;
 
-/// A file that the library's caller is to make durable.
+/// A sync request that the simulator has not completed yet.
 typedef struct pending_sync {
   uint64_t number;
-  /// Whether the program is told of an error.
+  /// Whether a sync error is returned to the program.
   bool may_fail;
-  /// If the file is a directory: its inode, and its `changes` when the sync began.
+  /// The inode if a directory is being synced. `changes` is its change count at the start of the sync.
   inode *directory;
   uint64_t changes;
-  /// The thread that waits, or the context of an asynchronous request.
+  /// The blocked thread, or the AIO context of an asynchronous request.
   void *owner;
-  /// Gets the event, whose `res` is the result.
+  /// The completion callback. The result is in `event.res`.
   void (*finish)(struct pending_sync *);
   struct io_event event;
-  /// The host's copy of an `eventfd` that is told about the end; -1 if there is none.
+  /// The tracer's duplicate of the `eventfd` to signal on completion, or -1 if there is none.
   int notified;
   struct pending_sync *next;
 } pending_sync;
 
-/// An IPv4 address of a network interface, in the byte order of the processor.
+/// An IPv4 address of a network interface, in host byte order.
 typedef struct {
   int interface;
   uint32_t ip;
@@ -405,7 +414,8 @@ enum { LOOPBACK_INDEX = 1, ETHERNET_INDEX = 2 };
 // MARK: Machines
 
 struct vt_machine {
-  /// The process that starts programs, the memory that it shares with the host, and its root directory.
+  /// The init process, which starts programs. `launch` is its shared memory with the tracer, and `root` its root
+  /// directory.
   pid_t init;
   struct launch *launch;
   int root;
@@ -413,16 +423,16 @@ struct vt_machine {
   process *processes;
   thread **threads;
   size_t thread_count;
-  /// Arrays of `thread *`, which `threads` points into, and of `zombie`.
+  /// The storage behind `threads`, and an array of `zombie`.
   buffer thread_storage, zombies;
   struct timer *timers;
   pending_sync *syncs;
   struct aio_context *aio_contexts;
-  /// The working directory, with a slash at its end.
+  /// The working directory, with a trailing slash.
   char *directory;
-  /// Search trees of `tsearch`: of `inode`, of the names that directories have listed, and of the approximations that were met.
+  /// `tsearch` trees of the known inodes, the listed directory entry names, and the recorded approximations.
   void *inodes, *listed_names, *approximations;
-  /// The listed names by their numbers, and the real cookies of inotify in the order in which programs have seen them.
+  /// The listed directory entry names indexed by ID, and the real inotify cookies in order of first appearance.
   buffer names, cookies;
   /// The sorted entries of the directory that was listed last.
   struct {
@@ -430,68 +440,74 @@ struct vt_machine {
     struct dirent64 **entries;
     int count;
   } listing;
-  uint64_t shown_inodes, shown_proc_inodes, bound_names, approximation_count, boots;
+  uint64_t virtual_inode_count, virtual_proc_inode_count, bound_names, approximation_count, boots;
   bool is_disk_full, uses_inotify, logs_calls;
-  /// Whether the kernel may send signals of which the host knows nothing, and `changes` when it has last looked for them.
+  /// Whether the kernel may send signals without the tracer's knowledge. `searched_changes` is the value of
+  /// `changes` at the last check for such signals.
   bool has_hidden_signals;
   uint64_t searched_changes;
   int64_t monotonic, wall;
-  /// The reading of `monotonic` at which the uptime was 0; NEVER from a loss of power to the next turn.
+  /// The monotonic time at which the machine booted, or NEVER between a power loss and the next `vt_run`.
   int64_t booted;
-  /// Added to the wall clock and to the uptime. Machines differ in both, because programs seed their random numbers with the time,
-  /// and servers that draw equal timeouts never elect a leader.
+  /// Offsets added to the wall clock and the uptime. They differ between machines, because programs seed their
+  /// random number generators with the time, and servers that choose identical timeouts never elect a leader.
   int64_t wall_offset, uptime_offset;
-  /// How far clock reads have moved the clocks ahead of `monotonic` and `wall`, and the lead at which the next reader is preempted.
-  /// `clock_lead` brings the former up to date.
+  /// The amount by which clock reads advanced the clocks beyond `monotonic` and `wall`, and the amount at which the
+  /// next reader is preempted. `clock_lead` updates `lead`.
   int64_t lead, lead_limit;
-  /// The only process whose clock page is current, and whether it has run since the host read that page.
+  /// The only process whose clock page is up to date. `has_uncollected_reads` is set if it ran since the tracer
+  /// read that page.
   const process *clock_owner;
   bool has_uncollected_reads;
-  /// The wall clock at the first turn, and at the first one after the last start of a program; 0 until then.
+  /// The wall-clock times of the first `vt_run`, and of the first `vt_run` after the latest program start. 0 until
+  /// then.
   int64_t first_wall, launch_wall;
-  /// The processor time of all processes, including those that have ended.
-  int64_t processor_time;
-  /// The last number that a thread has got.
-  pid_t last_shown_tid;
+  /// The total CPU time of all processes, including terminated ones.
+  int64_t cpu_time;
+  /// The most recently assigned virtual thread ID.
+  pid_t last_virtual_tid;
   uint64_t turns, sync_count;
-  /// Grows whenever something happens for which a thread may wait.
+  /// A counter incremented by every event that could unblock a thread.
   uint64_t changes;
-  /// How often threads looked for input in vain since one of them waited.
-  int looks;
-  int patience;
-  size_t most_threads, most_memory;
+  /// The weighted number of unsuccessful polls since any thread last blocked.
+  int polls;
+  int hang_timeout;
+  size_t max_threads, max_memory;
   vt_state state;
   vt_observer observer;
   vt_tracker tracker;
   vt_interest interest;
-  /// Whether the observer has halted the machine, and at which thread. The thread stays until the next turn.
+  /// Whether the observer halted the machine. `halted` is the thread at the trigger point, and stays set until the
+  /// next `vt_run`.
   bool is_halted;
   thread *halted;
   struct watch *watch;
   buffer lists[VT_LIST_COUNT];
-  /// Room for `MOST_BYTES` on their way from one descriptor to another.
+  /// A buffer of `SCRATCH_SIZE` bytes for data that the tracer transfers.
   char *scratch;
 
-  // Only isolated machines have the following.
+  // The remaining fields apply only to isolated machines.
   vt_network network;
   void *context;
   uint32_t ip;
-  /// Of `interface_address`.
+  /// The machine's IP addresses, as an array of `interface_address`.
   buffer addresses;
   bool is_container, has_cached_bytecode;
-  /// The devices of the root and of `vt_settings.volume_store`, and arrays with those of the entries of three kinds.
+  /// The device IDs of the root file system and of `vt_settings.volume_store`. The arrays below hold the device IDs
+  /// of the VT_TEMPORARY, VT_OVERLAY and VT_SHARED entries.
   dev_t disk_device, volume_device;
   buffer temporary_devices, overlay_devices, shared_devices;
-  /// The devices of pipes and sockets without a name, of `/proc` and of `/dev/pts`.
+  /// The device IDs of anonymous pipes, sockets, `/proc` and `/dev/pts`.
   dev_t pipe_device, socket_device, proc_device, terminal_device;
-  /// `virtual_socket *` by number; null pointers for closed ones.
+  /// An array of `virtual_socket *` indexed by socket number. Closed sockets are NULL.
   buffer sockets;
-  /// Accepts the host's end of each socket, and an `epoll` for these ends.
+  /// The listener that accepts the tracer's end of each socket, and an `epoll` instance that detects hangups on
+  /// those ends.
   int listener, hangups;
 };
 
-/// The most bytes that pass the host at once. This is more than the buffers of a socket hold.
-#define MOST_BYTES (1 << 19)
+/// The maximum number of bytes that the tracer transfers in one step. Exceeds the size of a socket's buffers.
+#define SCRATCH_SIZE (1 << 19)
 
 #include "functions.h"
 #endif

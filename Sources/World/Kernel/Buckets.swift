@@ -1,6 +1,7 @@
-/// The buckets of a `TimingWheel`: 256 for each byte of a time. Buckets with lower numbers come first.
+/// The buckets of a `TimingWheel`: 256 for each byte of a timestamp. Lower-numbered buckets are due first.
 ///
-/// A bucket is a list of chunks from a common pool. Entries are appended at its end, and it is emptied as a whole.
+/// A bucket is a linked list of chunks from a shared pool. Entries are appended at the tail and removed all at
+/// once.
 @usableFromInline struct Buckets: Sendable {
   @usableFromInline typealias Entry = TimingWheel.Entry
 
@@ -13,14 +14,14 @@
     init() {}
   }
 
-  /// The binary logarithm of the number of entries in a chunk, which takes four cache lines.
+  /// The base-2 logarithm of the number of entries per chunk. A chunk spans four cache lines.
   @usableFromInline static var chunkBits: Int { @inlinable get { 4 } }
   @usableFromInline static var chunkSize: Int { @inlinable get { 1 &<< chunkBits } }
 
   @usableFromInline var buckets = Buffer(repeating: Bucket(), count: 256 * 8)
-  /// Bit n of word w is set if bucket 64 w + n is in use.
+  /// The occupancy bitmap: bit n of word w is set if bucket 64 w + n is non-empty.
   @usableFromInline var occupancy = InlineArray<32, UInt64>(repeating: 0)
-  /// Bit w is set if word w of `occupancy` is not zero.
+  /// A summary bitmap: bit w is set if word w of `occupancy` is nonzero.
   @usableFromInline var words: UInt32 = 0
   @usableFromInline var pool = Buffer<Entry>()
   /// For each chunk, the next one in its bucket or in the free list.
@@ -49,7 +50,7 @@
     return level &<< 8 | Int(truncatingIfNeeded: (time &>> UInt64(truncatingIfNeeded: level &<< 3)) & 255)
   }
 
-  /// The first time after the range of a bucket that contains `time`.
+  /// Returns the exclusive end of the time range of bucket `number`, which contains `time`.
   @inlinable
   static func end(of number: Int, holding time: UInt64) -> UInt64 {
     let shift = UInt64(truncatingIfNeeded: (number &>> 8) &<< 3)
@@ -86,7 +87,7 @@
     var bucket = buckets[number]
     let offset = Int(bucket.count) & (Buckets.chunkSize &- 1)
     if offset == 0 {
-      let chunk = takeChunk()
+      let chunk = allocateChunk()
       if bucket.count == 0 {
         bucket.head = chunk
         occupancy[number &>> 6] |= 1 &<< UInt64(truncatingIfNeeded: number & 63)
@@ -103,7 +104,7 @@
 
   @inlinable
   @inline(__always)
-  mutating func takeChunk() -> UInt32 {
+  mutating func allocateChunk() -> UInt32 {
     let chunk = firstFree
     guard chunk != .max else { return growPool() }
     firstFree = nextChunk[Int(chunk)]
@@ -117,7 +118,7 @@
     return chunk
   }
 
-  /// Marks a bucket as empty and returns its former content. The caller must read the chunks and give them back.
+  /// Marks a bucket as empty and returns its previous content. The caller must read and then release the chunks.
   @inlinable
   mutating func detach(_ number: Int) -> Bucket {
     let bucket = buckets[number]
@@ -128,9 +129,9 @@
     return bucket
   }
 
-  /// Returns a chunk of a detached bucket to the pool. The result is the next chunk of that bucket.
+  /// Releases a chunk of a detached bucket to the pool and returns the bucket's next chunk.
   @inlinable
-  mutating func giveBack(_ chunk: UInt32) -> UInt32 {
+  mutating func releaseChunk(_ chunk: UInt32) -> UInt32 {
     let next = nextChunk[Int(chunk)]
     nextChunk[Int(chunk)] = firstFree
     firstFree = chunk
@@ -140,12 +141,12 @@
   @inlinable
   @inline(__always)
   func forEach(in number: Int, _ body: (Entry) -> Void) {
-    var left = Int(buckets[number].count)
+    var remaining = Int(buckets[number].count)
     var chunk = buckets[number].head
-    while left > 0 {
+    while remaining > 0 {
       let start = Int(chunk) &<< Buckets.chunkBits
-      for index in start..<(start &+ Swift.min(left, Buckets.chunkSize)) { body(pool[index]) }
-      left &-= Buckets.chunkSize
+      for index in start..<(start &+ Swift.min(remaining, Buckets.chunkSize)) { body(pool[index]) }
+      remaining &-= Buckets.chunkSize
       chunk = nextChunk[Int(chunk)]
     }
   }

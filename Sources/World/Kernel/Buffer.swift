@@ -1,6 +1,6 @@
-/// A growing array of plain values in raw memory, without automatic memory management: its owner must call `free()`
-/// once, and `copy()` for an independent copy. It does not check bounds or uniqueness, which would be half of the cost
-/// of an event. This is safe because the queue's storage owns every buffer, and all indices come from the wheel itself.
+/// A manually managed, growable array of trivial values. The owner must call `free()` exactly once, and `copy()`
+/// for an independent copy. Bounds and uniqueness checks are omitted because they would account for half the cost
+/// of an event. This is safe because the queue's storage owns every buffer and all indices come from the wheel.
 @usableFromInline struct Buffer<Element: BitwiseCopyable>: @unchecked Sendable {
   @usableFromInline var base: UnsafeMutablePointer<Element>
   @usableFromInline var count: Int

@@ -1,19 +1,19 @@
 import FaultlinePrimitives
 
-/// Delay-bounded scheduling (Emmi, Qadeer and Rakamarić, POPL 2011) on virtual time. The earliest event is next, except
-/// at most `bound` times in a run: then the lane of that event is delayed. A few delays are enough to expose most bugs,
-/// and apart from them the run is a normal one.
+/// Delay-bounded scheduling (Emmi, Qadeer and Rakamarić, POPL 2011) on virtual time. Events run in time order,
+/// except that up to `bound` times per run the next event's lane is delayed. A few delays are enough to expose most
+/// bugs, and the run is otherwise normal.
 @usableFromInline package struct DelayScheduling: Sendable {
   @usableFromInline var choices: Choices
   @usableFromInline let delay: Nanoseconds
-  /// Whether events of the same instant are in a random order of their lanes.
+  /// Whether ties between simultaneous events on different lanes are broken randomly.
   @usableFromInline let shufflesTies: Bool
   @usableFromInline var points: SchedulePoints
   @usableFromInline var waiting: ContiguousArray<WaitingLane> = []
-  /// The time of the last event that was taken.
+  /// The time of the last dequeued event.
   @usableFromInline var clock = Instant.zero
 
-  /// - Precondition: `bound >= 0`, `delay` and `duration` above zero.
+  /// Creates the scheduler. `bound` must not be negative; `delay` and `duration` must be positive.
   package init(
     bound: Int, by delay: Nanoseconds, shufflesTies: Bool, over duration: Nanoseconds, _ choices: Choices
   ) {
@@ -32,7 +32,7 @@ import FaultlinePrimitives
       let time = max(pick.time, clock)
       guard time <= limit else { return nil }
       if let lane = pick.lane, points.take(at: time) != nil {
-        waiting[place(of: lane)].until = time + delay
+        waiting[index(of: lane)].until = time + delay
         continue
       }
       clock = time
@@ -41,42 +41,42 @@ import FaultlinePrimitives
     return nil
   }
 
-  /// The event to take next; nil if none is due up to `limit`. A delayed event may still have to wait for longer.
+  /// Selects the next event, or returns nil if none is due by `limit`. A delayed event's time may be after `limit`.
   @inlinable
   mutating func pick<Payload: Schedulable>(
     from queue: inout EventQueue<Payload>, notAfter limit: Instant
   ) -> Pick? {
     var best = firstWaiting(in: queue)
-    // Whichever event is next, it is not taken before `first` is due. So the queue may advance to that time.
+    // No event runs before `first` is due, so the queue may advance to that time.
     while let first = queue.first(notAfter: min(limit, best?.time ?? limit)) {
       let lane = queue.withPayload(of: first.handle) { $0.lane }
-      let place = waiting.firstIndex { $0.lane == lane }
-      let until = place.map { waiting[$0].until } ?? .zero
+      let index = waiting.firstIndex { $0.lane == lane }
+      let until = index.map { waiting[$0].until } ?? .zero
       let pick = candidate(first, of: lane, notBefore: until)
       let isNext = isBefore(pick, best)
       guard until > first.time || shufflesTies else { return isNext ? pick : best }
       queue.setAside(first.handle)
-      waiting[place ?? self.place(of: lane)].events.append(first)
+      waiting[index ?? self.index(of: lane)].events.append(first)
       if isNext { best = pick }
     }
     return best
   }
 
-  /// The next one of the events that wait. Forgets the lanes that no longer matter.
+  /// Returns the earliest waiting event, and removes lanes that are empty and no longer delayed.
   @inlinable
   mutating func firstWaiting<Payload>(in queue: EventQueue<Payload>) -> Pick? {
     guard !waiting.isEmpty else { return nil }
     var best: Pick?
     var kept = 0
-    for place in waiting.indices {
-      if waiting[place].until <= clock { waiting[place].until = .zero }
-      let first = waiting[place].first(in: queue)
-      guard first != nil || waiting[place].until > clock else { continue }
+    for index in waiting.indices {
+      if waiting[index].until <= clock { waiting[index].until = .zero }
+      let first = waiting[index].first(in: queue)
+      guard first != nil || waiting[index].until > clock else { continue }
       if let first {
-        let pick = candidate(first, of: waiting[place].lane, notBefore: waiting[place].until)
+        let pick = candidate(first, of: waiting[index].lane, notBefore: waiting[index].until)
         if isBefore(pick, best) { best = pick }
       }
-      if kept != place { waiting.swapAt(kept, place) }
+      if kept != index { waiting.swapAt(kept, index) }
       kept += 1
     }
     waiting.removeLast(waiting.count - kept)
@@ -95,10 +95,10 @@ import FaultlinePrimitives
     return (pick.time, pick.tie, pick.event) < (other.time, other.tie, other.event)
   }
 
-  /// The position of a lane in `waiting`, to which it is added if necessary.
+  /// Returns the index of `lane` in `waiting`, adding the lane if necessary.
   @inlinable
-  mutating func place(of lane: Lane?) -> Int {
-    if let place = waiting.firstIndex(where: { $0.lane == lane }) { return place }
+  mutating func index(of lane: Lane?) -> Int {
+    if let index = waiting.firstIndex(where: { $0.lane == lane }) { return index }
     waiting.append(WaitingLane(lane: lane))
     return waiting.count - 1
   }
@@ -110,32 +110,32 @@ import FaultlinePrimitives
 }
 
 extension DelayScheduling {
-  /// A candidate for the next event. It may be taken at `time`, which is later than its own time if it is delayed.
+  /// A candidate for the next event. `time` is when it may run, including any delay.
   @usableFromInline typealias Pick = (time: Instant, tie: UInt64, event: EventPosition, lane: Lane?)
 
-  /// The events of a lane that wait outside the order of the queue. They are due before all others of the lane.
+  /// A lane's events that were set aside from the queue's order. They precede all other events of the lane.
   @usableFromInline struct WaitingLane: Sendable {
-    /// Nil for the events without a lane, which are never delayed.
+    /// The lane; nil for events without a lane, which are never delayed.
     @usableFromInline let lane: Lane?
-    /// None of the lane's events is taken before this time, so that later ones do not overtake a delayed one.
+    /// The time until which the whole lane is blocked, so that later events do not overtake a delayed one.
     @usableFromInline var until = Instant.zero
-    /// In the order in which they are due.
+    /// The waiting events, ordered by due time.
     @usableFromInline var events: ContiguousArray<EventPosition> = []
-    /// The number of events at the beginning that no longer wait.
-    @usableFromInline var passed = 0
+    /// The number of leading entries in `events` that are no longer waiting.
+    @usableFromInline var head = 0
 
     @inlinable
     init(lane: Lane?) { self.lane = lane }
 
-    /// The first event that still waits. Others have been taken or canceled, or were moved to another time.
+    /// Returns the first waiting event, skipping events that were dequeued, canceled or rescheduled.
     @inlinable
     mutating func first<Payload>(in queue: EventQueue<Payload>) -> EventPosition? {
-      while passed < events.count {
-        if queue.isPending(events[passed]) { return events[passed] }
-        passed += 1
+      while head < events.count {
+        if queue.isPending(events[head]) { return events[head] }
+        head += 1
       }
       events.removeAll(keepingCapacity: true)
-      passed = 0
+      head = 0
       return nil
     }
   }

@@ -1,10 +1,10 @@
 import FaultlinePrimitives
 
-/// Pending events in the order of (time, sequence), which drive the virtual clock. The queue numbers events from 0 as
-/// they are pushed, so events of the same instant leave in that order.
+/// The priority queue of pending events that drives the virtual clock, ordered by (time, sequence). Sequence
+/// numbers are assigned from 0 on push, so simultaneous events are dequeued in FIFO order.
 ///
-/// A payload stays in its slot from push to pop; only entries of a `TimingWheel` move. The queue has value semantics: a
-/// copy is a fork, and the storage is copied when one of the two is next changed. Times begin at `Instant.zero`.
+/// A payload stays in its slot from push to pop; only `TimingWheel` entries move. The queue is a copy-on-write
+/// value, so copying it forks it. Time starts at `Instant.zero`.
 @usableFromInline package struct EventQueue<Payload> {
   @usableFromInline package typealias Event = (time: Instant, sequence: UInt64, payload: Payload)
 
@@ -16,21 +16,22 @@ import FaultlinePrimitives
   @inlinable
   package var count: Int { storage.wheel.count }
 
-  /// The largest number of slots in use so far, which determines the memory and the cost of a fork.
+  /// The peak number of slots in use, which determines memory usage and the cost of a fork.
   @inlinable
   package var slotCount: Int { storage.wheel.nodes.count }
 
-  /// Makes the storage unique to this queue. The first change after a fork copies it here.
+  /// Ensures that the storage is uniquely referenced, copying it on the first mutation after a fork.
   @inlinable
   @inline(__always)
-  mutating func own() {
+  mutating func ensureUnique() {
     if !isKnownUniquelyReferenced(&storage) { storage = storage.copy() }
   }
 }
 
 extension EventQueue: Sendable where Payload: Sendable {}
 
-/// Identifies a pending event in the queue that returned it and in its forks. It is stale once the event has left.
+/// Identifies a pending event in a queue and its forks. The handle becomes stale when the event is dequeued or
+/// canceled.
 @usableFromInline package struct EventHandle: Hashable, Sendable {
   @usableFromInline let slot: UInt32
   @usableFromInline let generation: UInt32
@@ -42,7 +43,7 @@ extension EventQueue: Sendable where Payload: Sendable {}
   }
 }
 
-/// A pending event and its place in the order. It is stale once the event has left or has moved to another time.
+/// A pending event's handle and sort key. The position becomes stale when the event is removed or rescheduled.
 @usableFromInline package struct EventPosition: Hashable, Sendable {
   @usableFromInline package let handle: EventHandle
   @usableFromInline package let time: Instant
@@ -64,45 +65,45 @@ extension EventPosition: Comparable {
   }
 }
 
-// MARK: - Adding, canceling and moving
+// MARK: - Adding, canceling and rescheduling
 
 extension EventQueue {
-  /// Adds an event at `time`, which is not before the last time popped. O(1) amortized.
+  /// Adds an event at `time`, which must not precede the last popped event. O(1) amortized.
   @inlinable
   @inline(__always)
   @discardableResult
   package mutating func push(_ payload: consuming Payload, at time: Instant) -> EventHandle {
-    precondition(time.nanoseconds >= 0, "virtual time begins at zero")
-    own()
+    precondition(time.nanoseconds >= 0, "virtual time must not be negative")
+    ensureUnique()
     let slot = storage.wheel.insert(at: UInt64(bitPattern: time.nanoseconds))
     if Int(slot) >= storage.capacity { storage.grow() }
     (storage.payloads + Int(slot)).initialize(to: payload)
     return EventHandle(slot: slot, generation: storage.wheel.nodes[Int(slot)].generation)
   }
 
-  /// Removes an event and returns its payload; nil if the event has already left. O(1) amortized.
+  /// Removes an event and returns its payload, or nil if the event is no longer pending. O(1) amortized.
   @inlinable
   @discardableResult
   package mutating func cancel(_ handle: EventHandle) -> Payload? {
     guard isPending(handle) else { return nil }
-    own()
+    ensureUnique()
     storage.wheel.remove(handle.slot)
     return (storage.payloads + Int(handle.slot)).move()
   }
 
-  /// Moves a pending event to `time`, not before the last time popped, as if it had been canceled and pushed again. The
-  /// handle remains valid and is returned; nil if the event has already left. O(1) amortized.
+  /// Reschedules an event as if it were canceled and pushed again. `time` must not precede the last popped event.
+  /// Returns the same handle, or nil if the event is no longer pending. O(1) amortized.
   @inlinable
   @discardableResult
   package mutating func rearm(_ handle: EventHandle, at time: Instant) -> EventHandle? {
     guard isPending(handle) else { return nil }
-    precondition(time.nanoseconds >= 0, "virtual time begins at zero")
-    own()
+    precondition(time.nanoseconds >= 0, "virtual time must not be negative")
+    ensureUnique()
     storage.wheel.move(handle.slot, to: UInt64(bitPattern: time.nanoseconds))
     return handle
   }
 
-  /// The time of a pending event; nil if it has already left.
+  /// Returns an event's scheduled time, or nil if the event is no longer pending.
   package func time(of handle: EventHandle) -> Instant? {
     isPending(handle) ? Instant(nanoseconds: Int64(bitPattern: storage.wheel.nodes[Int(handle.slot)].time)) : nil
   }
@@ -115,20 +116,20 @@ extension EventQueue {
   }
 }
 
-// MARK: - Taking the next event
+// MARK: - Dequeuing the next event
 
 extension EventQueue {
   /// The time of the earliest event. O(1) if it is in the ready run, otherwise O(events in its bucket).
   @inlinable
   package var nextTime: Instant? { storage.wheel.firstTime.map { Instant(nanoseconds: Int64(bitPattern: $0)) } }
 
-  /// Takes the earliest event, unless it is after `limit`. In that case the queue does not change, and events may still
-  /// be pushed before that one. Amortized O(levels).
+  /// Dequeues the earliest event. If it is after `limit`, returns nil and leaves the queue unchanged, so earlier
+  /// events may still be pushed. Amortized O(levels).
   @inlinable
   @inline(__always)
   package mutating func popFirst(notAfter limit: Instant = .never) -> Event? {
     guard limit.nanoseconds >= 0 else { return nil }
-    own()
+    ensureUnique()
     if storage.wheel.isRunEmpty {
       guard storage.wheel.refill(notAfter: UInt64(bitPattern: limit.nanoseconds)) else { return nil }
       if storage.capacity >= TimingWheel.large { prefetch() }
@@ -140,7 +141,8 @@ extension EventQueue {
     )
   }
 
-  /// The event that will probably leave after `distance` others; nil if that is not known yet. O(1).
+  /// Returns the event that will probably be dequeued after `distance` others, or nil if that is not known yet.
+  /// O(1).
   @inlinable
   @inline(__always)
   package func peek(ahead distance: Int) -> Payload? {
@@ -150,8 +152,8 @@ extension EventQueue {
     return storage.wheel.isLive(entry) ? storage.payloads[Int(entry.slot)] : nil
   }
 
-  /// Reads the first and last byte of the payloads that will leave next, so that their cache misses overlap instead of
-  /// occurring one after the other. The result is stored because the compiler would remove unused reads.
+  /// Reads the first and last byte of the upcoming payloads, so that their cache misses overlap. The result is
+  /// stored to keep the compiler from eliminating the reads.
   @inlinable
   mutating func prefetch() {
     let bytes = UnsafeRawPointer(storage.payloads)
@@ -163,18 +165,19 @@ extension EventQueue {
       seen ^= bytes.load(fromByteOffset: start, as: UInt8.self)
       seen ^= bytes.load(fromByteOffset: start &+ last, as: UInt8.self)
     }
-    storage.wheel.lastSeen = seen
+    storage.wheel.prefetchSink = seen
   }
 }
 
-// MARK: - Taking events out of order
+// MARK: - Dequeuing out of order
 
 extension EventQueue {
-  /// Takes any pending event; nil if it has already left. Earlier events stay in the queue. O(1) amortized.
+  /// Dequeues a specific event, leaving earlier events in the queue. Returns nil if it is no longer pending. O(1)
+  /// amortized.
   @inlinable
   package mutating func take(_ handle: EventHandle) -> Event? {
     guard isPending(handle) else { return nil }
-    own()
+    ensureUnique()
     let node = storage.wheel.nodes[Int(handle.slot)]
     storage.wheel.remove(handle.slot)
     return (
@@ -183,32 +186,33 @@ extension EventQueue {
     )
   }
 
-  /// The earliest event, unless it is after `limit`. From then on, no event may be pushed before it. Amortized
-  /// O(levels).
+  /// Returns the earliest event, or nil if it is after `limit`. Afterward, no event may be pushed before the
+  /// returned one. Amortized O(levels).
   @inlinable
   package mutating func first(notAfter limit: Instant) -> EventPosition? {
     guard limit.nanoseconds >= 0 else { return nil }
-    own()
+    ensureUnique()
     guard let entry = storage.wheel.firstReady(notAfter: UInt64(bitPattern: limit.nanoseconds)) else { return nil }
     return EventPosition(storage.wheel.nodes[Int(entry.slot)], slot: entry.slot)
   }
 
-  /// Takes a pending event out of the order. It keeps its time and stays pending, but only `take` returns it, and only
-  /// `pendingInOrder` and `forEachPending` without a limit show it. `rearm` puts it back. O(1) amortized.
+  /// Excludes an event from the queue's order until `rearm` is called. The event keeps its time and stays pending,
+  /// but only `take` dequeues it, and only `pendingInOrder` and the unbounded `forEachPending` visit it. O(1)
+  /// amortized.
   @inlinable
   package mutating func setAside(_ handle: EventHandle) {
     guard isPending(handle) else { return }
-    own()
+    ensureUnique()
     storage.wheel.setAside(handle.slot)
   }
 
-  /// Whether an event is still pending and has not moved since.
+  /// Whether the event is still pending and was not rescheduled after `position` was obtained.
   @inlinable
   package func isPending(_ position: EventPosition) -> Bool {
     isPending(position.handle) && storage.wheel.nodes[Int(position.handle.slot)].sequence == position.sequence
   }
 
-  /// - Precondition: the event is pending.
+  /// Calls `body` with the payload of an event, which must be pending.
   @inlinable
   package func withPayload<Result>(of handle: EventHandle, _ body: (borrowing Payload) -> Result) -> Result {
     body(storage.payloads[Int(handle.slot)])

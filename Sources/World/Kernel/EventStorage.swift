@@ -1,9 +1,9 @@
-/// The wheel of an event queue and its payloads by slot, in one object, so that one uniqueness check is enough.
+/// An event queue's timing wheel and payloads, kept in one object so that a single uniqueness check covers both.
 @usableFromInline final class EventStorage<Payload> {
   // Unchecked because accesses cannot overlap: each one is within a single call of the queue that owns this object.
   @exclusivity(unchecked)
   @usableFromInline var wheel: TimingWheel
-  /// A payload is initialized if and only if the wheel's node for its slot is pending.
+  /// The payloads, indexed by slot. A payload is initialized if and only if its slot's node is pending.
   @exclusivity(unchecked)
   @usableFromInline var payloads: UnsafeMutablePointer<Payload>
   @exclusivity(unchecked)
@@ -34,7 +34,7 @@
 
   @usableFromInline func grow() {
     let larger = UnsafeMutablePointer<Payload>.allocate(capacity: capacity * 2)
-    // The slot that needs more room is already pending, but is beyond the old capacity.
+    // The slot that triggered the growth is already pending, but lies beyond the old capacity.
     for slot in 0..<capacity where wheel.nodes[slot].isPending {
       (larger + slot).moveInitialize(from: payloads + slot, count: 1)
     }
@@ -44,5 +44,5 @@
   }
 }
 
-// The queue copies a shared object before it changes anything, so what several threads see is never written.
+// The queue copies shared storage before mutating it, so storage visible to several threads is never written.
 extension EventStorage: @unchecked Sendable where Payload: Sendable {}

@@ -1,11 +1,11 @@
-/// What a scheduler needs to know about an event.
+/// An event that a scheduler can reorder according to its lane.
 @usableFromInline package protocol Schedulable {
   /// The lane of the event; nil if it must happen exactly at its time, such as a fault.
   var lane: Lane? { get }
 }
 
 /// A directed link between two processes, or a single process's own events if both ends are the same. Every scheduler
-/// takes the events of a lane in the order of (time, sequence), so that streams are not reordered.
+/// runs the events of a lane in (time, sequence) order, so that streams are not reordered.
 @usableFromInline package struct Lane: Hashable, Sendable {
   @usableFromInline package let from: UInt32
   @usableFromInline package let to: UInt32

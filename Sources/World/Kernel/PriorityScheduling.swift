@@ -20,10 +20,10 @@ import FaultlinePrimitives
   @usableFromInline var points: SchedulePoints
   /// Lanes that were lowered at a change point, with their new priorities.
   @usableFromInline var lowered: ContiguousArray<(lane: Lane, priority: UInt64)> = []
-  /// The time of the last event that was taken.
+  /// The time of the last dequeued event.
   @usableFromInline var clock = Instant.zero
 
-  /// - Precondition: `depth >= 1`, `window` and `duration` above zero.
+  /// Creates the scheduler. `depth`, `window` and `duration` must be positive.
   package init(depth: Int, window: Nanoseconds, byProcess: Bool, over duration: Nanoseconds, _ choices: Choices) {
     self.choices = choices
     self.window = window
@@ -73,12 +73,12 @@ import FaultlinePrimitives
       }
       best = (event, lane, priority)
     }
-    guard let best else { preconditionFailure("the queue's first event lies within its window") }
+    guard let best else { preconditionFailure("the queue's first event must be within the window") }
     return (best.event, best.lane, best.event == earliest)
   }
 
-  /// The priority of a lane. Unless the lane was lowered, it is above those of all lowered lanes. Events without a lane
-  /// have priority 0, and are taken after all others up to their time.
+  /// Returns a lane's priority. Lanes that were never lowered rank above all lowered lanes. Events without a lane
+  /// have priority 0, so they run after all other events that are due by their time.
   @inlinable
   func priority(of lane: Lane) -> UInt64 {
     for each in lowered where each.lane == lane { return each.priority }

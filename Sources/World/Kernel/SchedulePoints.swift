@@ -1,10 +1,10 @@
 import FaultlinePrimitives
 
-/// Random moments at which a scheduler deviates from its normal order. Each one consists of a time and a number of
-/// events to skip from then on, so that the middle of a burst is as likely as its beginning.
+/// Random points at which a scheduler deviates from its normal order. Each point is a time plus a number of events
+/// to skip, so that it is as likely to hit the middle of a burst as the start.
 @usableFromInline struct SchedulePoints: Hashable, Sendable {
   @usableFromInline struct Point: Hashable, Sendable {
-    /// The number of the point, from 0, in the order in which the points were chosen.
+    /// The point's zero-based index in the order of generation.
     @usableFromInline let number: UInt64
     @usableFromInline let moment: Instant
     @usableFromInline var skip: UInt64
@@ -17,14 +17,14 @@ import FaultlinePrimitives
   private let duration: Nanoseconds
   private let purpose: Purpose
   /// The remaining points in descending order of time, so that the next one is last.
-  @usableFromInline private(set) var left: ContiguousArray<Point> = []
+  @usableFromInline private(set) var remaining: ContiguousArray<Point> = []
 
-  /// - Precondition: `duration > 0` if `count > 0`.
+  /// Draws `count` random points within `duration`, which must be positive unless `count` is 0.
   init(_ count: Int, over duration: Nanoseconds, _ purpose: Purpose, _ choices: Choices) {
     self.count = count
     self.duration = duration
     self.purpose = purpose
-    left = drawn(from: choices)
+    remaining = drawn(from: choices)
   }
 
   private func drawn(from choices: Choices) -> ContiguousArray<Point> {
@@ -39,18 +39,18 @@ import FaultlinePrimitives
 
   /// Replaces the remaining points with new random ones.
   mutating func draw(from choices: Choices, after now: Instant) {
-    left = drawn(from: choices)
-    left.removeAll { $0.moment <= now }
+    remaining = drawn(from: choices)
+    remaining.removeAll { $0.moment <= now }
   }
 
   /// Removes and returns the point that applies to an event at `time`, if there is one. This counts the skipped events,
   /// so it must be called once for each event that would be next.
   @usableFromInline mutating func take(at time: Instant) -> Point? {
-    guard let next = left.last, next.moment <= time else { return nil }
+    guard let next = remaining.last, next.moment <= time else { return nil }
     guard next.skip == 0 else {
-      left[left.count - 1].skip -= 1
+      remaining[remaining.count - 1].skip -= 1
       return nil
     }
-    return left.removeLast()
+    return remaining.removeLast()
   }
 }

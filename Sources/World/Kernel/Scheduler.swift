@@ -2,23 +2,23 @@ import FaultlinePrimitives
 
 /// Decides which pending event is next.
 ///
-/// A scheduler is a value that is kept next to the queue and forked with it. It has access to the whole queue, because
-/// a strategy may need more than a choice among simultaneous events. It must keep two rules: an event without a lane
-/// happens at its time, and the events of a lane stay in order (see `Schedulable`).
+/// A scheduler is a value that is stored and forked together with the queue. It has access to the whole queue,
+/// because a strategy may do more than break ties. Every scheduler must follow two rules: an event without a lane
+/// runs at its scheduled time, and the events of a lane stay in order (see `Schedulable`).
 @usableFromInline package enum Scheduler: Sendable {
-  /// In order of (time, sequence).
+  /// Runs events in (time, sequence) order.
   case earliest
-  /// In the order of time. Events of the same instant are in a random order.
+  /// Runs events in time order and breaks ties randomly.
   case seededTies(SeededTies)
   case priorities(PriorityScheduling)
   case delays(DelayScheduling)
 
-  /// In the order of time. Events of the same instant are in a random order, which `choices` determines.
+  /// Creates a scheduler that runs events in time order and breaks ties using `choices`.
   @inlinable
   package static func seededTies(_ choices: Choices) -> Scheduler { .seededTies(SeededTies(choices)) }
 
-  /// Takes the next event from the queue; nil if there is none up to and including `limit`. The returned times never
-  /// decrease, and are never before the event's own time.
+  /// Dequeues the next event, or returns nil if none is due at or before `limit`. The returned time never decreases
+  /// and never precedes the event's scheduled time.
   @inlinable
   package mutating func next<Payload: Schedulable>(
     from queue: inout EventQueue<Payload>, notAfter limit: Instant = .never
@@ -53,12 +53,12 @@ import FaultlinePrimitives
     }
   }
 
-  /// Calls `body` for the pending events that the scheduler has set aside. `EventQueue.forEachPending(notAfter:)` does
-  /// not show them. All of them are due.
+  /// Calls `body` for each pending event that the scheduler set aside. These events are already due, but
+  /// `EventQueue.forEachPending(notAfter:)` does not visit them.
   package func forEachWaiting<Payload>(in queue: EventQueue<Payload>, _ body: (EventPosition, Lane?) -> Void) {
     guard case .delays(let delays) = self else { return }
     for lane in delays.waiting {
-      for event in lane.events[lane.passed...] where queue.isPending(event) { body(event, lane.lane) }
+      for event in lane.events[lane.head...] where queue.isPending(event) { body(event, lane.lane) }
     }
   }
 
@@ -81,7 +81,7 @@ import FaultlinePrimitives
   }
 }
 
-/// Selects one of several simultaneous events at random. The number of the selection is the key of the choice.
+/// Breaks ties between simultaneous events randomly. Each choice is keyed by the number of earlier ties.
 @usableFromInline package struct SeededTies: Hashable, Sendable {
   @usableFromInline var choices: Choices
   @usableFromInline var occurrence: UInt64 = 0
@@ -102,7 +102,7 @@ import FaultlinePrimitives
     return queue.take(next.handle)
   }
 
-  /// The index of the event to take. A single event needs no choice, and does not count as one.
+  /// Returns the index of the event to run. A single event does not consume a random choice.
   @inlinable
   mutating func choose(among count: Int) -> Int {
     guard count > 1 else { return 0 }
@@ -112,6 +112,6 @@ import FaultlinePrimitives
 }
 
 extension Purpose {
-  /// Which of several simultaneous events is next.
+  /// The choice of which simultaneous event runs next.
   @usableFromInline package static var tie: Purpose { @inlinable get { Purpose(1, "tie") } }
 }

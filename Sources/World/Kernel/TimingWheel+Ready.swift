@@ -3,37 +3,39 @@
 extension TimingWheel {
   @inlinable
   @inline(__always)
-  mutating func enter(_ entry: Entry) {
+  mutating func enqueue(_ entry: Entry) {
     if entry.time >= readyEnd {
       buckets.append(entry, to: Buckets.number(of: entry.time, from: cursor))
     } else {
-      enterReady(entry)
+      enqueueReady(entry)
     }
   }
 
-  /// Inserts an entry into the ready run, behind those of the same time. If this would move more than `shortRun`
-  /// entries, the run is put back into buckets, relative to the cursor. O(shortRun) amortized: a run is only longer if
-  /// the additional entries were pushed into it, or if all of its entries have the same time and none has to move.
-  @usableFromInline mutating func enterReady(_ entry: Entry) {
-    if enterAtFront(entry) { return }
-    forgetPassed()
+  /// Inserts an entry into the ready run, after entries with the same time. If that would shift more than
+  /// `shortRun` entries, the run is redistributed into buckets relative to the cursor. O(shortRun) amortized: a run
+  /// is longer only if the extra entries were pushed into it, or if all entries have the same time and none needs
+  /// to move.
+  @usableFromInline mutating func enqueueReady(_ entry: Entry) {
+    if enqueueAtFront(entry) { return }
+    compactReady()
     var position = ready.count
     let lowest = Swift.max(readyHead, position - TimingWheel.shortRun)
     while position > lowest, ready[position - 1].time > entry.time { position -= 1 }
     if position > readyHead, ready[position - 1].time > entry.time {
       readyEnd = 0
-      for position in readyHead..<ready.count { enter(ready[position]) }
+      for position in readyHead..<ready.count { enqueue(ready[position]) }
       ready.removeAll()
       readyHead = 0
-      enter(entry)
+      enqueue(entry)
     } else {
       ready.insert(entry, at: position)
     }
   }
 
-  /// A message is due before most timers. It takes the room of an entry that has left, so that the timers need not move. Returns false
-  /// if there is no such room, or if the entry belongs into the later half of the run.
-  private mutating func enterAtFront(_ entry: Entry) -> Bool {
+  /// Inserts an entry near the front of the ready run by reusing the space of a dequeued entry. Messages are due
+  /// before most timers, so this avoids shifting the timers. Returns false if there is no free space or the entry
+  /// belongs in the second half of the run.
+  private mutating func enqueueAtFront(_ entry: Entry) -> Bool {
     let middle = readyHead + Swift.min((ready.count - readyHead) / 2, TimingWheel.shortRun)
     guard readyHead > 0, middle < ready.count, entry.time < ready[middle].time else { return false }
     readyHead -= 1
@@ -46,9 +48,10 @@ extension TimingWheel {
     return true
   }
 
-  /// Removes entries that have left. Otherwise a run that is refilled as fast as it empties would grow forever.
+  /// Removes dequeued entries from the ready run, which would otherwise grow without bound if it is refilled as
+  /// fast as it drains.
   @inlinable
-  mutating func forgetPassed() {
+  mutating func compactReady() {
     if readyHead == ready.count {
       ready.removeAll()
       readyHead = 0
@@ -59,7 +62,7 @@ extension TimingWheel {
   }
 }
 
-// MARK: - Taking entries
+// MARK: - Dequeuing entries
 
 extension TimingWheel {
   /// The first entry of the ready run, which is refilled if necessary; nil if the entry is after `limit`.
@@ -77,8 +80,8 @@ extension TimingWheel {
     return nil
   }
 
-  /// Moves the first buckets to the ready run. Returns true if the run may have an entry, even if that is not due, and
-  /// false if nothing is due. The cursor only moves to an event that is due and leaves now.
+  /// Moves the earliest buckets to the ready run. Returns true if the run may have an entry, due or not, and false
+  /// if nothing is due. The cursor advances only to an event that is about to be dequeued.
   ///
   /// Several short buckets are moved at once, so that the cache misses of `dropStaleReady` and `EventQueue.prefetch`
   /// overlap.
@@ -96,19 +99,19 @@ extension TimingWheel {
         if !ready.isEmpty { break }
         let time = earliest(in: number)
         if let time, time > limit { return false }
-        spread(number, from: time)
+        cascade(number, from: time)
       }
     }
     guard !ready.isEmpty else { return false }
-    // In a large queue this is useful in any case: it loads the nodes into the cache, and the misses overlap.
+    // In a large queue, this pass also prefetches the nodes, with overlapping cache misses.
     if staleCount > 0 || nodes.count >= TimingWheel.large { dropStaleReady() }
     return true
   }
 
-  /// Distributes the entries of a bucket over the levels below, relative to the `time` of its first event, which is due
-  /// and leaves at once; nil if all entries are stale.
+  /// Cascades a bucket's entries to lower levels. `time` is that of the bucket's first event, which is about to be
+  /// dequeued, or nil if all entries are stale.
   @inlinable
-  mutating func spread(_ number: Int, from time: UInt64?) {
+  mutating func cascade(_ number: Int, from time: UInt64?) {
     if let time { cursor = time }
     drain(number) { wheel, entry in
       if let time, entry.time >= time {
@@ -137,17 +140,17 @@ extension TimingWheel {
   @inline(__always)
   mutating func drain(_ number: Int, _ body: (inout TimingWheel, Entry) -> Void) {
     let bucket = buckets.detach(number)
-    var left = Int(bucket.count)
+    var remaining = Int(bucket.count)
     var chunk = bucket.head
-    while left > 0 {
+    while remaining > 0 {
       let start = Int(chunk) &<< Buckets.chunkBits
-      for index in start..<(start &+ Swift.min(left, Buckets.chunkSize)) { body(&self, buckets.pool[index]) }
-      left &-= Buckets.chunkSize
-      chunk = buckets.giveBack(chunk)
+      for index in start..<(start &+ Swift.min(remaining, Buckets.chunkSize)) { body(&self, buckets.pool[index]) }
+      remaining &-= Buckets.chunkSize
+      chunk = buckets.releaseChunk(chunk)
     }
   }
 
-  /// Sorts an entry into the part from `start` on, which is short or has one time, behind those of the same time.
+  /// Performs one stable insertion-sort step on `ready[start...]`, which is either short or has a single timestamp.
   @inlinable
   @inline(__always)
   mutating func appendSorted(_ entry: Entry, from start: Int) {
@@ -165,9 +168,9 @@ extension TimingWheel {
 // MARK: - Stale entries
 
 extension TimingWheel {
-  /// Counts an entry that has become stale. If most entries are stale, all stale ones are removed.
+  /// Counts a newly stale entry, and purges all stale entries once they are in the majority.
   @inlinable
-  mutating func leaveStale() {
+  mutating func recordStale() {
     staleCount &+= 1
     if staleCount > count &+ 64 { dropStale() }
   }

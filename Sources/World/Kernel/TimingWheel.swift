@@ -1,26 +1,25 @@
-/// The order of pending events, which determines the slot that leaves next. The wheel knows times and slots, but not
-/// payloads.
+/// Orders the slots of pending events by time. The wheel stores times and slot numbers, but no payloads.
 ///
 /// This is a 256-ary radix timing wheel, monotone like the radix heap of Ahuja, Mehlhorn, Orlin and Tarjan (J. ACM 37,
 /// 1990). The level of an event is the highest byte in which its time differs from the cursor, and the value of that
 /// byte is its bucket. The next event is always in the lowest bucket in use. A bucket with many events is distributed
-/// over the levels below it. A bucket with few events is sorted into the `ready` run, from which events leave; it
+/// over the levels below it. A bucket with few events is sorted into the `ready` run for dequeuing; the run
 /// corresponds to the bottom of a ladder queue (Tang, Goh and Thng, ACM TOMACS 15, 2005).
 ///
-/// Buckets contain entries of sixteen bytes in small contiguous chunks, which are read sequentially. Links from slot to
-/// slot would cause a cache miss at every step. If an event was removed or moved, its old entry is recognized by its
-/// stamp and dropped when it is reached.
+/// Buckets store 16-byte entries in small contiguous chunks, which are read sequentially; a linked list of slots
+/// would cause a cache miss at every step. When an event is removed or rescheduled, its old entry is recognized by
+/// its stamp and dropped lazily.
 ///
-/// Events of the same time are always in the same place. Their entries are appended in order and never overtake each
-/// other, so they leave in the order in which they were added. The owner of the wheel must copy and free it explicitly.
+/// Simultaneous events always share a bucket or the ready run, and their entries never overtake each other, so they
+/// are dequeued in FIFO order. The owner must copy and free the wheel explicitly.
 @usableFromInline package struct TimingWheel: Sendable {
   /// The state of a slot. Two nodes share a cache line.
   @usableFromInline package struct Node: BitwiseCopyable, Sendable {
     @usableFromInline package var time: UInt64
     @usableFromInline package var sequence: UInt64
-    /// How often this slot was released. This distinguishes a stale handle from a valid one.
+    /// The number of times the slot was released, used to detect stale handles.
     @usableFromInline package var generation: UInt32 = 0
-    /// How often an entry of this slot became stale. This distinguishes a stale entry from the valid one.
+    /// The number of times the slot's entry was invalidated, used to detect stale entries.
     @usableFromInline package var stamp: UInt32 = 0
     @usableFromInline package var nextFree: UInt32 = TimingWheel.none
     @usableFromInline package var isPending = true
@@ -31,18 +30,18 @@
       self.sequence = sequence
     }
 
-    // Changed in place, because copying a whole node would have to wait until its latest fields are stored.
+    // Nodes are mutated in place, because copying a whole node would stall on recent stores to its fields.
 
     @inlinable
     @inline(__always)
-    mutating func lend(at time: UInt64, sequence: UInt64) -> (nextFree: UInt32, stamp: UInt32) {
+    mutating func reuse(at time: UInt64, sequence: UInt64) -> (nextFree: UInt32, stamp: UInt32) {
       self.time = time
       self.sequence = sequence
       isPending = true
       return (nextFree, stamp)
     }
 
-    /// Returns false if the slot has used up its generations. It is then never used again.
+    /// Frees the slot. Returns false if its generation counter is exhausted, in which case it is never reused.
     @inlinable
     @inline(__always)
     mutating func free(before next: UInt32) -> Bool {
@@ -54,7 +53,7 @@
     }
   }
 
-  /// The position of a slot in the order. It is stale if the slot has another stamp.
+  /// A reference to a slot from a bucket or the ready run. The entry is stale if its stamp differs from the slot's.
   @usableFromInline struct Entry: BitwiseCopyable, Sendable {
     @usableFromInline var time: UInt64
     @usableFromInline var slot: UInt32
@@ -68,27 +67,28 @@
     }
   }
 
-  /// From this number of slots on, nodes and payloads no longer fit into the faster caches.
+  /// The slot count at which nodes and payloads no longer fit in the faster CPU caches.
   @usableFromInline static var large: Int { @inlinable get { 16_384 } }
   @usableFromInline static var none: UInt32 { @inlinable get { .max } }
-  /// The most entries that are sorted instead of distributed over lower levels, or moved by an insertion.
+  /// The maximum number of entries to sort instead of cascading, or to shift for an insertion.
   @usableFromInline static var shortRun: Int { @inlinable get { 64 } }
 
   @usableFromInline var nodes = Buffer<Node>()
   @usableFromInline var buckets = Buckets()
-  /// The entries with times before `readyEnd`, in order. Those at positions before `readyHead` have left.
+  /// The ready run: the sorted entries with times before `readyEnd`. Entries before `readyHead` are already
+  /// dequeued.
   @usableFromInline var ready = Buffer<Entry>()
   @usableFromInline var readyHead = 0
   @usableFromInline var readyEnd: UInt64 = 0
-  /// The time of the last slot that left. No pending slot has an earlier time.
+  /// The time of the last dequeued slot. No pending slot is earlier.
   @usableFromInline var cursor: UInt64 = 0
   @usableFromInline var nextSequence: UInt64 = 0
   @usableFromInline var firstFree: UInt32 = TimingWheel.none
   @usableFromInline package var count = 0
-  /// The result of `EventQueue.prefetch`, which is never used.
-  @usableFromInline var lastSeen: UInt8 = 0
-  /// The number of stale entries, left behind by slots that were removed or moved. Slots that were set aside before are
-  /// counted twice, which only causes an earlier cleanup.
+  /// A sink for the bytes that `EventQueue.prefetch` reads. The value is never used.
+  @usableFromInline var prefetchSink: UInt8 = 0
+  /// The number of stale entries from removed or rescheduled slots. A slot that was previously set aside is counted
+  /// twice, which only causes an earlier cleanup.
   @usableFromInline var staleCount = 0
 
   func copy() -> TimingWheel {
@@ -113,12 +113,12 @@ extension TimingWheel {
   @inlinable
   @inline(__always)
   package mutating func insert(at time: UInt64) -> UInt32 {
-    precondition(time >= cursor, "an event lies before the last one that left")
+    precondition(time >= cursor, "an event must not precede the last dequeued event")
     let slot: UInt32
     var stamp: UInt32 = 0
     if firstFree != TimingWheel.none {
       slot = firstFree
-      (firstFree, stamp) = nodes[Int(slot)].lend(at: time, sequence: nextSequence)
+      (firstFree, stamp) = nodes[Int(slot)].reuse(at: time, sequence: nextSequence)
     } else {
       precondition(nodes.count < Int(Int32.max), "too many pending events")
       slot = UInt32(truncatingIfNeeded: nodes.count)
@@ -126,7 +126,7 @@ extension TimingWheel {
     }
     nextSequence &+= 1
     count &+= 1
-    enter(Entry(time: time, slot: slot, stamp: stamp))
+    enqueue(Entry(time: time, slot: slot, stamp: stamp))
     return slot
   }
 
@@ -135,26 +135,26 @@ extension TimingWheel {
   package mutating func remove(_ slot: UInt32) {
     nodes[Int(slot)].stamp &+= 1
     release(slot)
-    leaveStale()
+    recordStale()
   }
 
   /// Removes a pending slot from the order without freeing it. O(1) amortized.
   @inlinable
   package mutating func setAside(_ slot: UInt32) {
     nodes[Int(slot)].stamp &+= 1
-    leaveStale()
+    recordStale()
   }
 
-  /// Moves a pending slot to `time`, behind all slots that are already there. O(1) amortized.
+  /// Reschedules a pending slot to `time`, after all slots that already have that time. O(1) amortized.
   @inlinable
   package mutating func move(_ slot: UInt32, to time: UInt64) {
-    precondition(time >= cursor, "an event lies before the last one that left")
+    precondition(time >= cursor, "an event must not precede the last dequeued event")
     nodes[Int(slot)].stamp &+= 1
     nodes[Int(slot)].time = time
     nodes[Int(slot)].sequence = nextSequence
     nextSequence &+= 1
-    leaveStale()
-    enter(Entry(time: time, slot: slot, stamp: nodes[Int(slot)].stamp))
+    recordStale()
+    enqueue(Entry(time: time, slot: slot, stamp: nodes[Int(slot)].stamp))
   }
 
   /// Removes and returns the first slot, unless its time is after `limit`. In that case the cursor does not move, so
@@ -171,7 +171,8 @@ extension TimingWheel {
     return entry.slot
   }
 
-  /// Frees a slot for reuse, unless it has used up its generations: a handle never identifies two events.
+  /// Frees a slot for reuse, unless its generation counter is exhausted, so that a handle never identifies two
+  /// events.
   @inlinable
   @inline(__always)
   mutating func release(_ slot: UInt32) {
@@ -191,7 +192,8 @@ extension TimingWheel {
   @inline(__always)
   func isLive(_ entry: Entry) -> Bool { nodes[Int(entry.slot)].stamp == entry.stamp }
 
-  /// The earliest time. O(1) if the next slot is in the ready run, otherwise O(entries in its bucket).
+  /// The time of the earliest pending slot. O(1) if that slot is in the ready run, otherwise O(entries in its
+  /// bucket).
   @inlinable
   package var firstTime: UInt64? {
     guard count > 0 else { return nil }
@@ -227,7 +229,7 @@ extension TimingWheel {
   @usableFromInline func earliest(in number: Int) -> UInt64? {
     var earliest = UInt64.max
     buckets.forEach(in: number) { entry in
-      // Nodes are far apart in memory, so only those that matter are read.
+      // Compare times first, because `isLive` is likely to cause a cache miss.
       if entry.time < earliest, isLive(entry) { earliest = entry.time }
     }
     return earliest == .max ? nil : earliest

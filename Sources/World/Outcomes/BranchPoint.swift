@@ -1,14 +1,13 @@
 import FaultlinePrimitives
 
-/// What could still happen from one moment of a run on. Counts the failures among runs that are identical up to this
-/// moment and make other random choices afterwards.
+/// Failure counts for runs that are identical up to one point in time and make different random choices after it.
 package struct BranchPoint: Hashable, Sendable {
   package let at: Instant
-  /// The number of events up to this moment.
+  /// The number of events before the branch point.
   package let events: UInt64
   package let runs: Int
   package let failures: Int
-  /// Failures with the same fingerprint as that of the original run.
+  /// The number of failures with the same fingerprint as the original run.
   package let sameFailures: Int
 
   package init(at: Instant, events: UInt64, runs: Int, failures: Int, sameFailures: Int) {
@@ -19,6 +18,6 @@ package struct BranchPoint: Hashable, Sendable {
     self.sameFailures = sameFailures
   }
 
-  /// The share of failures, from 0 to 1.
+  /// The failure rate, from 0 to 1.
   package var share: Estimate { .share(failures, of: runs) }
 }

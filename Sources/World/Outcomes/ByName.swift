@@ -3,8 +3,7 @@ package protocol Named: Hashable, Sendable, Codable {
   var name: String { get }
 }
 
-/// Values that are stored as one object with their names as keys. They are written in their order, and read in that of
-/// their names.
+/// A list of values encoded as one object keyed by name. Encoding preserves the order; decoding sorts by name.
 package struct ByName<Element: Named>: Hashable, Sendable, Codable {
   package let elements: [Element]
 
@@ -23,7 +22,7 @@ package struct ByName<Element: Named>: Hashable, Sendable, Codable {
   }
 }
 
-/// Any text as a key of an object.
+/// A coding key for an arbitrary string.
 struct NameKey: CodingKey, ExpressibleByStringLiteral {
   let stringValue: String
   var intValue: Int? { nil }

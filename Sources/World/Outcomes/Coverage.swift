@@ -1,10 +1,9 @@
-/// The states and rare events that the runs of one scenario have reached together, and an estimate of what further runs
-/// would add.
+/// The states and rare events reached by all runs of a scenario, with an estimate of what more runs would add.
 package struct Coverage: Sendable {
   /// A rare event, counted over all runs.
-  package struct Met: Hashable, Sendable {
+  package struct RareEventCount: Hashable, Sendable {
     package let name: String
-    /// The number of runs in which it happened, and how often it happened in all of them.
+    /// The number of runs in which the event occurred. `count` is the total number of occurrences.
     package fileprivate(set) var runs: UInt64 = 0
     package fileprivate(set) var count: UInt64 = 0
     package fileprivate(set) var firstSeed: UInt64?
@@ -21,14 +20,14 @@ package struct Coverage: Sendable {
   /// The number of runs that reached each state. Never iterated if the order would affect a result.
   private var reached: [UInt64: UInt32] = [:]
   private var incidences: UInt64 = 0
-  /// The points after 1, 2, 4, 8, … runs.
+  /// The points of the coverage curve after 1, 2, 4, 8, … runs.
   private var doublings: [Point] = []
   package let scenario: String
   package let seeds: ClosedRange<UInt64>
   package private(set) var runs: UInt64 = 0
   /// The number of runs that did not pass.
   package var failures: UInt64 = 0
-  package private(set) var marks: [Met] = []
+  package private(set) var marks: [RareEventCount] = []
 
   package init(scenario: String, seeds: ClosedRange<UInt64>) {
     self.scenario = scenario
@@ -36,17 +35,17 @@ package struct Coverage: Sendable {
   }
 
   /// - Parameters:
-  ///   - states: the states of one run, without repeats.
+  ///   - states: the states of one run, without duplicates.
   ///   - counts: all rare events that the scenario can have, in the same order for each run.
   package mutating func add(states: [UInt64], marks counts: [MarkCount], seed: UInt64) {
     runs += 1
     incidences += UInt64(states.count)
     for state in states { reached[state, default: 0] += 1 }
-    if marks.isEmpty { marks = counts.map { Met(name: $0.name) } }
-    for (place, met) in counts.enumerated() where met.count > 0 {
-      marks[place].runs += 1
-      marks[place].count += met.count
-      if marks[place].firstSeed == nil { marks[place].firstSeed = seed }
+    if marks.isEmpty { marks = counts.map { RareEventCount(name: $0.name) } }
+    for (index, mark) in counts.enumerated() where mark.count > 0 {
+      marks[index].runs += 1
+      marks[index].count += mark.count
+      if marks[index].firstSeed == nil { marks[index].firstSeed = seed }
     }
     if runs & (runs - 1) == 0 { doublings.append(point) }
   }
@@ -58,15 +57,15 @@ package struct Coverage: Sendable {
   /// The number of known states after 1, 2, 4, 8, … runs, and after all of them.
   package var curve: [Point] { doublings.last.map { $0.runs == runs } ?? true ? doublings : doublings + [point] }
 
-  /// The number of states that exactly one run has reached.
+  /// The number of states reached by exactly one run.
   package var singletons: UInt64 { UInt64(reached.values.count { $0 == 1 }) }
 
-  /// The Good–Turing estimate (I. J. Good, Biometrika 40, 1953): the share of the states of the next run that no run so
-  /// far has reached. It is 1 after a single run, because every state has been reached only once.
+  /// The Good–Turing estimate (I. J. Good, Biometrika 40, 1953) of the fraction of the next run's states that are
+  /// new. It is 1 after a single run, because every state was reached only once.
   package var unseenMass: Double { incidences == 0 ? 1 : Double(singletons) / Double(incidences) }
 
   /// The expected number of new states in the next run.
-  package var expectedOfNextRun: Double { runs == 0 ? 0 : Double(singletons) / Double(runs) }
+  package var expectedNewStates: Double { runs == 0 ? 0 : Double(singletons) / Double(runs) }
 
   /// Whether more runs of the scenario are worthwhile.
   package enum Outlook: String, Sendable {
@@ -78,7 +77,7 @@ package struct Coverage: Sendable {
   }
 
   package var outlook: Outlook {
-    let expected = expectedOfNextRun
+    let expected = expectedNewStates
     return expected < 0.01 ? .saturated : expected < 0.1 ? .slowing : .growing
   }
 }

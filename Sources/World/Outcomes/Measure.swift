@@ -1,20 +1,20 @@
-/// The statistics that are computed of observations, in the order in which files and tables list them.
+/// The statistics computed for each measure, in the order used by files and tables.
 package enum Statistic: String, Sendable, CaseIterable {
   case mean, p50, p90, p95, p99, max
 
   package var index: Int { Self.allCases.firstIndex(of: self)! }
 
-  /// 50 for the median and 100 for the maximum; nil for the mean.
+  /// The percentile: 50 for the median, 100 for the maximum, and nil for the mean.
   package var percent: Int? { self == .max ? 100 : Int(rawValue.dropFirst()) }
 
-  /// - Parameter sorted: ascending, at least one.
+  /// - Parameter sorted: at least one observation, in ascending order.
   package func value(of sorted: [Double]) -> Double {
     percent.map(sorted.percentile) ?? sorted.reduce(0, +) / Double(sorted.count)
   }
 }
 
 extension [Double] {
-  /// A percentile of ascending values, by nearest rank.
+  /// Returns the nearest-rank percentile. The array must be sorted in ascending order.
   package func percentile(_ percent: Int) -> Double {
     // ⌈n × percent ÷ 100⌉ in integers, because a rounding error could change the rank.
     self[(count * percent + 99) / 100 - 1]
@@ -24,13 +24,13 @@ extension [Double] {
 /// The statistics of one measure in a run.
 package struct Measure: Hashable, Sendable, Named {
   package var name: String
-  /// `ns` for durations, `%` for shares (0...100) and `1` for counts.
+  /// The unit: `ns` for durations, `%` for percentages (0...100) and `1` for counts.
   package var unit: String
   /// The number of observations.
   package var count: UInt64
-  /// By `Statistic.index`.
+  /// The value of each statistic, indexed by `Statistic.index`.
   package var values: [Double]
-  /// By how much an observation may be wrong because clients asked too rarely; nil if that does not matter.
+  /// The maximum measurement error caused by infrequent client requests; nil if it is negligible.
   package var resolution: Double?
 
   package init(name: String, unit: String, count: UInt64, values: [Double]) {
@@ -62,9 +62,9 @@ package struct Measure: Hashable, Sendable, Named {
   }
 }
 
-/// How often something happened in a run: a rare event, or an effect of a fault.
+/// The number of times that a rare event or a fault effect occurred in a run.
 package struct MarkCount: Hashable, Sendable, Named {
-  /// Whether this is the name of an assertion of a real program, such as `sometimes: a leader is elected`.
+  /// Whether `name` identifies an assertion in a real program, such as `sometimes: a leader is elected`.
   package static func isProperty(_ name: String) -> Bool { name.contains(":") }
 
   package var name: String

@@ -1,11 +1,11 @@
 import FaultlineWorld
 
-/// The members of `summary.json`, in the order of its coding keys.
+/// Encoding and decoding of `summary.json`.
 extension RunSummary: Codable {
   private enum CodingKeys: String, CodingKey {
     case scenario, description, seed, version, verdict, digest, live, machine, approximations, verification,
       restarts
-    case notRepeatable = "not_repeatable"
+    case nondeterminismReason = "not_repeatable"
     case virtualNS = "virtual_ns"
     case readyNS = "ready_ns"
     case wallNS = "wall_ns"
@@ -21,7 +21,7 @@ extension RunSummary: Codable {
     try json.encode(version, forKey: .version)
     try json.encode(verdict, forKey: .verdict)
     try json.encode(digest, forKey: .digest)
-    try json.encodeIfPresent(notRepeatable, forKey: .notRepeatable)
+    try json.encodeIfPresent(nondeterminismReason, forKey: .nondeterminismReason)
     try json.encodeIfPresent(live, forKey: .live)
     try json.encode(virtualNS, forKey: .virtualNS)
     try json.encodeIfPresent(readyNS, forKey: .readyNS)
@@ -44,7 +44,8 @@ extension RunSummary: Codable {
     try json.encodeIfPresent(artifacts, forKey: .artifacts)
   }
 
-  /// Members that only later versions have are ignored; members that earlier versions lack are empty.
+  /// Decodes a summary. Ignores fields added by later versions, and uses defaults for fields that earlier versions
+  /// omit.
   package init(from decoder: any Decoder) throws {
     let json = try decoder.container(keyedBy: CodingKeys.self)
     func read<Value: Decodable>(_ key: CodingKeys, into value: inout Value) throws {
@@ -61,9 +62,9 @@ extension RunSummary: Codable {
     }
     self.verdict = verdict
     try read(.description, into: &description)
-    notRepeatable = try json.decodeIfPresent(String.self, forKey: .notRepeatable)
+    nondeterminismReason = try json.decodeIfPresent(String.self, forKey: .nondeterminismReason)
     live = try json.decodeIfPresent(String.self, forKey: .live)
-    machine = try json.decodeIfPresent(Machine.self, forKey: .machine)
+    machine = try json.decodeIfPresent(HostEnvironment.self, forKey: .machine)
     try read(.approximations, into: &approximations)
     try read(.verification, into: &verification)
     try read(.restarts, into: &restarts)
@@ -82,7 +83,7 @@ extension RunSummary: Codable {
   }
 }
 
-/// A fault as `summary.json` has it. `ledger.json` has its occurrences too.
+/// A fault as stored in `summary.json`. `ledger.json` also stores its occurrences.
 private struct StoredFault: Codable {
   let id: UInt32
   let name: String
@@ -105,7 +106,7 @@ extension FaultRecord {
     }
   }
 
-  /// - Parameter counts: those with names that this version does not know are ignored.
+  /// - Parameter counts: the effect counts. Unknown effect names are ignored.
   package init(id: UInt32, name: String, timed: Bool, effects counts: ByName<MarkCount>) {
     self.init(id: id, name: name, timed: timed)
     for effect in Effect.allCases {

@@ -1,7 +1,7 @@
 import FaultlineNode
 import FaultlineWorld
 
-/// What a run came to. The files of a run, the terminal, the pages and the tables of a sweep show it.
+/// The result of a run, as shown in its output files, the terminal, HTML reports and sweep tables.
 package struct RunSummary: Hashable, Sendable {
   package struct Messages: Hashable, Sendable, Codable {
     package var sent: UInt64
@@ -12,12 +12,12 @@ package struct RunSummary: Hashable, Sendable {
     package init(_ counts: MessageCounts = MessageCounts()) {
       sent = counts.sent
       delivered = counts.delivered
-      dropped = counts.droppedInAll
+      dropped = counts.totalDropped
       duplicated = counts.duplicated
     }
   }
 
-  /// The number of client operations by outcome. `invoked` includes operations that were still open at the end.
+  /// The number of client operations by outcome. `invoked` includes operations still in flight at the end.
   package struct Operations: Hashable, Sendable, Codable {
     package var invoked: UInt64 = 0
     package var ok: UInt64 = 0
@@ -25,7 +25,7 @@ package struct RunSummary: Hashable, Sendable {
     package var info: UInt64 = 0
 
     package init(_ history: [HistoryEvent] = []) {
-      for event in history where !event.isCutShort {
+      for event in history where !event.wasPendingAtEnd {
         switch event.kind {
         case .invoke: invoked += 1
         case .outcome(.ok): ok += 1
@@ -39,7 +39,7 @@ package struct RunSummary: Hashable, Sendable {
   package struct Violation: Hashable, Sendable, Codable {
     package var invariant: String
     package var atNS: Int64
-    /// nil if the violation belongs to no single process.
+    /// The node that violated the invariant; nil if the violation is not specific to one process.
     package var node: String?
     package var detail: String
 
@@ -56,7 +56,7 @@ package struct RunSummary: Hashable, Sendable {
       self.detail = detail
     }
 
-    /// Unlike the compiler's version, this one writes a missing node as null.
+    /// Encodes a missing node as null, unlike the synthesized implementation.
     package func encode(to encoder: any Encoder) throws {
       var json = encoder.container(keyedBy: CodingKeys.self)
       try json.encode(invariant, forKey: .invariant)
@@ -72,7 +72,7 @@ package struct RunSummary: Hashable, Sendable {
       package var atNS: Int64
       package var remedy: String
       package var subject: String
-      /// `done`, `failed` and so on, or `open` if the action was still in progress when the run ended.
+      /// The action's outcome, such as `done` or `failed`; `open` if it was still in progress when the run ended.
       package var outcome = "open"
       package var isOpen: Bool { outcome == "open" }
 
@@ -98,13 +98,14 @@ package struct RunSummary: Hashable, Sendable {
     /// version wrote the file.
     package var diagnosedBy: String?
     package var actions: [Action] = []
-    /// `closed`, `contained`, `withdrawn` or `lost`, and in `endNS` since when; or `open`.
+    /// The final state: `closed`, `contained`, `withdrawn`, `lost` or `open`. Unless open, `endNS` is when it was
+    /// entered.
     package var end = "open"
     package var endNS: Int64?
     package var isOpen: Bool { end == "open" }
-    /// The measurement that led to its end; nil if there was none.
+    /// The measurement that ended the incident; nil if there was none.
     package var closedBy: String?
-    /// When and why an operator was told: `after 30.0 s, because no remedy is left`; nil if none was.
+    /// When and why the incident was escalated to an operator (`after 30.0 s, because …`); nil if it was not.
     package var handedOver: String?
 
     private enum CodingKeys: String, CodingKey {
@@ -133,25 +134,25 @@ package struct RunSummary: Hashable, Sendable {
   package var seed: UInt64
   package var version = ""
   package var verdict: Verdict
-  /// 32 lowercase hexadecimal digits; empty if the process ended before the run did.
+  /// The run's digest as 32 lowercase hexadecimal digits; empty if the process terminated before the run finished.
   package var digest = ""
-  /// The digest of a repetition of the run, if it was different.
+  /// The digest of a rerun, if it differed from `digest`.
   package var otherDigest: String?
-  /// Why a repetition of the run may differ; nil if it cannot. Only runs with real processes have this.
-  package var notRepeatable: String?
-  /// nil unless the nodes are real processes on virtual time.
-  package var machine: Machine?
+  /// The reason why a run of real processes may be nondeterministic; nil if the run is deterministic.
+  package var nondeterminismReason: String?
+  /// The host environment; nil unless the nodes are real processes on virtual time.
+  package var machine: HostEnvironment?
   package var approximations: [Approximation] = []
-  /// What the settle and verify phases of real programs did; nil if the run did not complete them.
+  /// A summary of the settle and verify phases of real programs; nil if the run did not complete them.
   package var verification: String?
   /// One sentence for each node whose server exited and was restarted automatically.
   package var restarts: [String] = []
   /// How real processes ran, such as "5 processes over gRPC"; nil for a simulated run.
   package var live: String?
   package var virtualNS: Int64 = 0
-  /// When a cluster of real servers became ready; nil if it did not have to.
+  /// The time at which a cluster of real servers became ready; nil if the run did not wait for readiness.
   package var readyNS: Int64?
-  /// In real time. This is the only field that differs between two equal runs.
+  /// The elapsed wall-clock time. This is the only field that differs between identical runs.
   package var wallNS: Int64 = 0
   package var events: UInt64 = 0
   package var messages = Messages()
@@ -159,18 +160,18 @@ package struct RunSummary: Hashable, Sendable {
   package var expectations: [Finding] = []
   package var violations: [Violation] = []
   package var faults: [FaultRecord] = []
-  /// In the order of their diagnoses; empty if no node has a control loop.
+  /// The incidents in order of diagnosis; empty if no node has a control loop.
   package var incidents: [Incident] = []
-  /// Names are unique.
+  /// The measures of the run. Their names are unique.
   package var measures: [Measure] = []
-  /// The rare events that occurred, and the assertions of real programs that have to be reached.
+  /// Counts of the rare events that occurred, and of the assertions that real programs must reach.
   package var marks: [MarkCount] = []
-  /// The success of operations over the run, for the chart on the terminal. It is not part of `summary.json`.
+  /// Operation success counts over time, for the terminal chart. Not stored in `summary.json`.
   package var service: [ServiceSlice] = []
-  /// The command that repeats this run.
+  /// The command that reproduces this run.
   package var replay = ""
-  /// The path of the scenario file as given on the command line; `artifacts` is the directory with the run's files. Both
-  /// are part of the line for `--format json`, but not of `summary.json`, which does not depend on where it is stored.
+  /// The scenario path as given on the command line; `artifacts` is the run's output directory. Both appear in
+  /// `--format json` output but not in `summary.json`, which is location-independent.
   package var file: String?
   package var artifacts: String?
 

@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 import FaultlineWorld
 
-/// How many operations were invoked within one slice of a run, and how many of these succeeded, then or later.
+/// The number of operations invoked in one time slice of a run, and how many of them eventually succeeded.
 package struct ServiceSlice: Hashable, Sendable {
   package var invoked: UInt64 = 0
   package var ok: UInt64 = 0
@@ -13,7 +13,7 @@ package struct ServiceSlice: Hashable, Sendable {
 
   /// Divides a history into `count` slices of equal length over `duration`.
   package static func over(_ recording: Recording, duration: Nanoseconds, count: Int = 240) -> [ServiceSlice] {
-    precondition(count > 0 && duration.count > 0, "a run has a length, and a picture of it parts")
+    precondition(count > 0 && duration.count > 0, "the slice count and the duration must be positive")
     var slices = [ServiceSlice](repeating: ServiceSlice(), count: count)
     var open: [UInt64: Int] = [:]
     for event in recording.history {
@@ -26,7 +26,7 @@ package struct ServiceSlice: Hashable, Sendable {
       case .outcome(let kind):
         guard let slice = open.removeValue(forKey: event.operation) else { continue }
         if kind == .ok { slices[slice].ok += 1 }
-        if event.isCutShort { slices[slice].invoked -= 1 }
+        if event.wasPendingAtEnd { slices[slice].invoked -= 1 }
       }
     }
     return slices

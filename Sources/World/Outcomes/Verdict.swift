@@ -1,11 +1,12 @@
 import FaultlinePrimitives
 
-/// The verdict on a run, from the worst to the best. With the first three, the process ended before the run did.
+/// The verdict of a run, ordered from worst to best. The first three mean that the process terminated before the
+/// run finished.
 package enum Verdict: String, Hashable, Sendable, CaseIterable, Codable, Comparable {
   case crashed
   case outOfMemory = "out_of_memory"
   case hung
-  /// A repetition of the run had another digest.
+  /// A rerun produced a different digest.
   case nondeterminism
   /// An invariant was violated, or an expectation failed.
   case violation
@@ -13,12 +14,12 @@ package enum Verdict: String, Hashable, Sendable, CaseIterable, Codable, Compara
   case inconclusive
   case pass
 
-  /// A worse verdict is smaller, so that the verdict on several runs is their minimum.
+  /// Orders worse verdicts first, so the combined verdict of several runs is their minimum.
   package static func < (left: Verdict, right: Verdict) -> Bool { left.rank < right.rank }
 
   private var rank: Int { Self.allCases.firstIndex(of: self)! }
 
-  /// The verdict in words, for reports.
+  /// The human-readable verdict, for reports.
   package var words: String {
     switch self {
     case .crashed: "crashed"
@@ -31,7 +32,7 @@ package enum Verdict: String, Hashable, Sendable, CaseIterable, Codable, Compara
     }
   }
 
-  /// Whether something went wrong. An inconclusive run is no failure.
+  /// Whether the run failed. An inconclusive run is not a failure.
   package var isFailure: Bool { self < .inconclusive }
 
   /// The exit code for this verdict. A run that crashed, hung or ran out of memory counts as an internal error.
@@ -48,10 +49,10 @@ package enum Verdict: String, Hashable, Sendable, CaseIterable, Codable, Compara
 
 /// The number of runs by verdict.
 extension [Verdict: Int] {
-  /// The number of runs in which something went wrong.
+  /// The number of failed runs.
   package var failing: Int { reduce(0) { $0 + ($1.key.isFailure ? $1.value : 0) } }
 
-  /// `195 passed`, `1 inconclusive`, `4 failed`: the verdicts that occurred, the best first.
+  /// Describes each verdict that occurred, best first: `195 passed`, `1 inconclusive`, `4 failed`.
   package var inWords: [(verdict: Verdict, words: String)] {
     filter { $0.value > 0 }.sorted { $0.key > $1.key }.map {
       ($0.key, "\(HumanFormat.count(UInt64($0.value)))\u{A0}\($0.key.words)")
@@ -62,29 +63,31 @@ extension [Verdict: Int] {
 /// The result of one expectation.
 package struct Finding: Hashable, Sendable, Codable {
   package enum Outcome: String, Hashable, Sendable, Codable {
-    case held, violated, inconclusive
+    case passed = "held"
+    case violated, inconclusive
 
-    /// Outcomes that this version does not know are read as inconclusive.
+    /// Decodes unknown outcomes as inconclusive.
     package init(from decoder: any Decoder) throws {
       self = Self(rawValue: try decoder.singleValueContainer().decode(String.self)) ?? .inconclusive
     }
   }
 
-  /// The names of findings that belong to no expectation: a limit of Faultline has ended the run, or a part of the cluster
-  /// never served.
+  /// Names of findings without an expectation. `limit`: a Faultline limit ended the run. `service`: part of the
+  /// cluster never served requests.
   package static let limit = "limit"
   package static let service = "service"
-  /// Likewise: a client is broken, or the system did not come back and the servers may not be the cause.
+  /// Names of findings without an expectation. `client`: a client is broken. `liveness`: the system did not
+  /// recover, but the servers may not be the cause.
   package static let client = "client"
   package static let liveness = "liveness"
 
   /// The expectation's key in a scenario's `expect`, such as `safety`, `recovers` or `leader_changes`.
   package var name: String
   package var outcome: Outcome
-  /// What was found, in a phrase.
+  /// A short description of the result.
   package var detail: String
-  /// nil if the check needs none, or watches every step of a simulated program.
-  package var evidence: Evidence?
+  /// The evidence for the outcome; nil if the check needs none, or observes every step of a simulated program.
+  package var evidence: CheckEvidence?
 
   private enum CodingKeys: String, CodingKey {
     case name

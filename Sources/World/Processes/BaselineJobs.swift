@@ -4,9 +4,10 @@ import FaultlineSystem
 import FaultlineWorld
 import Synchronization
 
-/// Tells jobs from workers. A hung job and an idle worker look the same, but a job finishes in a run without faults.
+/// Distinguishes one-off jobs from long-running workers. A hung job looks like an idle worker, but only a job
+/// finishes in a run without faults.
 package enum BaselineJobs {
-  /// A fixed seed lets all runs of a campaign share one baseline run.
+  /// The seed of the baseline run, fixed so that all runs of a campaign can share it.
   private static let seed: UInt64 = 1
   private static let cache = Mutex<[Scenario: [Int]]>([:])
 

@@ -2,14 +2,15 @@ import FaultlineSystem
 import Foundation
 
 extension ProcessCommand {
-  /// The real directories that the command probably reads: those of the files that it or a variable names, or their
-  /// repositories, and the installations of the programs in `PATH`, such as a virtual environment of Python.
-  package var realDirectories: [String] {
+  /// The host directories that the command probably reads: the directories or repositories of files named in its
+  /// arguments or environment, and the installation prefixes of programs in `PATH`, such as a Python virtual
+  /// environment.
+  package var hostDirectories: [String] {
     func parent(_ path: String) -> String { (path as NSString).deletingLastPathComponent }
     func exists(_ path: String) -> Bool { path.hasPrefix("/") && FileManager.default.fileExists(atPath: path) }
     let tooWide = ["/", "/tmp", environment["HOME"]]
     let variables = environment.filter { !["PATH", "HOME"].contains($0.key) }.values.filter(exists)
-    let files = words.filter(exists).flatMap { [$0, ($0 as NSString).resolvingSymlinksInPath] }
+    let files = arguments.filter(exists).flatMap { [$0, ($0 as NSString).resolvingSymlinksInPath] }
     let searched = (environment["PATH"] ?? "").split(separator: ":").map(String.init).filter(exists)
     let installations = (searched + files.map(parent).filter { $0.hasSuffix("/bin") }).map { directory in
       tooWide.contains(parent(directory)) ? directory : parent(directory)
@@ -21,13 +22,13 @@ extension ProcessCommand {
     return (installations + projects + variables).map { absolutePath($0, in: "/") }
   }
 
-  /// The environment of every process. It is small, because it is a part of what the process can read.
-  package static var standardEnvironment: [String: String] {
+  /// The default environment of every process. Kept minimal, because the environment is an input to the run.
+  package static var defaultEnvironment: [String: String] {
     var environment = [
       "LANG": "C.UTF-8", "TZ": "UTC",
-      // Compiled files beside the program would make the first run different from the next ones.
+      // Cached bytecode would make the first run differ from later ones.
       "PYTHONDONTWRITEBYTECODE": "1",
-      // Java would share a file with all other processes that have the same number.
+      // The JVM would share its performance data file with all other processes that have the same PID.
       "JAVA_TOOL_OPTIONS": "-XX:-UsePerfData",
     ]
     for name in ["PATH", "HOME"] { environment[name] = ProcessInfo.processInfo.environment[name] }

@@ -2,10 +2,10 @@ import FaultlineLanguage
 import Foundation
 import Synchronization
 
-/// The functions of an executable file or a shared library for x86-64.
+/// The function symbols of an x86-64 executable or shared library.
 ///
-/// Their names come from the symbol tables (System V ABI, "Object Files"), from a separate file of debugging symbols, and from the
-/// table that Go keeps for its stack traces also in a stripped file (`runtime/symtab.go`, Go 1.16 and later).
+/// Names come from the symbol tables (System V ABI, "Object Files"), from a separate debug symbol file, and from
+/// the table that Go keeps for stack traces even in stripped files (`runtime/symtab.go`, Go 1.16 and later).
 final class Executable: Sendable {
   struct Function: Sendable {
     let name: String
@@ -17,31 +17,31 @@ final class Executable: Sendable {
     let offset, address, size: UInt64
   }
 
-  private static let known = Mutex<[[Int]: Executable?]>([:])
+  private static let cache = Mutex<[[Int]: Executable?]>([:])
 
   let bytes: FileBytes
-  /// The rules for unwinding the stack.
+  /// The `.eh_frame` section, which contains the stack unwinding rules.
   let frames: FileBytes.Section?
   let isGo: Bool
-  /// It is made when it is first needed.
+  /// The functions eligible for coverage probes, computed on first use.
   let probeTable = Mutex<FunctionProbes.Table?>(nil)
   private let segments: [Segment]
-  /// By ascending address.
+  /// All functions, sorted by address.
   private let functions: [Function]
 
-  /// Each file is read once. Returns nil if it is no ELF file.
+  /// Returns the parsed file at `path`, or nil if it is not an ELF file. Results are cached.
   static func at(_ path: String) -> Executable? {
     var status = stat()
     guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return nil }
     let identity = [
       Int(status.st_dev), Int(truncatingIfNeeded: status.st_ino), status.st_size, status.st_ctim.tv_nsec,
     ]
-    return known.withLock { known in
-      if let file = known[identity] { return file }
+    return cache.withLock { cache in
+      if let file = cache[identity] { return file }
       // A program that `setup` builds is a new file in each run.
-      if known.count >= 256 { known.removeAll() }
-      known[identity] = .some(FileBytes(elfAt: path).map(Executable.init))
-      return known[identity] ?? nil
+      if cache.count >= 256 { cache.removeAll() }
+      cache[identity] = .some(FileBytes(elfAt: path).map(Executable.init))
+      return cache[identity] ?? nil
     }
   }
 
@@ -59,13 +59,13 @@ final class Executable: Sendable {
     let goFunctions = bytes.goFunctions
     isGo = !goFunctions.isEmpty
     let all = bytes.symbols + (separate?.symbols ?? []) + goFunctions
-    // Of several names for one address, the last is shown: the one that programs use has the fewest characters.
+    // Sort the shortest alias last, so that it is displayed. It is usually the name that programs use.
     functions = all.sorted {
       ($0.addresses.lowerBound, $1.name.utf8.count) < ($1.addresses.lowerBound, $0.name.utf8.count)
     }
   }
 
-  /// Where the file has the byte that it wants to have at this address.
+  /// Converts a link-time address to a file offset.
   func offset(of address: UInt64) -> UInt64? {
     segments.first { $0.kind == 1 && address &- $0.address < $0.size }.map { address &- $0.address &+ $0.offset }
   }
@@ -81,23 +81,23 @@ final class Executable: Sendable {
       let middle = (low + high) / 2
       if functions[middle].addresses.lowerBound <= address { low = middle + 1 } else { high = middle }
     }
-    return low > 0 && functions[low - 1].addresses.contains(address) ? Self.short(functions[low - 1].name) : nil
+    return low > 0 && functions[low - 1].addresses.contains(address) ? Self.shortName(functions[low - 1].name) : nil
   }
 
   /// The functions in `.text` at which a breakpoint can be set, each with one name, by ascending address.
   var entries: [(name: String, address: UInt64, firstByte: UInt8)] {
     guard let text = bytes.sections.first(where: { $0.name == ".text" }) else { return [] }
-    return functions.indices.compactMap { place in
-      let address = functions[place].addresses.lowerBound
-      let isAlias = place + 1 < functions.count && functions[place + 1].addresses.lowerBound == address
-      guard !isAlias, functions[place].addresses.upperBound - address > 1, address &- text.address < text.size
+    return functions.indices.compactMap { index in
+      let address = functions[index].addresses.lowerBound
+      let isAlias = index + 1 < functions.count && functions[index + 1].addresses.lowerBound == address
+      guard !isAlias, functions[index].addresses.upperBound - address > 1, address &- text.address < text.size
       else { return nil }
       let byte = UInt8(bytes[text.offset &+ address &- text.address, 1])
-      return byte == 0xCC ? nil : (functions[place].name, address, byte)
+      return byte == 0xCC ? nil : (functions[index].name, address, byte)
     }
   }
 
-  /// The first addresses of the functions with this name. The path of a Go package may be left out.
+  /// Returns the entry addresses of the functions with the given name. The path of a Go package may be omitted.
   func functions(named name: String) -> [UInt64] {
     let end = Array(("/" + name).utf8)
     let found = functions.filter {
@@ -106,9 +106,9 @@ final class Executable: Sendable {
     return Set(found.map(\.addresses.lowerBound)).sorted()
   }
 
-  /// At most five names that the user may have meant.
+  /// Returns up to five function names similar to `name`, as suggestions.
   static func names(like name: String, in files: [Executable]) -> [String] {
-    let names = Set(files.flatMap(\.functions).map { short($0.name) }).sorted {
+    let names = Set(files.flatMap(\.functions).map { shortName($0.name) }).sorted {
       ($0.utf8.count, $0) < ($1.utf8.count, $1)
     }
     let word = name.split { !$0.isLetter && !$0.isNumber && $0 != "_" }.last?.lowercased() ?? name
@@ -117,13 +117,13 @@ final class Executable: Sendable {
     return Array(((closest.map { [$0] } ?? []) + others.prefix(5)).prefix(5))
   }
 
-  /// `mvcc.(*store).Compact` for `go.etcd.io/etcd/mvcc.(*store).Compact`
-  private static func short(_ name: String) -> String {
+  /// Strips the Go package path, turning `go.etcd.io/etcd/mvcc.(*store).Compact` into `mvcc.(*store).Compact`.
+  private static func shortName(_ name: String) -> String {
     name.prefix { $0 != "[" }.lastIndex(of: "/").map { String(name[$0...].dropFirst()) } ?? name
   }
 }
 
-/// A mapped file. Bytes beyond its end are zeros, so that no file can make a reader trap.
+/// A memory-mapped file. Out-of-bounds reads return zeros, so that a malformed file cannot cause a trap.
 struct FileBytes: Sendable {
   private let data: Data
 
@@ -134,7 +134,7 @@ struct FileBytes: Sendable {
     self.data = data
   }
 
-  /// A number of up to 8 bytes, the lowest first.
+  /// Reads a little-endian integer of up to 8 bytes.
   subscript(offset: UInt64, size: UInt64 = 8) -> UInt64 {
     guard offset < data.count, size <= UInt64(data.count) - offset else { return 0 }
     var number: UInt64 = 0
@@ -184,9 +184,10 @@ struct FileBytes: Sendable {
   fileprivate var goFunctions: [Executable.Function] {
     let sections = sections
     guard let start = goTable(in: sections) else { return [] }
-    // Since Go 1.18, addresses are offsets of 4 bytes from the start of the code, which is a further field of the header.
+    // Since Go 1.18, addresses are 4-byte offsets from the start of the code, which is an additional header field.
     let isOld = self[start, 4] == 0xFFFF_FFFA
-    let (size, fields): (UInt64, UInt64) = isOld ? (8, start &+ 24) : (4, start &+ 32)
+    let size: UInt64 = isOld ? 8 : 4
+    let fields: UInt64 = isOld ? start &+ 24 : start &+ 32
     let code =
       isOld ? 0 : self[start &+ 24] != 0 ? self[start &+ 24] : sections.first { $0.name == ".text" }?.address ?? 0
     let names = start &+ self[fields]
@@ -198,13 +199,13 @@ struct FileBytes: Sendable {
     }
   }
 
-  /// A linker other than Go's own may have merged the table into another section.
+  /// Returns the file offset of Go's function table, which an external linker may have merged into another section.
   private func goTable(in sections: [Section]) -> UInt64? {
     guard sections.contains(where: { $0.name.hasPrefix(".go") && $0.name != ".got" && $0.name != ".got.plt" })
     else { return nil }
     let headers: [UInt64] = [0x0801_0000_FFFF_FFF1, 0x0801_0000_FFFF_FFF0, 0x0801_0000_FFFF_FFFA]
-    let places = sections.filter { $0.name.hasSuffix(".gopclntab") } + sections.filter { $0.name == ".data.rel.ro" }
-    return places.lazy.flatMap { stride(from: $0.offset, to: max($0.offset, $0.offset &+ $0.size), by: 8) }.first {
+    let candidates = sections.filter { $0.name.hasSuffix(".gopclntab") } + sections.filter { $0.name == ".data.rel.ro" }
+    return candidates.lazy.flatMap { stride(from: $0.offset, to: max($0.offset, $0.offset &+ $0.size), by: 8) }.first {
       headers.contains(self[$0])
     }
   }

@@ -3,7 +3,7 @@ import FaultlineScenarios
 import Foundation
 import Synchronization
 
-/// Finds the functions that a run is the first to call. All of its machines share the object.
+/// Provides coverage probes for functions that no earlier run called. Shared by all machines of a run.
 package final class FunctionProbes {
   struct Function: Sendable {
     let address: UInt64
@@ -11,16 +11,16 @@ package final class FunctionProbes {
     let behavior: UInt64
   }
 
-  /// By ascending address.
+  /// The functions of an executable that are eligible for probes, sorted by address.
   struct Table: Sendable {
     var functions: [Function] = []
     var names: [String] = []
   }
 
-  /// Their functions say nothing about the program that they run.
+  /// Matches the names of interpreters, whose function coverage says nothing about the programs they run.
   private static let interpreters = TextPattern(
     known: #"^(bash|dash|busybox|python|pypy|perl|ruby|node|java|beam\.smp|dotnet|php|lua|[gm]awk)[\d.]*$"#)
-  /// The first part of the names in the standard library of Go, and of those that Go generates.
+  /// The first name components of Go's standard library and compiler-generated functions.
   private static let libraries: Set<Substring> = Set(
     """
     archive bufio bytes cmp compress container context crypto database debug embed encoding errors expvar flag fmt go hash html \
@@ -29,23 +29,24 @@ package final class FunctionProbes {
     """.split(separator: " "))
 
   private let known: Set<UInt64>
-  private var planted: [(file: Executable, probes: UnsafeMutableBufferPointer<vt_probe>)] = []
-  /// For each file, its name and those of its functions.
+  private var installed: [(file: Executable, probes: UnsafeMutableBufferPointer<vt_probe>)] = []
+  /// The probed executables, each with its function names.
   package private(set) var files: [ProgramFile] = []
 
-  /// - Parameter known: the behaviors of the functions that need no probe.
+  /// Creates a probe set that skips the functions whose behavior IDs are in `known`.
   package init(known: Set<UInt64>) { self.known = known }
 
-  deinit { for (_, probes) in planted { probes.deallocate() } }
+  deinit { for (_, probes) in installed { probes.deallocate() } }
 
-  /// The result is valid for as long as this object.
+  /// Returns the probes for an executable, or nil if it is not probed. The buffer is valid for the lifetime of this
+  /// object.
   ///
-  /// - Parameter link: a link to the executable file.
+  /// - Parameter link: a symlink to the executable.
   func probes(in link: String) -> UnsafeBufferPointer<vt_probe>? {
     let path = (try? FileManager.default.destinationOfSymbolicLink(atPath: link)) ?? link
     let name = String(path.split(separator: "/").last ?? "")
     guard !Self.interpreters.matches(name), let file = Executable.at(link) else { return nil }
-    if let (_, probes) = planted.first(where: { $0.file === file }) { return UnsafeBufferPointer(probes) }
+    if let (_, probes) = installed.first(where: { $0.file === file }) { return UnsafeBufferPointer(probes) }
     let table = Self.table(of: file)
     let wanted = table.functions.enumerated().filter { !known.contains($1.behavior) }.map {
       vt_probe(address: $1.address, file: Int32(files.count), function: Int32($0), original: $1.firstByte)
@@ -53,7 +54,7 @@ package final class FunctionProbes {
     files.append(ProgramFile(name: name, functions: table.names))
     let probes = UnsafeMutableBufferPointer<vt_probe>.allocate(capacity: wanted.count)
     _ = probes.initialize(fromContentsOf: wanted)
-    planted.append((file, probes))
+    installed.append((file, probes))
     return UnsafeBufferPointer(probes)
   }
 

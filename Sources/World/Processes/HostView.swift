@@ -8,20 +8,20 @@ struct HostView: Hashable {
     "java-", "perl", "php", "postgresql-common", "crypto-policies",
   ]
   private static let publicCertificates = ["/etc/ssl/certs", "/etc/ssl/openssl.cnf", "/etc/pki/ca-trust"]
-  /// These often have private files.
+  /// Directories that require an explicit grant, because they often contain private files.
   private static let needingGrant = ["/opt", "/etc"]
 
-  /// Each is shown at its own path.
+  /// The visible host paths, each mounted at the same path in the machine.
   let paths: [String]
 
-  /// - Parameter privileges: nil for a trusted scenario.
+  /// Creates the view that `privileges` allow. Pass nil for a trusted scenario.
   init(_ privileges: Privileges?) {
     guard let privileges else {
-      paths = CommandWords.software + ["/etc"]
+      paths = CommandResolver.software + ["/etc"]
       return
     }
     let names = FileTree.names(in: "/etc").filter { Self.publicConfiguration.contains(where: $0.hasPrefix) }
-    var all = CommandWords.software.filter { !Self.needingGrant.contains($0) }
+    var all = CommandResolver.software.filter { !Self.needingGrant.contains($0) }
     all += Self.needingGrant.filter(privileges.allows)
     all += privileges.paths.filter { Self.needingGrant.contains(where: $0.isWithin) }
     all += names.map { "/etc/" + $0 } + Self.publicCertificates

@@ -6,45 +6,47 @@ import FaultlineStorage
 import FaultlineWorld
 import Foundation
 
-/// The disk of real processes. Their files are in a real directory, and a model follows each change to know what is durable.
+/// The simulated disk of real processes. Their files live in a real directory, and a model tracks which changes are
+/// durable.
 package final class HostedDisk {
   private struct Sync {
-    /// The machine's number for it; nil if no thread waits for it.
+    /// The sync ID assigned by the machine, or nil if no thread waits for the sync.
     let number: UInt64?
-    /// 0 stands for all files.
+    /// The inode number of the file to sync, or 0 for all files.
     var inode: UInt64 = 0
     var isShared = false
-    /// For each of its `targets`, the last change when it began.
+    /// The number of the latest change on each target disk when the sync began.
     var upTo: [UInt64] = []
     var isDataOnly = false
     var error: Int32 = 0
   }
 
-  /// How often the mapped files are compared with the model, so that old changes of them are written back too.
+  /// The interval at which mapped files are compared with the model, so that background writeback also covers them.
   private static let mappingInterval = Nanoseconds.seconds(5)
 
   package let directory: NodeDirectory
-  /// The volumes that other machines have too. Syncs and errors of their files are those of this disk.
+  /// The volumes shared with other machines. Their syncs and errors are attributed to this disk.
   package var shared: [SharedVolume] = []
-  /// nil if nothing can be lost in this run.
-  private let empty: FileSystem?
+  /// An empty model used for resets, or nil if this run cannot lose data.
+  private let emptyModel: FileSystem?
   private var model: FileSystem?
   private var nodes: [UInt64: FileSystem.Node] = [:]
-  /// A descriptor for each file that programs can change without a system call.
+  /// A file descriptor for each memory-mapped file, which programs can modify without a system call.
   private var mapped: [FileSystem.Node: Int32] = [:]
   private var mappingsReadAt = Instant.zero
-  private var begun: [Sync] = []
+  private var startedSyncs: [Sync] = []
   private var syncs: [UInt64: Sync] = [:]
   private var generation: UInt64 = 0
-  /// Whether the setup command runs. Its work is repeated after a crash, so it has no places and loses nothing.
+  /// Whether the setup command is running. Setup is rerun after a crash, so it has no trigger points and loses no
+  /// data.
   package private(set) var isBeingSetUp = false
   package var isFull = false
   package var clock = Instant.zero {
     didSet {
-      // The programs have changed their mappings before the clock has advanced.
+      // Programs modified their mappings before the clock advanced.
       if !mapped.isEmpty, model != nil, clock - mappingsReadAt >= Self.mappingInterval {
         mappingsReadAt = clock
-        forgetMappings { model?.files[$0] == nil }
+        closeMappings { model?.files[$0] == nil }
         readMappings(into: &model!)
       }
       model?.clock = clock
@@ -52,18 +54,19 @@ package final class HostedDisk {
     }
   }
 
-  /// - Parameter model: an empty one; nil if the power never fails.
+  /// Creates a disk backed by `directory`. `model` must be empty, or nil if the run has no power loss.
   package init(_ directory: NodeDirectory, model: FileSystem?) {
     self.directory = directory
-    empty = model
+    emptyModel = model
     makeDurable()
   }
 
-  deinit { forgetMappings() }
+  deinit { closeMappings() }
 
-  var followsChanges: Bool { model != nil || shared.contains(where: \.disk.followsChanges) }
+  var tracksChanges: Bool { model != nil || shared.contains(where: \.disk.tracksChanges) }
 
-  /// It reads the mapped files, because many programs map a file only to read it.
+  /// Whether any change is not yet durable. Checks the content of mapped files, because many are mapped only for
+  /// reading.
   var hasUnsyncedChanges: Bool {
     guard var model else { return false }
     if model.isClean { readMappings(into: &model) }
@@ -72,16 +75,16 @@ package final class HostedDisk {
 
   // MARK: Incarnations
 
-  /// Takes all files as they are to be on the disk.
+  /// Rebuilds the model from the current files and treats them all as durable.
   package func makeDurable() {
     isBeingSetUp = false
-    forgetMappings()
-    model = empty
+    closeMappings()
+    model = emptyModel
     model?.clock = clock
     if model != nil { nodes = directory.read(into: &model!) }
   }
 
-  /// The same while programs run.
+  /// Makes all pending changes durable. Unlike `makeDurable`, this can be used while programs are running.
   package func syncAll() {
     for volume in shared { volume.disk.syncAll() }
     guard model != nil else { return }
@@ -89,7 +92,7 @@ package final class HostedDisk {
     model!.sync(nil, upTo: model!.changes)
   }
 
-  /// Takes the files from the disk of a machine with another image. They are durable then.
+  /// Imports the files from the disk of a machine with a different image, and makes them durable.
   package func adopt(_ old: HostedDisk, of image: MachineImage) {
     directory.adopt(old.directory, volumes: [MachineImage.workingDirectory] + (image.container?.volumes ?? [:]).keys)
     makeDurable()
@@ -113,32 +116,32 @@ package final class HostedDisk {
     model?.link(node, as: FileSystem.Entry(Array(name.utf8), in: parent), isDurable: true)
   }
 
-  /// The processes have ended. What they have written stays in the page cache.
+  /// Discards the mappings and pending syncs of terminated processes. Their writes remain in the page cache.
   package func endProcesses() {
     if model != nil { readMappings(into: &model!) }
-    forgetMappings()
-    begun = []
+    closeMappings()
+    startedSyncs = []
     syncs = [:]
   }
 
-  /// Changes the files, and returns a sentence for each loss.
+  /// Applies a power loss to the files, and returns a description of each loss.
   package func losePower(keeping survival: Survival, mayLose: ((String) -> Bool)? = nil) -> [String] {
-    guard let present = model else { return [] }
-    let state = present.crash(keeping: survival, base: directory.base, mayLose: mayLose)
-    directory.change(from: present, to: state)
+    guard let current = model else { return [] }
+    let state = current.crash(keeping: survival, base: directory.base, mayLose: mayLose)
+    directory.change(from: current, to: state)
     makeDurable()
     return state.losses.map(\.sentence)
   }
 
-  /// The states that a crash could leave now: that of the processes alone, and those of a loss of power.
+  /// Returns the states that a process crash or a power loss could leave at this moment.
   ///
-  /// - Parameter parts: the number of states besides those with nothing and with everything.
+  /// - Parameter parts: the number of states in which only some unsynced changes survive.
   func crashStates(parts: Int) -> [CrashPoint.State] {
     guard var model else { return [] }
     readMappings(into: &model)
     let numbers = (0..<parts).map { UInt32(truncatingIfNeeded: Int(model.changes) + 1_001 * $0) }
     let survivals: [Survival?] = [nil, .nothing] + (model.isClean ? [] : numbers.map { .part($0) })
-    // Only a crash of the processes keeps the pages of a failed sync.
+    // Only a process crash preserves the pages of a failed sync.
     let cached = model.hasUnwrittenPages ? model.changes : 0
     return survivals.map { survival in
       let identity = model.crash(keeping: survival ?? .everything).identity
@@ -146,52 +149,52 @@ package final class HostedDisk {
     }
   }
 
-  /// Damages one of the files that match. Returns a sentence about it; nil if there is none.
+  /// Corrupts one matching file and returns a description of the damage, or nil if no file matches.
   package func damage(_ damage: Damage, seed: UInt64) -> String? {
     guard var model else { return nil }
-    var dice = Digest()
+    var generator = Digest()
     func draw(below bound: Int) -> Int {
-      dice.fold(seed)
-      return Int(dice.words.low % UInt64(bound))
+      generator.fold(seed)
+      return Int(generator.words.low % UInt64(bound))
     }
     let files = Set(model.names.values).sorted().filter { node in
       let path = model.path(of: node)
       let file = model.files[node]
       let matches =
-        damage.path.map(directory.shown(path).isMatched(by:)) ?? directory.hasData(at: path)
+        damage.path.map(directory.displayPath(path).isMatched(by:)) ?? directory.hasData(at: path)
       return matches && file?.size ?? 0 > 0 && file.map { $0.mode & S_IFMT } == S_IFREG
     }
     guard !files.isEmpty else { return nil }
-    // The damage is on the disk, so the earlier changes have to be there too.
+    // The damage affects durable data, so earlier changes must be durable too.
     model.sync(nil, upTo: model.changes)
     let before = model
     let node = files[draw(below: files.count)]
     var content = model.content(of: node)
-    // Servers reserve large files, whose zeros nobody reads.
+    // Skip the holes in preallocated files, which servers never read.
     let used = content.pages.keys.sorted()
     let page = used.isEmpty ? 0 : used[draw(below: used.count)]
     let bytes = Array(content.page(page))
     let offset = page * SparseBytes.pageSize + draw(below: (bytes.lastIndex { $0 != 0 } ?? 0) + 1)
-    let what: String
+    let detail: String
     switch damage.kind ?? .flip {
     case .flip:
       content.write([bytes[offset % SparseBytes.pageSize] ^ 1 << UInt8(draw(below: 8))], at: offset)
-      what = "has a flipped bit at offset \(offset)"
+      detail = "has a flipped bit at offset \(offset)"
     case .zero:
       let start = offset - offset % FileSystem.sectorSize
       content.write(SparseBytes.zeros.prefix(min(FileSystem.sectorSize, content.size - start)), at: start)
-      what = "has a sector of zeros at offset \(start)"
+      detail = "has a sector of zeros at offset \(start)"
     case .truncate:
-      what = "was cut from \(content.size) to \(HumanFormat.count(UInt64(offset), "byte"))"
+      detail = "was truncated from \(content.size) to \(HumanFormat.count(UInt64(offset), "byte"))"
       content.resize(to: offset)
     case .remove:
       for (entry, _) in model.names.filter({ $0.value == node }) { model.unlink(entry) }
-      what = "was removed"
+      detail = "was removed"
     }
     model.update(node, to: content)
     directory.change(from: before, to: model.crash(keeping: .everything))
     makeDurable()
-    return "\(directory.shown(before.path(of: node))) \(what)"
+    return "\(directory.displayPath(before.path(of: node))) \(detail)"
   }
 
   // MARK: Changes
@@ -199,7 +202,7 @@ package final class HostedDisk {
   func take(_ change: vt_change) {
     if change.kind == VT_SYNC_BEGUN { return beginSync(change) }
     guard change.is_shared else { return apply(change) }
-    // Shared volumes have no inode in common, and each ignores those of the others.
+    // Shared volumes have disjoint inode numbers, and each ignores unknown ones.
     for volume in shared where change.kind != VT_CREATED || volume.disk.mayHave(change.name) {
       volume.disk.apply(change)
     }
@@ -209,7 +212,8 @@ package final class HostedDisk {
 
   private func apply(_ change: vt_change) {
     guard model != nil else { return }
-    let (entry, other) = (entry(change.name), entry(change.other_name))
+    let other = self.entry(change.other_name)
+    let entry = self.entry(change.name)
     let bytes = [UInt8](UnsafeRawBufferPointer(start: change.bytes, count: change.bytes == nil ? 0 : change.count))
     if change.kind == VT_CREATED {
       // Two threads can open a new file at the same moment.
@@ -239,15 +243,15 @@ package final class HostedDisk {
     return FileSystem.Entry([UInt8](UnsafeRawBufferPointer(start: text, count: strlen(text))), in: directory)
   }
 
-  /// - Parameter only: nil stands for all files.
+  /// Updates the model with the content of the mapped file `only`, or of all mapped files if it is nil.
   private func readMappings(of only: FileSystem.Node? = nil, into model: inout FileSystem) {
     for (node, file) in mapped.sorted(by: <) where node == only ?? node && file >= 0 {
       model.update(node, to: NodeDirectory.content(of: file))
     }
   }
 
-  private func forgetMappings(where isOver: (FileSystem.Node) -> Bool = { _ in true }) {
-    for (node, file) in mapped where isOver(node) {
+  private func closeMappings(where shouldClose: (FileSystem.Node) -> Bool = { _ in true }) {
+    for (node, file) in mapped where shouldClose(node) {
       close(file)
       mapped[node] = nil
     }
@@ -268,42 +272,43 @@ package final class HostedDisk {
       sync.upTo.append(disk.model?.changes ?? 0)
     }
     for volume in shared where sync.isShared && volume.disk.nodes[sync.inode] != nil { volume.hasData = true }
-    begun.append(sync)
+    startedSyncs.append(sync)
   }
 
-  /// Returns a token for each sync that processes have begun in a turn.
+  /// Returns a token for each sync that processes started during a turn.
   package func takeSyncs(of turn: ProcessTurn) -> [WriteToken] {
-    // This sync fails, which is how the ledger learns that the full disk had an effect.
-    if turn.lacksSpace { begun.append(Sync(number: nil)) }
-    return exchange(&begun, with: []).map { sync in
+    // This placeholder sync fails, which records in the ledger that the full disk had an effect.
+    if turn.lacksSpace { startedSyncs.append(Sync(number: nil)) }
+    return exchange(&startedSyncs, with: []).map { sync in
       generation += 1
       syncs[generation] = sync
       return WriteToken(generation)
     }
   }
 
-  /// A sync has reached the disk.
+  /// Applies the outcome of a completed sync.
   package func end(_ token: WriteToken, _ outcome: SyncOutcome) {
     guard var sync = syncs[token.rawValue], sync.number != nil else { return }
     if outcome == .failed, sync.error == 0 { sync.error = isFull ? ENOSPC : EIO }
     syncs[token.rawValue] = sync
     for (disk, upTo) in zip(targets(of: sync), sync.upTo) { disk.apply(sync, upTo: upTo, outcome) }
     guard sync.error == EIO, targets(of: sync).contains(where: { $0.nodes[sync.inode] != nil }) else { return }
-    // The other syncs of the file have waited for the same pages.
+    // Later pending syncs of the same file were waiting for the same pages, so they fail too.
     for (generation, other) in syncs where generation > token.rawValue {
       if other.inode == sync.inode, other.isShared == sync.isShared { syncs[generation]?.error = EIO }
     }
   }
 
   private func apply(_ sync: Sync, upTo: UInt64, _ outcome: SyncOutcome) {
-    // `sync` cannot report an error, so a program could not know of one.
+    // sync(2) cannot report an error to the program, so it is treated as successful.
     if sync.inode == 0, outcome != .lost { model?.sync(nil, upTo: upTo) }
     guard let node = nodes[sync.inode] else { return }
     if sync.error == 0, outcome == .written { model?.sync(node, upTo: upTo, isDataOnly: sync.isDataOnly) }
     if sync.error == EIO { model?.failSync(node, upTo: upTo) }
   }
 
-  /// Returns the machine's number for a sync that has ended, and its `errno` or 0; nil if no thread waits for it.
+  /// Removes a completed sync and returns its machine-assigned ID and its `errno` or 0. Returns nil if no thread
+  /// waits for it.
   package func takeResult(of token: WriteToken) -> (number: UInt64, error: Int32)? {
     guard let sync = syncs.removeValue(forKey: token.rawValue), let number = sync.number else { return nil }
     return (number, sync.error)
@@ -311,13 +316,13 @@ package final class HostedDisk {
 }
 
 extension String {
-  /// Whether a pattern of the shell matches this path, or its end after a slash. A star matches slashes too.
+  /// Whether a glob pattern matches this path or its trailing components. `*` also matches slashes.
   func isMatched(by pattern: String) -> Bool {
     fnmatch(pattern, self, 0) == 0 || fnmatch("*/" + pattern, self, 0) == 0
   }
 }
 
 extension Purpose {
-  /// The seed of the random numbers of a real process.
+  /// The random seed of a real process.
   package static let processSeed = Purpose(80, "process-seed")
 }

@@ -3,19 +3,20 @@ import FaultlineSockets
 import FaultlineSystem
 import Foundation
 
-/// The file system with which an isolated machine starts: the installed software of the real machine, read-only, and empty
-/// directories for everything else, or else a container image. All that programs can write is on the simulated disk, except for the temporary directories.
+/// The initial file system of an isolated machine: either a container image, or the host's installed software
+/// mounted read-only plus empty directories. All writable paths except temporary directories are on the simulated
+/// disk.
 package struct MachineImage: Hashable, Sendable {
-  /// A real file or directory that programs can read at another path.
+  /// A host file or directory that is mounted read-only in the machine.
   package struct Mount: Hashable, Sendable {
     let real: String
-    let shown: String
-    /// Whether `.git` and env files at its top level are left out.
+    let machinePath: String
+    /// Whether `.git` and env files at the top level of the mount are hidden.
     let hidesCredentials: Bool
 
-    package init(_ real: String, at shown: String, hidesCredentials: Bool = false) {
+    package init(_ real: String, at machinePath: String, hidesCredentials: Bool = false) {
       self.real = real
-      self.shown = shown
+      self.machinePath = machinePath
       self.hidesCredentials = hidesCredentials
     }
 
@@ -25,11 +26,11 @@ package struct MachineImage: Hashable, Sendable {
   }
 
   package static let workingDirectory = "/data"
-  /// The directories that are empty after a loss of power.
+  /// The directories that a power loss empties.
   private static let temporaryDirectories = ["/tmp", "/run"]
   static let assertionDirectory = "/run/assertions"
-  /// A program that asks for some seconds without faults, if the machine `runsTemplates`.
-  package static let quietProgram = "/dev/stop-faults"
+  /// The path of a script that requests a number of fault-free seconds. Exists only if `runsTemplates` is set.
+  package static let stopFaultsProgram = "/dev/stop-faults"
   package static let environment = [
     "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": workingDirectory,
     "USER": "faultline",
@@ -41,19 +42,20 @@ package struct MachineImage: Hashable, Sendable {
   private let names: [String]
   private let addresses: [UInt32]
   private let mounts: [Mount]
-  /// nil for a trusted scenario.
+  /// The host access granted to the scenario, or nil if the scenario is trusted.
   private let privileges: Privileges?
   private let hostView: HostView
-  /// It takes the place of the installed software.
+  /// The container image and volumes, which replace the host's installed software.
   package var container: ContainerFiles?
-  /// The paths of volumes in the store of `RunVolumes`, by their targets.
+  /// The location of each volume in the `RunVolumes` store, keyed by target path.
   package internal(set) var volumePaths: [String: String] = [:]
   package var runsTemplates = false
 
-  /// - Parameter hosts: the names that programs can resolve.
+  /// Creates an image whose programs can resolve the names in `hosts`.
   package init(name: String, hosts: [(name: String, ip: UInt32)], mounts: [Mount], privileges: Privileges? = nil) {
     self.name = name
-    (names, addresses) = (hosts.map(\.name), hosts.map(\.ip))
+    names = hosts.map(\.name)
+    addresses = hosts.map(\.ip)
     self.mounts = mounts
     self.privileges = privileges
     hostView = HostView(privileges)
@@ -61,20 +63,21 @@ package struct MachineImage: Hashable, Sendable {
 
   package var hosts: [(name: String, ip: UInt32)] { zip(names, addresses).map { ($0, $1) } }
 
-  /// Whether a real directory can be mounted at this path. The others are there already, or belong to the machine itself.
+  /// Whether a host directory can be mounted at `path` without overlapping a built-in mount or a reserved
+  /// directory.
   package static func canMount(at path: String) -> Bool {
-    let taken =
-      CommandWords.software + temporaryDirectories + [
+    let reserved =
+      CommandResolver.software + temporaryDirectories + [
         workingDirectory, "/etc", "/dev", "/proc", "/sys", "/var/tmp", "/var/run", "/var/lock",
       ]
     return path.hasPrefix("/") && path == absolutePath(path, in: "/") && path != "/"
-      && !taken.contains { path.isWithin($0) || $0.isWithin(path) }
+      && !reserved.contains { path.isWithin($0) || $0.isWithin(path) }
   }
 
-  /// The mounts with which programs find these real files and directories at their own paths; nil if one of them would hide a
-  /// directory of the machine itself.
+  /// Returns mounts that expose the given host paths at the same locations, or nil if one would hide a reserved
+  /// directory.
   package static func mounts(showing paths: [String]) -> [Mount]? {
-    let needed = Set(paths).filter { path in !(CommandWords.software + ["/etc"]).contains(where: path.isWithin) }
+    let needed = Set(paths).filter { path in !(CommandResolver.software + ["/etc"]).contains(where: path.isWithin) }
     let hides = needed.contains { path in
       let isBelow = ["/tmp/", "/var/tmp/", workingDirectory + "/"].contains(where: path.hasPrefix)
       return !isBelow && !canMount(at: path)
@@ -82,48 +85,49 @@ package struct MachineImage: Hashable, Sendable {
     return hides ? nil : needed.sorted().map { Mount($0, at: $0) }
   }
 
-  /// The path of an executable file on the machine; nil if the image has none of this name.
+  /// Returns the path of the named executable in the machine, or nil if it is not found.
   ///
-  /// - Parameter root: that of the running machine, in which programs of a container can create further ones.
+  /// - Parameter root: the root of the running machine, where a container may have created additional executables.
   package func program(_ name: String, searching directories: String, in root: String? = nil) -> String? {
     (name.contains("/") ? [name] : directories.split(separator: ":").map { "\($0)/\(name)" }).first { path in
-      let present = container == nil ? nil : root.flatMap { FileTree($0).realPath(of: path) }
-      return (present ?? realPath(of: path)).map(CommandWords.isProgram) ?? false
+      let current = container == nil ? nil : root.flatMap { FileTree($0).hostPath(of: path) }
+      return (current ?? hostPath(of: path)).map(CommandResolver.isProgram) ?? false
     }
   }
 
-  /// The names in a directory as the machine starts with it, in alphabetical order.
+  /// Returns the sorted names that a directory contains when the machine starts.
   package func names(in directory: String) -> [String] {
-    Set((realPath(of: directory).map(FileTree.names) ?? []) + (container?.addedNames(in: directory) ?? [])).sorted()
+    Set((hostPath(of: directory).map(FileTree.names) ?? []) + (container?.addedNames(in: directory) ?? [])).sorted()
   }
 
-  /// Where the real machine has a file that programs see at this path; nil if the path is not in a mounted directory.
-  package func realPath(of shown: String) -> String? {
-    // With `..`, a path could leave its mount.
-    let path = absolutePath(shown, in: "/")
-    if let container, !isMounted(path) { return container.realPath(of: shown) }
-    guard let mount = mounts.first(where: { path.isWithin($0.shown) }) else {
+  /// Returns the host path behind a path in the machine, or nil if it is not in a mounted directory.
+  package func hostPath(of machinePath: String) -> String? {
+    // Normalize the path, because `..` could escape the mount.
+    let path = absolutePath(machinePath, in: "/")
+    if let container, !isMounted(path) { return container.hostPath(of: machinePath) }
+    guard let mount = mounts.first(where: { path.isWithin($0.machinePath) }) else {
       return hostView.shows(path) ? path : nil
     }
-    let real = mount.real + path.dropFirst(mount.shown.count)
+    let real = mount.real + path.dropFirst(mount.machinePath.count)
     guard let privileges else { return real }
-    // The host would follow a symlink that leads nowhere inside the machine.
+    // The host would follow a symlink that is dangling inside the machine.
     return privileges.allows(real) || resolvedPath(real).map(hostView.shows) == true ? real : nil
   }
 
-  /// The real file on which this one depends. For all files of a container image, that is its record.
-  package func origin(of shown: String) -> String? {
-    let real = realPath(of: shown)
+  /// Returns the host file that a machine path depends on. For any file of a container image, this is the image's
+  /// `record`.
+  package func origin(of machinePath: String) -> String? {
+    let real = hostPath(of: machinePath)
     guard let image = container?.image, real?.isWithin(image.files.root) == true else { return real }
     return image.record
   }
 
-  func isMounted(_ shown: String) -> Bool { mounts.contains { shown.isWithin($0.shown) } }
+  func isMounted(_ machinePath: String) -> Bool { mounts.contains { machinePath.isWithin($0.machinePath) } }
 
-  /// The paths of all entries, relative to the root. They belong to the machine, and no fault of its disk changes them.
+  /// The paths of all entries, relative to the root. Disk faults do not affect them.
   package var paths: Set<String> { Set(entries.map(\.path)) }
 
-  /// Removes what programs have written to the temporary directories of the machine with this root.
+  /// Empties the temporary directories of the machine at `root`.
   package func emptyTemporaryDirectories(in root: String) {
     for directory in temporaryDirectories(in: root) { directory.wipe() }
   }
@@ -137,16 +141,16 @@ package struct MachineImage: Hashable, Sendable {
     }
   }
 
-  /// The disk of the machine with this root.
+  /// Returns the directory that backs the disk of the machine at `root`.
   package func disk(in root: String) -> NodeDirectory {
     NodeDirectory(
       path: root, base: Self.workingDirectory.dropFirst() + "/", fixed: paths, initial: container?.copies ?? [])
   }
 
-  /// A real path of the mounts that does not exist.
+  /// The first mount source that does not exist on the host, if any.
   package var missingMount: String? { mounts.first { !FileManager.default.fileExists(atPath: $0.real) }?.real }
 
-  /// The files that differ from those of the real machine.
+  /// The generated files that replace the host's versions, keyed by path.
   private var files: KeyValuePairs<String, String> {
     [
       "/etc/hosts": "127.0.0.1 localhost\n" + hosts.map { "\(SocketAddress.text($0.ip)) \($0.name)\n" }.joined(),
@@ -173,13 +177,13 @@ package struct MachineImage: Hashable, Sendable {
     ]
   }
 
-  private static let links: KeyValuePairs = [
+  private static let symlinks: KeyValuePairs = [
     "/dev/fd": "/proc/self/fd", "/dev/stdin": "fd/0", "/dev/stdout": "fd/1", "/dev/stderr": "fd/2",
     "/dev/shm": "/run", "/dev/ptmx": "pts/ptmx",
     "/var/run": "/run", "/var/lock": "/run", "/etc/localtime": "/usr/share/zoneinfo/Etc/UTC",
   ]
 
-  /// In the order in which they are made. Of two entries with the same path, the first one counts.
+  /// The file system entries in creation order. If a path is added twice, the first entry wins.
   var entries: [(kind: vt_entry_kind, path: String, content: String)] {
     var entries: [(kind: vt_entry_kind, path: String, content: String)] = []
     var paths: Set<String> = [""]
@@ -192,7 +196,7 @@ package struct MachineImage: Hashable, Sendable {
     for (kind, path, content) in container?.entries ?? [] { add(kind, path, volumePaths[path] ?? content) }
     for path in hostView.paths where container == nil && path != "/etc" && manager.fileExists(atPath: path) {
       let link = try? manager.destinationOfSymbolicLink(atPath: path)
-      add(link == nil ? VT_MOUNT : VT_LINK, path, link ?? path)
+      add(link == nil ? VT_MOUNT : VT_SYMLINK, path, link ?? path)
     }
     for path in container == nil ? Self.temporaryDirectories : ["/dev/shm", Self.assertionDirectory] {
       add(VT_TEMPORARY, path)
@@ -201,44 +205,44 @@ package struct MachineImage: Hashable, Sendable {
     add(VT_TEMPORARY, VT_BYTECODE_CACHE)
     if runsTemplates {
       let line = #"echo "{\"stop_faults\": \"$1\"}" >>\#(Self.assertionDirectory)/sdk.jsonl"#
-      add(VT_FILE, Self.quietProgram, "#!/bin/sh\n\(line)\n")
+      add(VT_FILE, Self.stopFaultsProgram, "#!/bin/sh\n\(line)\n")
     }
     add(VT_LIBRARY, VT_LIBRARY_PATH)
-    for mount in mounts.sorted(by: { $0.shown < $1.shown })
-    where !mounts.contains(where: { mount.shown.hasPrefix($0.shown + "/") }) {
+    for mount in mounts.sorted(by: { $0.machinePath < $1.machinePath })
+    where !mounts.contains(where: { mount.machinePath.hasPrefix($0.machinePath + "/") }) {
       let hasHiddenEntries = mount.hidesCredentials && FileTree.names(in: mount.real).contains(where: mount.hides)
-      guard hasHiddenEntries || Self.isClosedToPrograms(mount.real) else {
-        add(VT_MOUNT, mount.shown, mount.real)
+      guard hasHiddenEntries || Self.isInaccessibleToPrograms(mount.real) else {
+        add(VT_MOUNT, mount.machinePath, mount.real)
         continue
       }
-      add(VT_DIRECTORY, mount.shown)
+      add(VT_DIRECTORY, mount.machinePath)
       for name in FileTree.names(in: mount.real) where !mount.hides(name) {
         let link = try? manager.destinationOfSymbolicLink(atPath: "\(mount.real)/\(name)")
-        add(link == nil ? VT_MOUNT : VT_LINK, "\(mount.shown)/\(name)", link ?? "\(mount.real)/\(name)")
+        add(link == nil ? VT_MOUNT : VT_SYMLINK, "\(mount.machinePath)/\(name)", link ?? "\(mount.real)/\(name)")
       }
     }
     for device in ["null", "zero", "full", "random", "urandom", "tty"] {
       add(VT_MOUNT, "/dev/\(device)", "/dev/\(device)")
     }
     func isOwn(_ path: String) -> Bool {
-      container == nil || ContainerFiles.ownPaths.contains(where: path.isWithin)
+      container == nil || ContainerFiles.reservedPaths.contains(where: path.isWithin)
     }
     for (path, text) in files where isOwn(path) { add(VT_FILE, path, text) }
-    for (path, target) in Self.links where isOwn(path) { add(VT_LINK, path, target) }
+    for (path, target) in Self.symlinks where isOwn(path) { add(VT_SYMLINK, path, target) }
     for path in [Self.workingDirectory, "/dev/pts", "/sys/block"] { add(VT_DIRECTORY, path) }
     guard container == nil else { return entries }
     if hostView.shows("/etc") {
-      // Relative links in the real directory still lead to the right places, since it is mounted at the same depth.
+      // Relative symlinks in the host's /etc still resolve correctly, because it is mounted at the same depth.
       add(VT_MOUNT, "/.etc", "/etc")
-      for name in FileTree.names(in: "/etc") { add(VT_LINK, "/etc/\(name)", "/.etc/\(name)") }
+      for name in FileTree.names(in: "/etc") { add(VT_SYMLINK, "/etc/\(name)", "/.etc/\(name)") }
     }
     for path in ["/var/log", "/var/lib", "/var/tmp"] { add(VT_DIRECTORY, path) }
     return entries
   }
 
-  /// Whether programs could not enter a directory that the scenario gives them, such as one that root has made with `mktemp -d`.
-  /// Its entries are then mounted one by one, and their own permissions count.
-  private static func isClosedToPrograms(_ directory: String) -> Bool {
+  /// Whether programs lack permission to enter a mounted directory, such as one that root created with `mktemp -d`.
+  /// Its entries are then mounted individually, so that their own permissions apply.
+  private static func isInaccessibleToPrograms(_ directory: String) -> Bool {
     var status = stat()
     guard geteuid() == 0, stat(directory, &status) == 0, status.st_mode & S_IFMT == S_IFDIR else { return false }
     return status.st_mode & 0o005 != 0o005

@@ -2,35 +2,36 @@ import CFaultlineVirtualTime
 import FaultlinePrimitives
 import FaultlineSockets
 
-/// Carries out the calls that the programs of an isolated machine make on their sockets.
+/// Executes the socket calls of an isolated machine's programs on its network stack.
 package final class MachineNetwork {
-  /// Programs reach the name server at port 53. As in Docker, it listens on another one, so that they can bind port 53 themselves.
+  /// The advertised and actual addresses of the DNS server. As in Docker, it listens on another port so that
+  /// programs can bind port 53.
   package static let nameServer = (
     shown: SocketAddress(ip: 0x7F00_000B, port: 53), bound: SocketAddress(ip: 0x7F00_000B, port: 61_053)
   )
 
   package var stack: NetworkStack
-  /// The last call that has failed because of the scenario, as words that follow "It had tried to".
-  package var refusal: String?
+  /// The last socket call that failed because of the scenario's configuration, as a phrase that follows "tried to".
+  package var failedAttempt: String?
 
   package init(_ stack: NetworkStack) { self.stack = stack }
 
-  /// Returns the result of the system call.
+  /// Executes a socket call and returns its result or a negative `errno`.
   func result(of call: inout vt_socket_call) -> Int64 {
     do {
       return Int64(try perform(&call))
     } catch {
       switch (error, call.address) {
       case (.hostUnreachable, let address):
-        refusal = "reach \(address?.description ?? "an address"), which no host of the scenario has"
+        failedAttempt = "reach \(address?.description ?? "an address"), which is not a host in the scenario"
       case (.addressInUse, let address):
-        refusal =
+        failedAttempt =
           "use port \((address ?? stack.localAddress(of: Int(call.socket))).port), which is in use on the same node"
       case (.addressNotAvailable, let address?):
-        refusal = "bind \(address), but its node has the address \(SocketAddress.text(stack.ip))"
+        failedAttempt = "bind \(address), but its node has the address \(SocketAddress.text(stack.ip))"
       case (.networkUnreachable, let address?):
-        refusal =
-          "reach \(address.ip == VT_IPV6_OTHER ? "an IPv6 address" : "\(address)"), but only the hosts of the scenario can be reached"
+        failedAttempt =
+          "reach \(address.ip == VT_IPV6_OTHER ? "an IPv6 address" : "\(address)"), but only hosts in the scenario are reachable"
       default: break
       }
       return -Int64(error.rawValue)
@@ -45,12 +46,14 @@ package final class MachineNetwork {
     case VT_SEND:
       result = try stack.send(socket, .init(start: call.bytes, count: call.count), to: call.address) { [call] in
         if call.local_ip != 0 { $0.source.ip = call.local_ip }
-        ($0.timeToLive, $0.typeOfService) = (call.time_to_live, call.type_of_service)
+        $0.timeToLive = call.time_to_live
+        $0.typeOfService = call.type_of_service
       }
     case VT_RECEIVE, VT_PEEK:
       if let datagram = stack.nextDatagram(of: socket) {
         call.local_ip = datagram.destination.ip
-        (call.time_to_live, call.type_of_service) = (datagram.timeToLive, datagram.typeOfService)
+        call.time_to_live = datagram.timeToLive
+        call.type_of_service = datagram.typeOfService
       }
       (result, call.address) = try stack.receive(
         socket, into: .init(start: call.bytes, count: call.count), peeks: call.operation == VT_PEEK)
@@ -76,9 +79,9 @@ package final class MachineNetwork {
     case VT_REMOVE_ADDRESS: stack.remove(address: call.ip)
     case VT_ANNOUNCE_ADDRESS: stack.announce(address: call.ip)
     case VT_LIST_SOCKETS:
-      let room = UnsafeMutableBufferPointer(
+      let buffer = UnsafeMutableBufferPointer(
         start: call.bytes?.assumingMemoryBound(to: vt_socket_row.self), count: call.count)
-      result = room.update(fromContentsOf: stack.rows.prefix(call.count).map(vt_socket_row.init))
+      result = buffer.update(fromContentsOf: stack.rows.prefix(call.count).map(vt_socket_row.init))
     default: throw .invalid
     }
     return result
@@ -94,7 +97,9 @@ extension vt_socket_call {
     }
     set {
       let shown = newValue == MachineNetwork.nameServer.bound ? MachineNetwork.nameServer.shown : newValue
-      (has_address, ip, port) = (shown != nil, shown?.ip ?? 0, shown?.port ?? 0)
+      has_address = shown != nil
+      ip = shown?.ip ?? 0
+      port = shown?.port ?? 0
     }
   }
 }
@@ -114,8 +119,8 @@ extension SocketOptions {
     reusesAddress = options.reuses_address
     reusesPort = options.reuses_port
     resetsOnClose = options.resets_on_close
-    takesIPv4 = !options.is_ipv6_only
-    takesIPv6 = options.is_ipv6
+    acceptsIPv4 = !options.is_ipv6_only
+    acceptsIPv6 = options.is_ipv6
     mayBroadcast = options.may_broadcast
     loopsMulticast = options.loops_multicast
     bindsAnyAddress = options.binds_any_address

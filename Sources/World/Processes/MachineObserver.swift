@@ -5,98 +5,100 @@ import FaultlineScenarios
 import FaultlineWorld
 import Foundation
 
-/// The places for which the faults of a run wait. All of its machines share the object.
-package final class WatchedPlaces {
+/// The triggers that a run's faults are waiting for. Shared by all machines of the run.
+package final class WatchedTriggers {
   fileprivate struct Watch {
     let number: UInt32
-    let place: FaultPlace
+    let trigger: FaultTrigger
     let pattern: TextPattern?
     var seen = 0
   }
 
-  /// The most functions that the faults of a scenario can name.
-  package static let mostFunctions = 64
+  /// The maximum number of distinct functions in a scenario's triggers.
+  package static let maxFunctions = 64
 
   fileprivate var watches: [Watch] = []
-  /// The functions of all planned places, because a breakpoint is set when its file is loaded.
+  /// The function names of all planned triggers. Needed in advance, because breakpoints are set when a file is
+  /// loaded.
   fileprivate let functions: [String]
-  /// For each function, the number of planned places that have not been reached.
+  /// For each function, the number of planned triggers that have not fired.
   fileprivate var open: [Int]
-  /// The files that the nodes have loaded, by their identity.
+  /// The executables and libraries that the nodes loaded, keyed by object identity.
   fileprivate var executables: [ObjectIdentifier: Executable] = [:]
 
-  package init(planned: [FaultPlace] = []) {
+  package init(planned: [FaultTrigger] = []) {
     let names = planned.compactMap { if case .function(let name) = $0.event { name } else { nil } }
-    functions = Array(Set(names).sorted().prefix(Self.mostFunctions))
+    functions = Array(Set(names).sorted().prefix(Self.maxFunctions))
     open = functions.map { name in names.count { $0 == name } }
   }
 
-  package func watch(_ place: FaultPlace, for number: UInt32) {
-    let pattern = if case .line(let text) = place.event { TextPattern(text) } else { TextPattern?.none }
-    watches.append(Watch(number: number, place: place, pattern: pattern))
+  package func watch(_ trigger: FaultTrigger, for number: UInt32) {
+    let pattern = if case .line(let text) = trigger.event { TextPattern(text) } else { TextPattern?.none }
+    watches.append(Watch(number: number, trigger: trigger, pattern: pattern))
   }
 
   package func unwatch(_ number: UInt32) {
     guard let position = watches.firstIndex(where: { $0.number == number }) else { return }
-    guard case .function(let name) = watches.remove(at: position).place.event else { return }
+    guard case .function(let name) = watches.remove(at: position).trigger.event else { return }
     if let function = functions.firstIndex(of: name) { open[function] -= 1 }
   }
 
-  /// A sentence for each place that a fault still waits for.
-  package func doubts(_ names: (NodeID) -> String) -> [String] {
+  /// Returns an explanation for each trigger that has not fired.
+  package func inconclusiveReasons(_ names: (NodeID) -> String) -> [String] {
     watches.map { watch in
-      let start = "no fault began \(watch.place.words(names))"
-      if case .function(let name) = watch.place.event,
+      let start = "no fault was triggered \(watch.trigger.describe(names))"
+      if case .function(let name) = watch.trigger.event,
         executables.values.allSatisfy({ $0.functions(named: name).isEmpty })
       {
         let similar = Executable.names(like: name, in: Array(executables.values))
         let hint =
           similar.isEmpty
-          ? "only machine code with symbols has functions" : "the nearest are \(similar.joined(separator: ", "))"
-        return "\(start): no file that a node has loaded has this function; \(hint)"
+          ? "function triggers require native code with symbols" : "similar names: \(similar.joined(separator: ", "))"
+        return "\(start): no loaded executable or library defines this function; \(hint)"
       }
       return "\(start): the run had \(watch.seen == 0 ? "none" : "only \(HumanFormat.count(UInt64(watch.seen)))")"
     }
   }
 }
 
-/// Follows the programs of one machine while they run: it passes their changes to the disk, halts them at places, and lets their
-/// calls fail.
+/// Observes one machine's running programs: forwards file changes to the disk, halts at trigger points, and injects
+/// system call errors.
 package final class MachineObserver {
   private let node: NodeID
-  private let places: WatchedPlaces
+  private let triggers: WatchedTriggers
   package var disk: HostedDisk?
   package var errors: [CallError] = []
-  /// If crash points are listed: the number of partial states of each.
+  /// The number of partial crash states per crash point, or nil if crash points are not recorded.
   package var crashStates: Int?
-  /// nil unless sightings are listed.
+  /// The coverage probes, or nil if function and system call observations are not recorded.
   package var probes: FunctionProbes?
-  /// Whether the cluster is not ready yet. No fault can begin then, so there are no crash points.
+  /// Whether the cluster is still starting. Faults cannot begin until it is ready, so no crash points are recorded.
   package var awaitsCluster = false
-  /// Gets each process that crashes, while its memory can still be read.
+  /// A callback invoked for each crashing process while its memory is still readable.
   package var inspectCrash: ((StoppedProcess) -> Void)?
   private var output = LineBuffer()
-  private var counts: [FaultPlace.Event: Int] = [:]
+  private var counts: [FaultTrigger.Event: Int] = [:]
 
-  // What the owner takes after each turn.
-  package var news: [SystemNews] = []
-  /// Lines for the log.
+  // Results that the owner drains after each turn.
+  package var news: [SystemNotification] = []
+  /// Pending lines for the output log.
   package var notes: [String] = []
   package var crashPoints: [CrashPoint] = []
-  package var sightings: [Sighting.Event] = []
-  /// A short write counts too. Linux makes one if the disk is full, so a program may stop at it.
+  package var observations: [ProcessObservation.Event] = []
+  /// Whether an error was injected into a call. Includes short writes, which a program may treat as a full disk and
+  /// exit on.
   package var hasFailedCall = false
 
-  package init(of node: NodeID = NodeID(0), _ places: WatchedPlaces = WatchedPlaces()) {
+  package init(of node: NodeID = NodeID(0), _ triggers: WatchedTriggers = WatchedTriggers()) {
     self.node = node
-    self.places = places
+    self.triggers = triggers
   }
 
-  /// The machine must not outlive this object.
-  var functions: vt_observer {
+  /// The C callbacks that forward to this observer. The machine must not outlive the observer.
+  var callbacks: vt_observer {
     vt_observer(
       context: Unmanaged.passUnretained(self).toOpaque(),
-      take_change: { MachineObserver.at($0).disk?.take($1!.pointee) },
+      on_change: { MachineObserver.at($0).disk?.take($1!.pointee) },
       halts_at: { MachineObserver.at($0).halts(at: $1!.pointee) },
       fails_at: { MachineObserver.at($0).failure(at: $1!.pointee) },
       find_functions: {
@@ -104,13 +106,13 @@ package final class MachineObserver {
         $2!.update(from: Array(found), count: found.count)
         return found.count
       },
-      take_crash: { MachineObserver.at($0).take(crashOf: StoppedProcess([$1!.pointee], signal: $2)) },
+      on_crash: { MachineObserver.at($0).take(crashOf: StoppedProcess([$1!.pointee], signal: $2)) },
       find_probes: {
         let probes = MachineObserver.at($0).probes?.probes(in: String(cString: $1!))
         $2!.pointee = probes?.baseAddress
         return probes?.count ?? 0
       },
-      take_probe: { MachineObserver.at($0).take($1!.pointee) })
+      on_probe: { MachineObserver.at($0).take($1!.pointee) })
   }
 
   private static func at(_ context: UnsafeMutableRawPointer?) -> MachineObserver {
@@ -119,16 +121,16 @@ package final class MachineObserver {
 
   var interest: vt_interest {
     var interest = vt_interest(
-      changes: disk?.followsChanges ?? false, coverage: probes != nil, actions: 0, functions: 0)
+      changes: disk?.tracksChanges ?? false, coverage: probes != nil, actions: 0, functions: 0)
     // Breakpoints are set when a file is loaded, which is before the cluster is ready.
-    for function in places.open.indices where places.open[function] > 0 {
+    for function in triggers.open.indices where triggers.open[function] > 0 {
       interest.functions |= 1 << UInt64(function)
     }
     guard disk?.isBeingSetUp != true, !awaitsCluster else { return interest }
     var calls =
-      errors.flatMap(\.calls) + (crashStates == nil && probes == nil ? [] : FaultPlace.Call.changes + [.send])
-    for watch in places.watches where watch.place.nodes.contains(node) {
-      switch watch.place.event {
+      errors.flatMap(\.calls) + (crashStates == nil && probes == nil ? [] : FaultTrigger.Call.changes + [.send])
+    for watch in triggers.watches where watch.trigger.nodes.contains(node) {
+      switch watch.trigger.event {
       case .before(let some), .after(let some): calls += some
       case .line: interest.actions |= 1 << VT_AT_OUTPUT.rawValue
       case .function: interest.actions |= 1 << VT_AT_FUNCTION.rawValue
@@ -140,63 +142,64 @@ package final class MachineObserver {
 
   private func take(crashOf process: StoppedProcess) {
     let stack = process.functions(of: 0, atMost: 12).joined(separator: " ← ")
-    if !stack.isEmpty { notes.append("(\(process.name) crashes in \(stack))") }
+    if !stack.isEmpty { notes.append("(\(process.name) crashed in \(stack))") }
     inspectCrash?(process)
   }
 
   private func take(_ probe: vt_probe) {
-    if let probes { sightings.append(.function(probes.name(of: probe))) }
+    if let probes { observations.append(.function(probes.name(of: probe))) }
   }
 
-  // MARK: Places
+  // MARK: Trigger points
 
-  private func halts(at place: vt_place) -> Bool {
-    let call = place.call
-    if let call, let crashStates { list(call, place, parts: crashStates) }
-    if let call, call != .read, probes != nil, place.is_after {
-      sightings.append(.call(call, path: String(cString: place.path)))
+  private func halts(at point: vt_trigger_point) -> Bool {
+    let call = point.call
+    if let call, let crashStates { list(call, point, parts: crashStates) }
+    if let call, call != .read, probes != nil, point.is_after {
+      observations.append(.call(call, path: String(cString: point.path)))
     }
-    let lines = output.lines(after: UnsafeRawBufferPointer(start: place.bytes, count: place.count))
+    let lines = output.lines(after: UnsafeRawBufferPointer(start: point.bytes, count: point.count))
     let before = news.count
-    for (position, watch) in places.watches.enumerated()
-    where watch.place.nodes.contains(node) && watch.seen < watch.place.nth {
+    for (position, watch) in triggers.watches.enumerated()
+    where watch.trigger.nodes.contains(node) && watch.seen < watch.trigger.nth {
       var count = 0
-      switch watch.place.event {
-      case .before(let calls) where !place.is_after, .after(let calls) where place.is_after:
-        if let call, calls.contains(call), place.matches(watch.place.path) { count = 1 }
+      switch watch.trigger.event {
+      case .before(let calls) where !point.is_after, .after(let calls) where point.is_after:
+        if let call, calls.contains(call), point.matches(watch.trigger.path) { count = 1 }
       case .line: count = lines.count { watch.pattern?.matches(String(decoding: $0, as: UTF8.self)) ?? false }
-      case .function(let name) where place.action == VT_AT_FUNCTION:
-        if places.functions[Int(place.function)] == name { count = 1 }
+      case .function(let name) where point.action == VT_AT_FUNCTION:
+        if triggers.functions[Int(point.function)] == name { count = 1 }
       default: break
       }
-      guard count > 0, !watch.place.needsUnsynced || disk?.hasUnsyncedChanges == true else { continue }
-      places.watches[position].seen += count
-      if watch.seen + count >= watch.place.nth { news.append(.reached(watch.number)) }
+      guard count > 0, !watch.trigger.needsUnsynced || disk?.hasUnsyncedChanges == true else { continue }
+      triggers.watches[position].seen += count
+      if watch.seen + count >= watch.trigger.nth { news.append(.reached(watch.number)) }
     }
     guard news.count > before else { return false }
-    let stack = StackTrace.functions(of: place).joined(separator: " ← ")
-    notes.append("(a fault begins \(place.words)" + (stack.isEmpty ? ")" : ", in \(stack))"))
+    let stack = StackTrace.functions(of: point).joined(separator: " ← ")
+    notes.append("(fault triggered \(point.summary)" + (stack.isEmpty ? ")" : ", in \(stack))"))
     return true
   }
 
-  /// Lists the first and the last moment of each state of the disk, and each moment after which a peer may know more.
-  private func list(_ call: FaultPlace.Call, _ place: vt_place, parts: Int) {
-    guard FaultPlace.Call.changes.contains(call) || call == .send && place.is_after else { return }
-    let event: FaultPlace.Event = place.is_after ? .after([call]) : .before([call])
+  /// Records a crash point before and after each disk change, and after each send, which may reveal state to a
+  /// peer.
+  private func list(_ call: FaultTrigger.Call, _ point: vt_trigger_point, parts: Int) {
+    guard FaultTrigger.Call.changes.contains(call) || call == .send && point.is_after else { return }
+    let event: FaultTrigger.Event = point.is_after ? .after([call]) : .before([call])
     counts[event, default: 0] += 1
-    let named = FaultPlace(event, on: [node], nth: counts[event, default: 0])
+    let named = FaultTrigger(event, on: [node], nth: counts[event, default: 0])
     crashPoints.append(CrashPoint(named, states: disk?.crashStates(parts: parts) ?? []))
   }
 
-  private func failure(at place: vt_place) -> Int32 {
-    guard let call = place.call,
-      let error = errors.last(where: { $0.calls.contains(call) && place.matches($0.path) })
+  private func failure(at point: vt_trigger_point) -> Int32 {
+    guard let call = point.call,
+      let error = errors.last(where: { $0.calls.contains(call) && point.matches($0.path) })
     else { return 0 }
     news.append(.callFailed)
     hasFailedCall = true
-    let outcome = error.outcome == .short ? "takes half of its bytes" : "fails with \(error.outcome.rawValue)"
-    // A program may repeat the call without end.
-    if notes.count < 10 { notes.append("(\(place.subject) \(outcome))") }
+    let outcome = error.outcome == .short ? "writes only half of its bytes" : "fails with \(error.outcome.rawValue)"
+    // Limit the log, because a program may retry the call forever.
+    if notes.count < 10 { notes.append("(\(point.subject) \(outcome))") }
     switch error.outcome {
     case .inputOutput: return EIO
     case .noSpace: return ENOSPC
@@ -206,8 +209,8 @@ package final class MachineObserver {
 
   private func functions(in path: String) -> [vt_function] {
     guard let file = Executable.at(path) else { return [] }
-    places.executables[ObjectIdentifier(file)] = file
-    return places.functions.enumerated().flatMap { number, name in
+    triggers.executables[ObjectIdentifier(file)] = file
+    return triggers.functions.enumerated().flatMap { number, name in
       file.functions(named: name).compactMap { address in
         file.offset(of: address).map { vt_function(offset: $0, address: address, function: Int32(number)) }
       }
@@ -215,13 +218,13 @@ package final class MachineObserver {
   }
 }
 
-extension FaultPlace.Call {
+extension FaultTrigger.Call {
   fileprivate var action: vt_action { vt_action(UInt32(Self.allCases.firstIndex(of: self) ?? 0)) }
 }
 
-extension vt_place {
-  fileprivate var call: FaultPlace.Call? {
-    action.rawValue <= VT_AT_SEND.rawValue ? FaultPlace.Call.allCases[Int(action.rawValue)] : nil
+extension vt_trigger_point {
+  fileprivate var call: FaultTrigger.Call? {
+    action.rawValue <= VT_AT_SEND.rawValue ? FaultTrigger.Call.allCases[Int(action.rawValue)] : nil
   }
 
   private var paths: [String] { [path, other_path].map { String(cString: $0) }.filter { !$0.isEmpty } }
@@ -230,13 +233,13 @@ extension vt_place {
     pattern.map { pattern in paths.contains { $0.isMatched(by: pattern) } } ?? true
   }
 
-  /// `before the rename of a.tmp to a`
-  fileprivate var words: String {
-    guard call != nil else { return action == VT_AT_OUTPUT ? "after a line of output" : "at a call" }
+  /// A description of the trigger point, such as `before the rename of a.tmp to a`.
+  fileprivate var summary: String {
+    guard call != nil else { return action == VT_AT_OUTPUT ? "after a line of output" : "at a function call" }
     return (is_after ? "after " : "before ") + subject
   }
 
-  /// `the rename of a.tmp to a`
+  /// A description of the operation, such as `the rename of a.tmp to a`.
   fileprivate var subject: String {
     guard let call else { return "a call" }
     let name = [.truncate: "truncation", .create: "creation", .remove: "removal"][call] ?? call.rawValue

@@ -3,11 +3,11 @@ import FaultlineStorage
 import FaultlineSystem
 import Foundation
 
-/// The real files of a node, which survive its restarts. Other file systems that are mounted in the directory are no part of it.
-/// It is only used while no process of the node runs.
+/// The real directory that holds a node's files across restarts, excluding other file systems mounted inside it.
+/// Must be used only while no process of the node is running.
 package final class NodeDirectory {
   fileprivate typealias Name = [UInt8]
-  /// The names from the root on, each with the file that it stands for.
+  /// A path from the root, in which each component is paired with its file system node.
   private typealias Path = [Step]
   private struct Step: Hashable {
     let name: Name
@@ -15,30 +15,32 @@ package final class NodeDirectory {
   }
 
   package let path: String
-  /// The path from the root to the working directory, with a slash at its end; empty if they are the same.
+  /// The working directory relative to the root, with a trailing slash. Empty if it is the root.
   let base: String
   private let fixed: Set<String>
-  private var given: Set<String>
-  /// What a container image puts on an empty disk.
+  private var providedPaths: Set<String>
+  /// The files that a container image provides on an empty disk.
   private let initial: [SavedFile]
 
-  /// - Parameter fixed: the relative paths of files and directories that are never removed.
+  /// Wraps the directory at `path`. `fixed` lists the relative paths of files and directories that are never
+  /// removed.
   package init(path: String, base: String = "", fixed: Set<String> = [], initial: [SavedFile] = []) {
     self.initial = initial
-    given = Set(initial.map(\.text))
+    providedPaths = Set(initial.map(\.text))
     self.path = path
     self.base = base
     self.fixed = fixed
   }
 
-  /// A path from the root as programs name it.
-  func shown(_ path: String) -> String { path.hasPrefix(base) ? String(path.dropFirst(base.count)) : "/" + path }
-  /// Whether a program has made the file, in a place for its data. In a container, that can be any place.
+  /// Converts a root-relative path to the form that programs use: relative to the working directory, or else
+  /// absolute.
+  func displayPath(_ path: String) -> String { path.hasPrefix(base) ? String(path.dropFirst(base.count)) : "/" + path }
+  /// Whether a program created the file in a data location: the working directory, or anywhere in a container.
   func hasData(at path: String) -> Bool {
-    (path.hasPrefix(base) || !initial.isEmpty) && !given.contains(path) && !fixed.contains(path)
+    (path.hasPrefix(base) || !initial.isEmpty) && !providedPaths.contains(path) && !fixed.contains(path)
   }
 
-  /// Reads a whole file. Holes are skipped, because servers reserve large files.
+  /// Reads a whole file. Skips holes, because servers preallocate large files.
   static func content(of file: Int32) -> SparseBytes {
     let size = SparseBytes.pageSize
     let seekData = Int32(3)
@@ -47,8 +49,8 @@ package final class NodeDirectory {
     while offset >= 0 {
       offset -= offset % size
       var page = SparseBytes.zeros
-      // A missing page would look like a loss of data by the program.
-      guard pread(file, &page, size, offset) >= 0 else { vt_fail("reading a file of a node") }
+      // A read error is fatal, because a missing page would look like data loss caused by the program.
+      guard pread(file, &page, size, offset) >= 0 else { vt_fail("reading a node's file") }
       if memcmp(page, SparseBytes.zeros, size) != 0 { content.write(page[...], at: offset) }
       offset = lseek(file, offset + size, seekData)
     }
@@ -56,7 +58,7 @@ package final class NodeDirectory {
     return content
   }
 
-  /// Adds all files to an empty model as durable ones. Returns their nodes by inode.
+  /// Adds all files to an empty model as durable files. Returns their nodes, keyed by inode number.
   func read(into model: inout FileSystem) -> [UInt64: FileSystem.Node] {
     var nodes: [UInt64: FileSystem.Node] = [:]
     walk(before: { found in
@@ -68,7 +70,7 @@ package final class NodeDirectory {
     return nodes
   }
 
-  /// Replaces a real directory by a copy of the files that programs and the scenario have made.
+  /// Replaces a host directory with a copy of the files that programs and the scenario created.
   package func copy(to directory: String) throws {
     let manager = FileManager.default
     try? manager.removeItem(atPath: directory)
@@ -103,16 +105,17 @@ package final class NodeDirectory {
     walk(after: { found in
       guard !found.path.isEmpty, !fixed.contains(found.path) else { return }
       let result = unlinkat(found.directory, found.name.text, found.kind == S_IFDIR ? AT_REMOVEDIR : 0)
-      // A directory stays if it has a fixed entry.
-      guard result == 0 || errno == ENOTEMPTY else { vt_fail("removing the files of a node") }
+      // A directory that contains a fixed entry is kept.
+      guard result == 0 || errno == ENOTEMPTY else { vt_fail("removing a node's files") }
     })
   }
 
-  /// Creates or replaces a file. It belongs to the owner of its directory. Returns the inodes of both.
+  /// Creates or replaces a file, owned by the owner of its directory. Returns the inode numbers of the file and the
+  /// directory.
   ///
-  /// - Parameter subdirectory: a directory directly in this one, with a slash before its name.
+  /// - Parameter subdirectory: the name of an immediate subdirectory, with a leading slash.
   func create(_ name: String, in subdirectory: String, _ text: String) throws -> (file: UInt64, directory: UInt64) {
-    // A program could put a link in the place of its directory. For this process, the link would lead to real files.
+    // A program could replace its directory with a symlink, which this process would resolve to host files.
     let directory = open(path + subdirectory, O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
     defer { close(directory) }
     unlinkat(directory, name, 0)
@@ -126,11 +129,11 @@ package final class NodeDirectory {
     try handle.write(contentsOf: Array(text.utf8))
     fstat(file, &status)
     try handle.close()
-    given.insert(base + name)
+    providedPaths.insert(base + name)
     return (UInt64(status.st_ino), UInt64(outer.st_ino))
   }
 
-  // MARK: Copies in memory
+  // MARK: In-memory snapshots
 
   package struct SavedFile: Sendable {
     fileprivate let path: [Name]
@@ -142,22 +145,22 @@ package final class NodeDirectory {
     fileprivate var text: String { String(decoding: Array(path.joined(separator: "/".utf8)), as: UTF8.self) }
   }
 
-  /// Each directory comes before its entries. A file with several names comes once for each.
-  func save() -> (files: [SavedFile], hasLinks: Bool) {
+  /// Copies all files into memory, parents first. A file with several hard links appears once per link.
+  func save() -> (files: [SavedFile], hasHardLinks: Bool) {
     var files = [SavedFile]()
-    var hasLinks = false
+    var hasHardLinks = false
     var directories: [UInt64: [Name]] = [:]
     walk(before: { found in
       let path = directories[found.directoryInode].map { $0 + [found.name] } ?? []
       if found.kind == S_IFDIR { directories[UInt64(found.status.st_ino)] = path }
       guard !path.isEmpty, !fixed.contains(found.path) || found.kind == S_IFDIR else { return }
-      if found.kind != S_IFDIR, found.status.st_nlink > 1 { hasLinks = true }
+      if found.kind != S_IFDIR, found.status.st_nlink > 1 { hasHardLinks = true }
       files.append(SavedFile(path: path, mode: found.status.st_mode, content: found.content))
     })
-    return (files, hasLinks)
+    return (files, hasHardLinks)
   }
 
-  /// Replaces all files by those that a directory with the same fixed entries has saved.
+  /// Replaces all files with a snapshot of a directory that has the same fixed entries.
   func restore(_ files: [SavedFile]) {
     func visit(_ file: SavedFile, _ body: (Int32, [CChar]) -> Void) {
       let directory = openDirectory(file.path.dropLast())
@@ -165,26 +168,26 @@ package final class NodeDirectory {
       close(directory)
     }
     removeFiles()
-    for file in files { visit(file) { Self.make($1, in: $0, mode: file.mode.opened, file.content) } }
+    for file in files { visit(file) { Self.make($1, in: $0, mode: file.mode.withOwnerAccess, file.content) } }
     for file in files {
       guard let seconds = file.modified else { continue }
       let time = timespec(tv_sec: seconds, tv_nsec: 0)
       visit(file) { utimensat($0, $1, [time, time], AT_SYMLINK_NOFOLLOW) }
     }
-    for file in files.reversed() where file.mode != file.mode.opened {
+    for file in files.reversed() where file.mode != file.mode.withOwnerAccess {
       visit(file) { fchmodat($0, $1, file.mode, 0) }
     }
   }
 
-  /// Takes the volumes from the disk of a machine with another image, and what programs have created beside them.
+  /// Imports the volumes and other program-created files from the disk of a machine with a different image.
   func adopt(_ old: NodeDirectory, volumes: [String]) {
     func isInVolume(_ file: SavedFile) -> Bool { volumes.contains(where: ("/" + file.text).isWithin) }
     func isDirectory(_ file: SavedFile) -> Bool { file.mode & S_IFMT == S_IFDIR }
-    let kept = old.save().files.filter { isInVolume($0) || isDirectory($0) || !old.given.contains($0.text) }
+    let kept = old.save().files.filter { isInVolume($0) || isDirectory($0) || !old.providedPaths.contains($0.text) }
     var files = initial.filter { fixed.contains($0.text) || !isInVolume($0) }
     var directories = Set(files.filter(isDirectory).map(\.path) + [[]])
     let taken = fixed.union(files.map(\.text))
-    // The new image may have a link or a mount in the place of a directory.
+    // The new image may have a symlink or a mount where the old one had a directory.
     for file in kept where directories.contains(file.path.dropLast()) {
       guard !taken.contains(file.text) || isDirectory(file) && directories.contains(file.path) else { continue }
       files.append(file)
@@ -195,54 +198,55 @@ package final class NodeDirectory {
 
   // MARK: Crash states
 
-  /// Changes the real files, which are as programs see them in the model, into those of a state.
+  /// Rewrites the real files to match a crash state. They must currently match `model`, including its unsynced
+  /// changes.
   func change(from model: FileSystem, to state: CrashState) {
     let old = Self.paths(in: model.names, model)
     let new = Self.paths(in: state.names, model)
     let moved = Set(Set(old).symmetricDifference(new).map { $0[$0.count - 1].node })
     func mode(_ node: FileSystem.Node) -> mode_t { model.files[node]?.mode ?? 0 }
-    func isClosed(_ node: FileSystem.Node) -> Bool { mode(node) != mode(node).opened }
+    func lacksOwnerAccess(_ node: FileSystem.Node) -> Bool { mode(node) != mode(node).withOwnerAccess }
     func each(
-      _ paths: [Path], where isMeant: (FileSystem.Node) -> Bool, _ body: (Int32, [CChar], FileSystem.Node) -> Void
+      _ paths: [Path], where isIncluded: (FileSystem.Node) -> Bool, _ body: (Int32, [CChar], FileSystem.Node) -> Void
     ) {
-      for path in paths where isMeant(path[path.count - 1].node) {
+      for path in paths where isIncluded(path[path.count - 1].node) {
         let directory = openDirectory(path.dropLast().map(\.name)[...])
         body(directory, path[path.count - 1].name.text, path[path.count - 1].node)
         close(directory)
       }
     }
-    each(old, where: isClosed) { fchmodat($0, $1, mode($2).opened, 0) }
-    // A file whose names differ waits in the root meanwhile, so that it keeps its inode, its times and its attributes.
+    each(old, where: lacksOwnerAccess) { fchmodat($0, $1, mode($2).withOwnerAccess, 0) }
+    // A file whose names change is moved to the root temporarily, to preserve its inode, timestamps and attributes.
     let root = openDirectory([])
     defer { close(root) }
-    func spareName(_ node: FileSystem.Node) -> String { ".faultline-restore-\(node)" }
-    var spare: Set<FileSystem.Node> = []
+    func stagingName(_ node: FileSystem.Node) -> String { ".faultline-restore-\(node)" }
+    var staged: Set<FileSystem.Node> = []
     each(old.reversed(), where: moved.contains) { directory, name, node in
-      if spare.insert(node).inserted {
-        renameat(directory, name, root, spareName(node))
+      if staged.insert(node).inserted {
+        renameat(directory, name, root, stagingName(node))
       } else {
         unlinkat(directory, name, 0)
       }
     }
     each(new, where: moved.contains) { directory, name, node in
       if mode(node) & S_IFMT == S_IFDIR {
-        if spare.remove(node) == nil { return Self.make(name, in: directory, mode: mode(node).opened, SparseBytes()) }
-        renameat(root, spareName(node), directory, name)
+        if staged.remove(node) == nil { return Self.make(name, in: directory, mode: mode(node).withOwnerAccess, SparseBytes()) }
+        renameat(root, stagingName(node), directory, name)
         return
       }
-      if spare.insert(node).inserted {
-        Self.make(Array(spareName(node).utf8).text, in: root, mode: mode(node).opened, model.content(of: node))
+      if staged.insert(node).inserted {
+        Self.make(Array(stagingName(node).utf8).text, in: root, mode: mode(node).withOwnerAccess, model.content(of: node))
       }
-      if linkat(root, spareName(node), directory, name, 0) != 0 { vt_fail("restoring a name after a loss of power") }
+      if linkat(root, stagingName(node), directory, name, 0) != 0 { vt_fail("restoring a link after a power loss") }
     }
-    for node in spare { unlinkat(root, spareName(node), mode(node) & S_IFMT == S_IFDIR ? AT_REMOVEDIR : 0) }
+    for node in staged { unlinkat(root, stagingName(node), mode(node) & S_IFMT == S_IFDIR ? AT_REMOVEDIR : 0) }
     each(new, where: state.contents.keys.contains) {
-      Self.make($1, in: $0, mode: mode($2).opened, state.contents[$2]!)
+      Self.make($1, in: $0, mode: mode($2).withOwnerAccess, state.contents[$2]!)
     }
-    each(new.reversed(), where: isClosed) { fchmodat($0, $1, mode($2), 0) }
+    each(new.reversed(), where: lacksOwnerAccess) { fchmodat($0, $1, mode($2), 0) }
   }
 
-  /// Each directory comes before its entries.
+  /// Returns all paths reachable from the root, parents first.
   private static func paths(in names: [FileSystem.Entry: FileSystem.Node], _ model: FileSystem) -> [Path] {
     let entries = Dictionary(grouping: names, by: \.key.directory)
     var paths = [Path]()
@@ -259,7 +263,7 @@ package final class NodeDirectory {
     return paths
   }
 
-  /// It follows no link, because that could lead this process to the files of the real machine.
+  /// Opens a subdirectory without following symlinks, which could lead to host files.
   private func openDirectory(_ names: ArraySlice<Name>) -> Int32 {
     names.reduce(open(path, O_DIRECTORY | O_CLOEXEC)) { outer, name in
       defer { close(outer) }
@@ -281,18 +285,18 @@ package final class NodeDirectory {
     default: succeeds = mknodat(directory, name, mode, 0) == 0
     }
     guard succeeds, fchownat(directory, name, outer.st_uid, outer.st_gid, AT_SYMLINK_NOFOLLOW) == 0 else {
-      vt_fail("restoring a file after a loss of power")
+      vt_fail("restoring a file after a power loss")
     }
     if mode & S_IFMT != S_IFLNK { fchmodat(directory, name, mode, 0) }
   }
 
-  // MARK: Walking
+  // MARK: Traversal
 
-  private struct Found {
+  private struct VisitedFile {
     let directory: Int32
     let directoryInode: UInt64
     let name: Name
-    /// From the root, whose path is empty.
+    /// The path relative to the root. Empty for the root itself.
     let path: String
     var status = stat()
 
@@ -306,24 +310,24 @@ package final class NodeDirectory {
       }
       guard kind == S_IFREG else { return SparseBytes() }
       let file = openat(directory, name.text, O_RDONLY | O_NOFOLLOW | O_CLOEXEC)
-      guard file >= 0 else { vt_fail("reading a file of a node") }
+      guard file >= 0 else { vt_fail("reading a node's file") }
       defer { close(file) }
       return NodeDirectory.content(of: file)
     }
   }
 
-  /// Visits the root and everything below it in the order of their names, before and after the entries of a directory. It follows no
-  /// link. The program may have taken away its own permissions, so they are granted meanwhile.
-  private func walk(before: (Found) -> Void = { _ in }, after: (Found) -> Void = { _ in }) {
-    func visit(_ found: Found, on device: dev_t?) {
+  /// Traverses the tree in name order without following symlinks, calling `before` in preorder and `after` in
+  /// postorder. Temporarily restores any owner permissions that the program removed.
+  private func walk(before: (VisitedFile) -> Void = { _ in }, after: (VisitedFile) -> Void = { _ in }) {
+    func visit(_ found: VisitedFile, on device: dev_t?) {
       var found = found
       let name = found.name.text
       guard fstatat(found.directory, name, &found.status, AT_SYMLINK_NOFOLLOW) == 0,
         found.status.st_dev == device ?? found.status.st_dev
       else { return }
       let mode = found.status.st_mode
-      if mode != mode.opened { fchmodat(found.directory, name, mode.opened, 0) }
-      defer { if mode != mode.opened { fchmodat(found.directory, name, mode, 0) } }
+      if mode != mode.withOwnerAccess { fchmodat(found.directory, name, mode.withOwnerAccess, 0) }
+      defer { if mode != mode.withOwnerAccess { fchmodat(found.directory, name, mode, 0) } }
       before(found)
       if found.kind == S_IFDIR,
         let list = fdopendir(openat(found.directory, name, O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC))
@@ -331,13 +335,13 @@ package final class NodeDirectory {
         defer { closedir(list) }
         for inner in Self.names(in: list) {
           let path = (found.path.isEmpty ? "" : found.path + "/") + String(decoding: inner, as: UTF8.self)
-          let entry = Found(directory: dirfd(list), directoryInode: UInt64(found.status.st_ino), name: inner, path: path)
+          let entry = VisitedFile(directory: dirfd(list), directoryInode: UInt64(found.status.st_ino), name: inner, path: path)
           visit(entry, on: found.status.st_dev)
         }
       }
       after(found)
     }
-    visit(Found(directory: AT_FDCWD, directoryInode: 0, name: Array(path.utf8), path: ""), on: nil)
+    visit(VisitedFile(directory: AT_FDCWD, directoryInode: 0, name: Array(path.utf8), path: ""), on: nil)
   }
 
   private static func names(in list: OpaquePointer) -> [Name] {
@@ -358,13 +362,13 @@ extension NodeDirectory.SavedFile {
 }
 
 extension [UInt8] {
-  /// The bytes as a text for C. A name of a file need not be UTF-8.
+  /// The bytes as a NUL-terminated C string. File names need not be valid UTF-8.
   fileprivate var text: [CChar] { map(CChar.init(truncatingIfNeeded:)) + [0] }
 }
 
 extension mode_t {
-  /// With the permissions that its owner needs to read and change the file.
-  fileprivate var opened: mode_t {
+  /// This mode plus the permissions that the owner needs to read and modify the file.
+  fileprivate var withOwnerAccess: mode_t {
     self | (self & S_IFMT == S_IFDIR ? 0o700 : self & S_IFMT == S_IFREG ? 0o600 : 0)
   }
 }

@@ -1,19 +1,19 @@
 import FaultlinePrimitives
 import Foundation
 
-/// Why a run of real processes cannot go on as planned, and who is to blame.
+/// A failure that stops a run of real processes, with its cause.
 package struct ProcessFailure: Error, Sendable {
   package enum Cause: Sendable {
-    /// The program has violated the invariant with this name.
+    /// The program violated the named invariant.
     case program(invariant: StaticString)
-    /// The program has met the limit of Faultline with this name. That says nothing about the program.
+    /// The program hit the named Faultline limit, which does not indicate a bug in the program.
     case limit(String)
-    /// A client has crashed or broken its protocol. That says nothing about the servers.
+    /// A client crashed or violated its protocol, which does not indicate a bug in the servers.
     case client
   }
 
   package let cause: Cause
-  /// Words that follow the name of the host.
+  /// A description of the failure, as a phrase that follows the host name.
   package let detail: String
 
   package init(violating invariant: StaticString, _ detail: String) {
@@ -26,7 +26,7 @@ package struct ProcessFailure: Error, Sendable {
     self.detail = detail
   }
 
-  /// The same failure, for a process that belongs to a client.
+  /// This failure, attributed to a client if its cause is the program.
   package var ofClient: ProcessFailure {
     if case .program = cause { ProcessFailure(brokenClient: detail) } else { self }
   }
@@ -37,49 +37,50 @@ package struct ProcessFailure: Error, Sendable {
   }
 }
 
-/// A system call that is not available on virtual time.
-package struct RefusedCall: Sendable {
+/// A system call that was rejected because it is not supported on virtual time.
+package struct RejectedCall: Sendable {
   package let name: String
-  /// The number of traced calls that the program has made since.
+  /// The number of traced calls that the program made after the rejection.
   let laterCalls: UInt64
-  /// The virtual time from the refusal to the program's last traced call.
+  /// The virtual time from the rejection to the program's last traced call.
   let age: Nanoseconds
 
-  /// A program that can do without the call goes on with its work. One that cannot only reports the error and exits.
+  /// Whether the rejection is recent enough to explain an exit. A program without a fallback exits soon after the
+  /// error.
   package var isRecent: Bool { laterCalls <= 200 && age <= .seconds(1) }
 }
 
-/// A defect that a process has shown: it died of a signal that only a defect causes, or its runtime reported one.
+/// Evidence of a bug in a process: a fatal signal such as SIGSEGV, or a sanitizer or race detector report.
 package struct ProcessCrash: Sendable {
   private static let signals = [
     SIGSEGV: "SIGSEGV", SIGABRT: "SIGABRT", SIGBUS: "SIGBUS", SIGILL: "SIGILL", SIGFPE: "SIGFPE",
   ]
-  /// The first line of a report of Go's race detector, of a sanitizer of Clang or GCC, or of their UBSan.
+  /// Matches the first line of a report from the Go race detector or a Clang or GCC sanitizer, including UBSan.
   private static let report = TextPattern(
     known: #"WARNING: DATA RACE|(?:ERROR|WARNING): \w+Sanitizer:|:\d+:\d+: runtime error: "#)
 
-  /// Explains the key of a scenario that allows crashes.
-  package static let allowance =
-    "Regular expressions for the crashes and reports that do not violate `safety`. They are looked for in a text such as `helper died of SIGABRT`, or in the first line of a report, such as `WARNING: DATA RACE`."
+  /// The help text of the scenario key that allows crashes.
+  package static let allowCrashesHelp =
+    "Regular expressions for crashes and sanitizer reports that do not violate `safety`. They are matched against a description such as `helper died of SIGABRT`, or the first line of a report, such as `WARNING: DATA RACE`."
 
-  /// `python3 died of SIGSEGV`, or the first line of the report.
+  /// A description such as `python3 died of SIGSEGV`, or the first line of the sanitizer report.
   package let description: String
-  /// nil for a report.
+  /// The fatal signal, or nil for a sanitizer report.
   let signal: Int32?
-  /// Whether the program's first process has died, and all others with it.
+  /// Whether the program's main process crashed, which terminates all others.
   package let endsProgram: Bool
 
-  /// nil if the signal is one with which programs end each other.
-  init?(of process: String, signal: Int32, isFirst: Bool) {
+  /// Creates a crash from a fatal signal. Returns nil for a signal that does not indicate a bug, such as SIGTERM.
+  init?(of process: String, signal: Int32, isMain: Bool) {
     guard let name = Self.signals[signal] else { return nil }
     description = "\(process) died of \(name)"
     self.signal = signal
-    endsProgram = isFirst
+    endsProgram = isMain
   }
 
-  /// nil if the line of output is no such report.
+  /// Creates a crash from an output line. Returns nil unless the line starts a sanitizer or race detector report.
   package init?(reportedIn line: String) {
-    // Servers write many lines, and the pattern is slow.
+    // Prefilter by substring, because servers write many lines and the regular expression is slow.
     let mayMatch = line.withCString { text in
       strstr(text, "DATA RACE") != nil || strstr(text, "Sanitizer:") != nil || strstr(text, "runtime error") != nil
     }
@@ -89,24 +90,26 @@ package struct ProcessCrash: Sendable {
     endsProgram = false
   }
 
-  /// Whether the process chose to end, as a server may after an error of its disk.
+  /// Whether the process aborted deliberately, as a server may after a disk error.
   package var isAbort: Bool { signal == SIGABRT }
 
   package func isAllowed(by patterns: [TextPattern]) -> Bool { patterns.contains { $0.matches(description) } }
 }
 
-/// The last lines that a program has written. They explain its end.
+/// A program's most recent output lines, used to explain why it terminated.
 package struct RecentOutput: Sendable {
-  /// A Go program that panics writes the stacks of all goroutines after the reason.
-  private static let mostLines = 2_000
-  /// Older lines than this are about something else.
-  private static let mostAge = Nanoseconds.seconds(5)
-  /// A process that crashes does not shut down first, and earlier lines may come from other processes.
-  private static let mostAgeAtCrash = Nanoseconds.milliseconds(500)
+  /// The number of lines kept. Large, because a Go panic prints all goroutine stacks after the error message.
+  private static let maxLines = 2_000
+  /// The maximum age of lines that are considered relevant to an exit.
+  private static let maxAge = Nanoseconds.seconds(5)
+  /// The maximum age of lines that are considered relevant to a crash. Short, because a crash has no shutdown phase
+  /// and earlier lines may come from other processes.
+  private static let maxAgeAtCrash = Nanoseconds.milliseconds(500)
 
   private var lines: ArraySlice<(text: String, at: Instant)> = []
 
-  /// Whether a line has said that a certificate is not yet valid. Servers go on after that, but do not serve.
+  /// Whether any line reported that a certificate is not yet valid. Servers then keep running but cannot serve
+  /// requests.
   package private(set) var hasRejectedCertificate = false
 
   package init() {}
@@ -117,18 +120,18 @@ package struct RecentOutput: Sendable {
     guard !line.isEmpty else { return }
     lines.append((line, now))
     if line.withCString({ strstr($0, "not yet valid") != nil }) { hasRejectedCertificate = true }
-    if lines.count > Self.mostLines { lines.removeFirst() }
+    if lines.count > Self.maxLines { lines.removeFirst() }
   }
 
-  // MARK: The reason
+  // MARK: Diagnosis
 
-  /// Lines of stack traces, and lines that only say that the program ends.
+  /// Matches stack trace lines, and lines that only announce an exit.
   private static let noise = TextPattern(
     known: #"^\s(?!.*\[ERROR\])|^goroutine \d|^created by |^[\w./*()\[\]-]+\(.*\)$|^Traceback |^Node\.js v"#
       + #"|^note: run with|^#\d+ "#
       + #"|^exit status |BUG REPORT END|^[0-9a-f]{32,}$|^(?:Aborted|Segmentation fault)|(?i:\b(?:aborting|exiting|shutdown complete)\b[^:]*$)"#
   )
-  /// Signs that a line tells why the program ends.
+  /// Matches lines that clearly state why a program terminated.
   private static let certainReason = TextPattern(
     known:
       #"^panic: |^fatal error: |^Caused by: |^Exception in thread |^[\w.$]*(?:Error|Exception)\b|panicked at |crashed by signal"#
@@ -138,92 +141,92 @@ package struct RecentOutput: Sendable {
   private static let likelyReason = TextPattern(
     known: #"(?i)\b(?:error|fatal|failed|cannot|can't|could not|couldn't|unable|denied|invalid|no such)\b"#)
 
-  /// The line that most probably says why the program has ended, followed by the last one if that is another.
+  /// Returns the line that most likely explains the termination, followed by the last line if it differs.
   private func reason(since start: Instant) -> [String] {
     let recent = lines.filter { $0.at >= start }.map { String($0.text.prefix(400)) }
-    let telling = recent.filter { !Self.noise.matches($0) }
-    guard let last = telling.last ?? recent.last else { return [] }
-    // A long report may follow a certain sign, as after a crash of Redis.
+    let informative = recent.filter { !Self.noise.matches($0) }
+    guard let last = informative.last ?? recent.last else { return [] }
+    // A long report may follow a clear error message, as after a Redis crash.
     let best =
-      telling.last(where: Self.certainReason.matches) ?? telling.suffix(50).last(where: Self.likelyReason.matches)
+      informative.last(where: Self.certainReason.matches) ?? informative.suffix(50).last(where: Self.likelyReason.matches)
     guard let best, best != last else { return [last] }
     return [best, last]
   }
 
-  /// What programs write if they need something that a machine does not have, and the name of that limit. A hint without a
-  /// name is about a mistake in the scenario.
+  /// Hints for error messages about features that a machine lacks, each with the name of the limit. A hint without
+  /// a limit indicates a mistake in the scenario.
   private static let hints: [(pattern: TextPattern, limit: String?, sentence: String)] = [
     (
       #"(?i)\b(be|as|needs?|requires?) (root|superuser)|operation not permitted|\b(set(res|re|e)?[ug]id|chown)\b"#,
-      "no root", "Programs run as an ordinary user, and cannot become root or another user"
+      "no root", "Programs run as an unprivileged user, and cannot become root or another user"
     ),
     (#"(?i)\b(cuda|gpu|nvidia)|/dev/dri"#, "no GPU", "A node has no GPU"),
     (
       #"(?i)(certificate|x509).*not yet valid"#, "the date",
-      "A run starts on 1 January 2000, unless `clocks.start` gives another date"
+      "A run starts on 1 January 2000, unless `clocks.start` sets another date"
     ),
-    (#"(?i)no space left on device"#, "4 GiB of files", "A node has room for 4 GiB of files"),
+    (#"(?i)no space left on device"#, "4 GiB of files", "A node can store at most 4 GiB of files"),
     (
       #"(?i)function not implemented|\bENOSYS\b"#, "system calls",
-      "Some system calls are not available on virtual time"
+      "Some system calls are not supported on virtual time"
     ),
-    (#"(?i)read-only file system"#, nil, "The real machine's files are read-only; a node keeps its own in /data"),
+    (#"(?i)read-only file system"#, nil, "Host files are read-only; a node stores its own files in /data"),
     (
       #"(?i)/scenario/.*permission denied|permission denied.*/scenario/"#, geteuid() == 0 ? "no root" : nil,
-      "Programs run as an ordinary user, who must be allowed to read the files of the scenario"
+      "Programs run as an unprivileged user, who needs read access to the scenario's files"
     ),
-    (#"(?i)permission denied"#, nil, "Programs run as an ordinary user, also if root has started Faultline"),
+    (#"(?i)permission denied"#, nil, "Programs run as an unprivileged user, even if Faultline runs as root"),
     (
       #"(?i)name or service not known|name resolution|no such host|not resolve|unknownhost"#, nil,
       "Only the names of the scenario's hosts can be resolved"
     ),
     (
       #"(?i)no module named|cannot (find module|load such file|open shared object)|ENOENT|FileNotFoundError"#, nil,
-      "Of the real files, a node can read /usr, /opt, /etc and its `mounts`. A server also reads the directory of the scenario, and a Maelstrom node that of its program"
+      "On the host, a node can read only /usr, /opt, /etc and its `mounts`. A server can also read the scenario's directory, and a Maelstrom node its program's directory"
     ),
   ].map { (TextPattern(known: $0), $1, $2) }
 
   /// Describes a crash that the scenario does not allow.
-  package func failure(after crash: ProcessCrash, and refused: RefusedCall?, at now: Instant) -> ProcessFailure {
+  package func failure(after crash: ProcessCrash, and rejected: RejectedCall?, at now: Instant) -> ProcessFailure {
     guard crash.signal != nil else {
       return ProcessFailure(
-        violating: "no-defect-is-reported", "reported “\(crash.description)”; output.log has the report")
+        violating: "no-defect-is-reported", "reported “\(crash.description)”; see output.log for the report")
     }
-    // A program that cannot do without a call aborts. Other signals are defects, whatever came before them.
-    let refused = crash.isAbort ? refused : nil
+    // Only an abort can result from a rejected call. Other signals indicate bugs, regardless of earlier calls.
+    let rejected = crash.isAbort ? rejected : nil
     return failure(
-      ["had a process that crashed: \(crash.description)"], refused, hints: [], since: now - Self.mostAgeAtCrash)
+      ["had a process that crashed: \(crash.description)"], rejected, hints: [], since: now - Self.maxAgeAtCrash)
   }
 
-  /// Describes the end of a program that should not have ended.
+  /// Describes the unexpected termination of a program.
   ///
   /// - Parameters:
-  ///   - subject: words before the description of the end.
-  ///   - remarks: sentences about what may have caused it.
-  ///   - isIsolated: whether the program runs on a machine of its own, to which the hints apply.
+  ///   - subject: a prefix for the description of the termination.
+  ///   - remarks: additional sentences about possible causes.
+  ///   - isIsolated: whether the program runs on an isolated machine. Hints apply only in that case.
   package func failure(
-    after end: ProcessEnd, and refused: RefusedCall?, subject: String = "", remarks: [String] = [],
+    after end: ProcessEnd, and rejected: RejectedCall?, subject: String = "", remarks: [String] = [],
     isIsolated: Bool, at now: Instant
   ) -> ProcessFailure {
     let sentences = [subject + end.description] + remarks
     if let limit = end.limit { return ProcessFailure(limit: limit, sentences[0]) }
-    return failure(sentences, refused, hints: isIsolated ? Self.hints : [], since: now - Self.mostAge)
+    return failure(sentences, rejected, hints: isIsolated ? Self.hints : [], since: now - Self.maxAge)
   }
 
   private func failure(
-    _ first: [String], _ refused: RefusedCall?, hints: [(pattern: TextPattern, limit: String?, sentence: String)],
+    _ first: [String], _ rejected: RejectedCall?, hints: [(pattern: TextPattern, limit: String?, sentence: String)],
     since start: Instant
   ) -> ProcessFailure {
     var sentences = first
     let reason = reason(since: start)
     if !reason.isEmpty {
-      sentences.append("It wrote " + reason.map { "“\($0)”" }.joined(separator: ", and at last "))
+      sentences.append("It wrote " + reason.map { "“\($0)”" }.joined(separator: ", and finally "))
     }
     var limit: String?
-    if let refused, refused.isRecent {
-      limit = "the system call \(refused.name)"
+    if let rejected, rejected.isRecent {
+      limit = "the system call \(rejected.name)"
       sentences.append(
-        "It had just made the system call \(refused.name), in a way that is not available on virtual time")
+        "It had just called \(rejected.name) in a way that is not supported on virtual time")
     }
     if limit == nil, let line = reason.first, let hint = hints.first(where: { $0.pattern.matches(line) }) {
       limit = hint.limit

@@ -2,10 +2,10 @@ import CFaultlineVirtualTime
 import Foundation
 import Synchronization
 
-/// Runs one program in real time, for systems on which none can run on virtual time. The simulation waits for the clock
-/// before each turn. A repetition is not the same.
+/// Runs one program in real time, on platforms that do not support virtual time. The simulation waits for the real
+/// clock before each turn. Runs are not deterministic.
 package final class RealTimeMachine: HostedMachine {
-  /// The beginning of the run, which all processes share.
+  /// The real start time of the run, shared by all processes.
   package final class Start: Sendable {
     private let start = Mutex<ContinuousClock.Instant?>(nil)
     package init() {}
@@ -20,7 +20,7 @@ package final class RealTimeMachine: HostedMachine {
     }
   }
 
-  /// How often the simulation looks for output.
+  /// The interval at which the simulation polls for output, in nanoseconds.
   private static let interval: Int64 = 1_000_000
 
   private let directory: String
@@ -28,7 +28,7 @@ package final class RealTimeMachine: HostedMachine {
   private weak var process: RealTimeProcess?
   private var startedFiles: [String] = []
 
-  /// - Parameter directory: the working directory.
+  /// Creates a machine with the given working directory.
   package init(directory: String, since start: Start) {
     self.directory = directory
     self.start = start
@@ -37,17 +37,19 @@ package final class RealTimeMachine: HostedMachine {
   package func start(_ command: ProcessCommand, seed: UInt64, hasInput: Bool, mergesOutput: Bool) throws
     -> any HostedProcess
   {
-    precondition(process == nil && hasInput && !mergesOutput, "only a node that reads its input runs in real time")
+    precondition(
+      process == nil && hasInput && !mergesOutput,
+      "real time supports only one process, with standard input and separate output streams")
     let started = try RealTimeProcess(command, directory: directory)
     process = started
-    startedFiles += command.words
+    startedFiles += command.arguments
     return started
   }
 
   package func run(monotonic: Int64, wall: Int64) -> ProcessTurn {
     start.wait(until: monotonic)
     process?.poll()
-    return ProcessTurn(next: monotonic + Self.interval, doubt: "ran in real time")
+    return ProcessTurn(next: monotonic + Self.interval, nondeterminism: "ran in real time")
   }
 
   package func takeStartedFiles() -> [String] { exchange(&startedFiles, with: []) }
@@ -58,13 +60,13 @@ private final class RealTimeProcess: HostedProcess {
   private let input = Pipe()
   private var output = (pipe: Pipe(), lines: LineBuffer())
   private var errors = (pipe: Pipe(), lines: LineBuffer())
-  /// What the process has not read yet.
+  /// Input that has not been written to the process's pipe yet.
   private var unread: [UInt8] = []
   private(set) var end: ProcessEnd?
 
   init(_ command: ProcessCommand, directory: String) throws {
-    process.executableURL = URL(fileURLWithPath: command.words[0])
-    process.arguments = Array(command.words.dropFirst())
+    process.executableURL = URL(fileURLWithPath: command.arguments[0])
+    process.arguments = Array(command.arguments.dropFirst())
     process.environment = command.environment
     process.currentDirectoryURL = URL(fileURLWithPath: directory)
     process.standardInput = input
@@ -73,7 +75,7 @@ private final class RealTimeProcess: HostedProcess {
     do {
       try process.run()
     } catch {
-      throw ProcessError(description: "cannot start '\(command.words[0])': \(error.localizedDescription)")
+      throw ProcessError(description: "cannot start '\(command.arguments[0])': \(error.localizedDescription)")
     }
     for file in [output.pipe.fileHandleForReading, errors.pipe.fileHandleForReading, input.fileHandleForWriting] {
       _ = fcntl(file.fileDescriptor, F_SETFL, fcntl(file.fileDescriptor, F_GETFL) | O_NONBLOCK)
@@ -81,7 +83,7 @@ private final class RealTimeProcess: HostedProcess {
   }
 
   deinit {
-    // Foundation starts each process in a group of its own, which also has the children.
+    // Foundation starts each process in its own process group, which includes its children.
     kill(-process.processIdentifier, SIGKILL)
     while process.isRunning { usleep(1_000) }
   }
@@ -94,7 +96,7 @@ private final class RealTimeProcess: HostedProcess {
   private func passInput() {
     guard !unread.isEmpty else { return }
     let written = unread.withUnsafeBytes {
-      vt_write_quietly(
+      vt_write_no_sigpipe(
         input.fileHandleForWriting.fileDescriptor, $0.bindMemory(to: CChar.self).baseAddress, $0.count)
     }
     if written > 0 { unread.removeFirst(Int(written)) }
@@ -120,11 +122,11 @@ private final class RealTimeProcess: HostedProcess {
     }
   }
 
-  var refusedCall: RefusedCall? { nil }
+  var rejectedCall: RejectedCall? { nil }
 
-  /// Only the end of the first process can be seen in real time.
+  /// Returns the crash of the main process, if any. Crashes of child processes are not observable in real time.
   func takeCrashes() -> [ProcessCrash] {
     guard case .killed(let signal)? = end, let name = process.executableURL?.lastPathComponent else { return [] }
-    return ProcessCrash(of: name, signal: signal, isFirst: true).map { [$0] } ?? []
+    return ProcessCrash(of: name, signal: signal, isMain: true).map { [$0] } ?? []
   }
 }

@@ -1,34 +1,34 @@
 import CFaultlineVirtualTime
 import Foundation
 
-/// The functions that a halted thread is in.
+/// Unwinds the stack of a stopped thread.
 enum StackTrace {
-  /// The innermost comes first. Frames without a name are left out.
-  static func functions(of place: vt_place, atMost mostFrames: Int = 12) -> [String] {
-    let memory = open("/proc/\(place.tid)/mem", O_RDONLY | O_CLOEXEC)
+  /// Returns the function names on the thread's stack, innermost first. Frames without a symbol are omitted.
+  static func functions(of point: vt_trigger_point, atMost maxFrames: Int = 12) -> [String] {
+    let memory = open("/proc/\(point.tid)/mem", O_RDONLY | O_CLOEXEC)
     defer { close(memory) }
     func word(_ address: UInt64) -> UInt64 {
       var word: UInt64 = 0
       return pread(memory, &word, 8, Int(truncatingIfNeeded: address)) == 8 ? word : 0
     }
-    let mappings = mappings(of: place.tid)
-    var instruction = place.instruction
-    var stack = place.stack
-    var frame = place.frame
+    let mappings = mappings(of: point.tid)
+    var instruction = point.instruction
+    var stack = point.stack
+    var frame = point.frame
     var names: [String] = []
-    for depth in 0..<4 * mostFrames where names.count < mostFrames {
-      // A return address can be the first one after its function.
+    for depth in 0..<4 * maxFrames where names.count < maxFrames {
+      // A return address can point just past the end of its function.
       let inner = instruction &- (depth == 0 ? 0 : 1)
       guard let mapping = mappings.first(where: { $0.addresses.contains(inner) }),
         let file = Executable.at(mapping.path),
         let address = file.address(of: inner - mapping.addresses.lowerBound &+ mapping.offset)
       else { break }
       names += file.function(at: address).map { [$0] } ?? []
-      // Go has no rules, but frame pointers in all functions that call others.
+      // Go has no unwind rules, but uses frame pointers in all non-leaf functions.
       let rule =
         file.frameRule(at: address)
-        ?? (depth == 0 ? FrameRule() : FrameRule(isFromFrame: true, offset: 16, saved: -16))
-      stack = (rule.isFromFrame ? frame : stack) &+ UInt64(bitPattern: rule.offset)
+        ?? (depth == 0 ? FrameRule() : FrameRule(usesFramePointer: true, offset: 16, saved: -16))
+      stack = (rule.usesFramePointer ? frame : stack) &+ UInt64(bitPattern: rule.offset)
       if let saved = rule.saved { frame = word(stack &+ UInt64(bitPattern: saved)) }
       instruction = word(stack &- 8)
     }
@@ -48,22 +48,22 @@ enum StackTrace {
   }
 }
 
-/// How the caller's stack pointer follows from the registers. By default, that is the rule at the start of a function.
+/// A rule for computing the caller's stack pointer from the registers. The default applies at function entry.
 private struct FrameRule {
-  /// Whether `offset` is added to `rbp`, and not to `rsp`.
-  var isFromFrame = false
+  /// Whether `offset` is relative to `rbp` rather than `rsp`.
+  var usesFramePointer = false
   var offset: Int64 = 8
-  /// Where the caller's `rbp` is, from its stack pointer; nil if the register still has it.
+  /// The offset of the saved `rbp` from the caller's stack pointer, or nil if the register is unchanged.
   var saved: Int64?
 }
 
-/// Reads `.eh_frame` as compilers for x86-64 write it (DWARF 4, section 6.4; Linux Standard Base, "Exception Frames").
+/// Parses `.eh_frame` as x86-64 compilers emit it (DWARF 4, section 6.4; Linux Standard Base, "Exception Frames").
 extension Executable {
   fileprivate func frameRule(at address: UInt64) -> FrameRule? {
     guard let section = frames else { return nil }
     var position: UInt64 = 0
     while position < section.size, case let entry = section.offset &+ position, bytes[entry, 4] > 0 {
-      // The start of the function is counted from the field that has it.
+      // The function's start address is relative to the field that stores it.
       let start =
         section.address &+ position &+ 8
         &+ UInt64(truncatingIfNeeded: Int32(truncatingIfNeeded: bytes[entry &+ 8, 4]))
@@ -74,7 +74,7 @@ extension Executable {
     return nil
   }
 
-  /// Follows the instructions of a frame description entry up to this distance from the start of its function.
+  /// Interprets a frame description entry up to `distance` bytes from the start of its function.
   private func rule(of entry: UInt64, after distance: UInt64) -> FrameRule {
     var cursor = entry &+ 16
     var location = UInt64(0)
@@ -106,8 +106,10 @@ extension Executable {
       case let code where (2...4).contains(code): location += take(1 << (code - 2))
       case 0x0A: remembered.append(rule)
       case 0x0B: rule = remembered.popLast() ?? rule
-      case 0x0C: (rule.isFromFrame, rule.offset) = (number() == 6, number())
-      case 0x0D: rule.isFromFrame = number() == 6
+      case 0x0C:
+        rule.usesFramePointer = number() == 6
+        rule.offset = number()
+      case 0x0D: rule.usesFramePointer = number() == 6
       case 0x0E: rule.offset = number()
       case 0x06...0x08, 0x2E: number()
       case 0x05, 0x09, 0x11: _ = (number(), number())

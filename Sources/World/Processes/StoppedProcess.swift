@@ -2,30 +2,30 @@ import CFaultlineVirtualTime
 import FaultlinePrimitives
 import Foundation
 
-/// A process of a machine whose threads stand still. It is valid until the machine runs again.
+/// A process whose threads are all stopped. Valid until its machine runs again.
 package struct StoppedProcess {
-  /// The places of `rbp`, `rip` and `rsp` in `struct user_regs_struct`.
+  /// The indices of `rbp`, `rip` and `rsp` in `struct user_regs_struct`.
   private static let frame = 4
   private static let instruction = 16
   private static let stack = 19
   private static let pageSize = 4_096
 
   private let threads: [vt_thread]
-  /// The signal that ends it; 0 if it goes on.
+  /// The signal that is terminating the process, or 0 if there is none.
   private let signal: Int32
 
   init(_ threads: [vt_thread], signal: Int32 = 0) {
-    precondition(!threads.isEmpty, "a process has a thread")
-    self.threads = threads.sorted { $0.shown_tid < $1.shown_tid }
+    precondition(!threads.isEmpty, "a process must have at least one thread")
+    self.threads = threads.sorted { $0.virtual_tid < $1.virtual_tid }
     self.signal = signal
   }
 
-  /// The number that programs see.
-  private var number: Int32 { threads[0].shown_pid }
+  /// The process ID that programs see.
+  private var number: Int32 { threads[0].virtual_pid }
   package var name: String { Self.name(of: threads[0].pid) }
-  /// The names of the system calls in which its threads are blocked, sorted.
+  /// The sorted names of the system calls in which the process's threads are blocked.
   package var blockingCalls: [String] { Set(threads.compactMap { VirtualMachine.name(ofCall: $0.call) }).sorted() }
-  /// The path of its executable file, as programs see it.
+  /// The path of the process's executable, as programs see it.
   private var executable: String {
     (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/\(threads[0].tid)/exe")) ?? name
   }
@@ -38,40 +38,40 @@ package struct StoppedProcess {
     String(decoding: file("comm", of: thread).dropLast(), as: UTF8.self)
   }
 
-  /// Writes its core file into a directory. Returns its stacks, and the command that opens the file.
+  /// Writes a core file to `directory`. Returns the stack traces and a gdb command that opens the file.
   ///
-  /// - Parameter image: nil if the process has the files of the real machine.
+  /// - Parameter image: the machine's image, or nil if the process uses the host's file system.
   package func dump(into directory: String, _ image: MachineImage?) throws -> String {
     let core = "\(directory)/core.\(number)"
-    // A file that programs have made is in the copy of the disk.
-    func realPath(_ path: String) -> String {
-      image.map { $0.realPath(of: path) ?? "\(directory)/disk\(path)" } ?? path
+    // Files that programs created are in the copy of the disk.
+    func hostPath(_ path: String) -> String {
+      image.map { $0.hostPath(of: path) ?? "\(directory)/disk\(path)" } ?? path
     }
-    try writeCore(to: core, realPath: realPath)
-    return stacks + "  gdb \(realPath(executable)) \(core)\n\n"
+    try writeCore(to: core, hostPath: hostPath)
+    return stacks + "  gdb \(hostPath(executable)) \(core)\n\n"
   }
 
   // MARK: Stacks
 
   func functions(of thread: Int, atMost count: Int) -> [String] {
     let registers = withUnsafeBytes(of: threads[thread].registers) { Array($0.bindMemory(to: UInt64.self)) }
-    var place = vt_place()
-    place.tid = threads[thread].tid
-    place.instruction = registers[Self.instruction]
-    place.stack = registers[Self.stack]
-    place.frame = registers[Self.frame]
-    return StackTrace.functions(of: place, atMost: count)
+    var point = vt_trigger_point()
+    point.tid = threads[thread].tid
+    point.instruction = registers[Self.instruction]
+    point.stack = registers[Self.stack]
+    point.frame = registers[Self.frame]
+    return StackTrace.functions(of: point, atMost: count)
   }
 
-  /// Each thread with its system call and its functions, the innermost first.
+  /// A listing of each thread's current system call and stack trace, innermost frame first.
   private var stacks: String {
-    let end = signal == 0 ? "" : ", as it died of signal \(signal)"
+    let end = signal == 0 ? "" : ", terminated by signal \(signal)"
     var lines = ["process \(number), \(executable)\(end)"]
-    for (place, thread) in threads.enumerated() {
+    for (index, thread) in threads.enumerated() {
       let call = VirtualMachine.name(ofCall: thread.call).map { ", in the system call \($0)" } ?? ""
-      lines.append("  thread \(thread.shown_tid), \(Self.name(of: thread.tid))\(call)")
-      let functions = functions(of: place, atMost: 64)
-      lines += (functions.isEmpty ? ["(no function has a name)"] : functions).map { "    \($0)" }
+      lines.append("  thread \(thread.virtual_tid), \(Self.name(of: thread.tid))\(call)")
+      let functions = functions(of: index, atMost: 64)
+      lines += (functions.isEmpty ? ["(no symbols)"] : functions).map { "    \($0)" }
     }
     return lines.joined(separator: "\n") + "\n"
   }
@@ -83,11 +83,12 @@ package struct StoppedProcess {
     let permissions: Substring
     let offset: UInt64
     let path: String
-    /// The number of bytes that the core has.
+    /// The number of bytes of the mapping that are included in the core file.
     var size: UInt64 = 0
   }
 
-  /// As Linux does, a core leaves out what can be read from a file, except for the first page, which identifies the file.
+  /// The memory mappings to dump. As on Linux, file-backed data is omitted, except for the first page, which
+  /// identifies the file.
   private var mappings: [Mapping] {
     var mappings: [Mapping] = []
     for line in String(decoding: Self.file("smaps", of: threads[0].tid), as: UTF8.self).split(separator: "\n") {
@@ -104,16 +105,16 @@ package struct StoppedProcess {
         mappings[mappings.count - 1].size = UInt64(last.addresses.count)
       }
     }
-    // An ELF header counts its segments in 16 bits.
+    // The segment count in an ELF header has 16 bits.
     return Array(mappings.prefix(65_000))
   }
 
   /// Writes an ELF core file (core(5), and `fs/binfmt_elf.c` of Linux for its notes).
   ///
-  /// - Parameter realPath: where a debugger finds a file of the machine.
-  private func writeCore(to path: String, realPath: (String) -> String) throws {
+  /// - Parameter hostPath: converts a machine path to a path that a debugger can open.
+  private func writeCore(to path: String, hostPath: (String) -> String) throws {
     let mappings = mappings
-    let notes = notes(mappings, realPath)
+    let notes = notes(mappings, hostPath)
     var head = LittleEndianBytes()
     head.bytes = [0x7F, 0x45, 0x4C, 0x46, 2, 1, 1] + Array(repeating: 0, count: 9)
     head.add(UInt16(4), UInt16(62), UInt32(1), UInt64(0), UInt64(64), UInt64(0), UInt32(0))
@@ -138,7 +139,7 @@ package struct StoppedProcess {
       for start in stride(from: 0, to: mapping.size, by: chunk.count) {
         let address = Int(truncatingIfNeeded: mapping.addresses.lowerBound + start)
         let count = pread(memory, &chunk, min(zeros.count, Int(mapping.size - start)), address)
-        // Runtimes reserve much memory that they never use. It stays a hole.
+        // Leave holes for zeroed memory, because runtimes reserve large regions that they never use.
         guard count > 0, memcmp(chunk, zeros, count) != 0 else { continue }
         try core.seek(toOffset: offset + start)
         try core.write(contentsOf: chunk[..<count])
@@ -148,16 +149,16 @@ package struct StoppedProcess {
     try core.close()
   }
 
-  private func notes(_ mappings: [Mapping], _ realPath: (String) -> String) -> [UInt8] {
+  private func notes(_ mappings: [Mapping], _ hostPath: (String) -> String) -> [UInt8] {
     var notes = LittleEndianBytes()
     func note(_ type: UInt32, _ content: [UInt8]) {
       notes.add(UInt32(5), UInt32(content.count), type)
       notes.bytes += Array("CORE\0\0\0\0".utf8) + content + Array(repeating: 0, count: -content.count & 3)
     }
     for thread in threads {
-      // NT_PRSTATUS: the signal, two masks, four numbers of processes, four times, and the registers.
+      // NT_PRSTATUS: the signal, two masks, four process IDs, four times, and the registers.
       var status = LittleEndianBytes()
-      status.add(signal, 0, signal, 0, 0, thread.shown_tid, Int32(1), number, number, 0, 0, 0, 0, 0, 0, 0, 0)
+      status.add(signal, 0, signal, 0, 0, thread.virtual_tid, Int32(1), number, number, 0, 0, 0, 0, 0, 0, 0, 0)
       note(1, status.bytes + withUnsafeBytes(of: thread.registers, Array.init) + Array(repeating: 0, count: 8))
     }
     // NT_PRPSINFO
@@ -176,12 +177,13 @@ package struct StoppedProcess {
     for file in files {
       list.add(file.addresses.lowerBound, file.addresses.upperBound, file.offset / UInt64(Self.pageSize))
     }
-    note(0x4649_4C45, list.bytes + files.flatMap { realPath($0.path).utf8 + [0] })
+    note(0x4649_4C45, list.bytes + files.flatMap { hostPath($0.path).utf8 + [0] })
     return notes.bytes
   }
 }
 
-/// Numbers with the sizes of their types. An integer literal has eight bytes.
+/// Serializes integers in little-endian order, each with the width of its type. An integer literal takes eight
+/// bytes.
 private struct LittleEndianBytes {
   var bytes: [UInt8] = []
 

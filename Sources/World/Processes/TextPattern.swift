@@ -1,20 +1,20 @@
 import FaultlineLanguage
 import Foundation
 
-/// A regular expression for the output of programs. `^` and `$` match at the ends of each line.
+/// A regular expression for program output. `^` and `$` match at line boundaries.
 package struct TextPattern: Hashable, Sendable {
   private let expression: NSRegularExpression
   package var text: String { expression.pattern }
 
-  /// Returns nil if the expression is malformed.
+  /// Compiles a regular expression, or returns nil if it is malformed.
   package init?(_ text: String) {
     guard let expression = try? NSRegularExpression(pattern: text, options: .anchorsMatchLines) else { return nil }
     self.expression = expression
   }
 
-  /// A pattern in Faultline's own code.
+  /// Compiles a built-in pattern, which must be valid.
   init(known text: String) {
-    guard let pattern = TextPattern(text) else { preconditionFailure("a built-in pattern is well-formed") }
+    guard let pattern = TextPattern(text) else { preconditionFailure("a built-in pattern must be valid") }
     self = pattern
   }
 
@@ -23,7 +23,8 @@ package struct TextPattern: Hashable, Sendable {
   package static func == (left: TextPattern, right: TextPattern) -> Bool { left.text == right.text }
   package func hash(into hasher: inout Hasher) { hasher.combine(text) }
 
-  /// Returns what the first group has matched, or the whole text if there is no group; nil if the pattern is not found.
+  /// Returns the first capture group, or all of `text` if the pattern has no group. Returns nil if there is no
+  /// match.
   package func find(in text: String) -> String? {
     guard let match = expression.firstMatch(in: text, range: NSRange(text.startIndex..., in: text)) else {
       return nil
@@ -37,11 +38,11 @@ extension Format<TextPattern> {
     read: { field throws(ScenarioError) in
       let expected = "a regular expression, such as '^OK$'"
       guard let pattern = TextPattern(try field.text(expected)) else {
-        throw field.mismatch(expected: expected + #"; ( ) [ ] { } stand for themselves only after a \"#)
+        throw field.mismatch(expected: expected + #"; escape literal ( ) [ ] { } with a \"#)
       }
       return pattern
     },
-    write: { Spelling.quoted($0.text) }, schema: ["type": "string"])
+    write: { CanonicalYAML.quoted($0.text) }, schema: ["type": "string"])
 }
 
 extension Format<[TextPattern]> {
@@ -49,6 +50,6 @@ extension Format<[TextPattern]> {
     read: { field throws(ScenarioError) in
       try field.oneOrMore("regular expressions").map(Format<TextPattern>.pattern.read)
     },
-    write: { Spelling.list($0.map { Spelling.quoted($0.text) }) },
+    write: { CanonicalYAML.list($0.map { CanonicalYAML.quoted($0.text) }) },
     schema: ["type": ["string", "array"], "items": ["type": "string"]])
 }

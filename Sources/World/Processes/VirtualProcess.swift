@@ -12,18 +12,18 @@ package final class VirtualProcess: HostedProcess {
   init(_ command: ProcessCommand, on machine: VirtualMachine, seed: UInt64, hasInput: Bool, mergesOutput: Bool)
     throws
   {
-    let texts = CStrings()
-    defer { extendLifetime(texts) }
-    let environment = command.environment.sorted { $0.key < $1.key }.map { texts.keep("\($0.key)=\($0.value)") }
-    program = try (command.words.map(texts.keep) + [nil] + environment + [nil]).withUnsafeBufferPointer { lists in
+    let strings = CStrings()
+    defer { extendLifetime(strings) }
+    let environment = command.environment.sorted { $0.key < $1.key }.map { strings.keep("\($0.key)=\($0.value)") }
+    program = try (command.arguments.map(strings.keep) + [nil] + environment + [nil]).withUnsafeBufferPointer { lists in
       var settings = vt_command(
-        arguments: lists.baseAddress, environment: lists.baseAddress! + command.words.count + 1, seed: seed,
+        arguments: lists.baseAddress, environment: lists.baseAddress! + command.arguments.count + 1, seed: seed,
         shuffles_threads: command.shufflesThreads, is_covered: command.isCovered, has_no_input: !hasInput,
-        merges_output: mergesOutput, directory: command.directory.flatMap(texts.keep), user: command.account.user,
+        merges_output: mergesOutput, directory: command.directory.flatMap(strings.keep), user: command.account.user,
         group: command.account.group)
       if let program = vt_start(machine.machine, &settings) { return program }
       let reason = String(cString: strerror(errno))
-      throw ProcessError(description: "cannot start '\(command.words[0])': \(reason)")
+      throw ProcessError(description: "cannot start '\(command.arguments[0])': \(reason)")
     }
     self.machine = machine
   }
@@ -57,7 +57,7 @@ package final class VirtualProcess: HostedProcess {
     switch status.condition {
     case VT_EXITED: return .exited(status.number)
     case VT_KILLED: return .killed(signal: status.number)
-    case VT_COMPUTED: return .computes
+    case VT_COMPUTE_TIMEOUT: return .computeTimeout
     case VT_STUCK: return .blocked(call: Self.name(status.number))
     case VT_TOO_MANY_THREADS: return .exceeded(limit: "threads")
     case VT_TOO_MUCH_MEMORY: return .exceeded(limit: "memory")
@@ -66,12 +66,12 @@ package final class VirtualProcess: HostedProcess {
     }
   }
 
-  package var refusedCall: RefusedCall? {
+  package var rejectedCall: RejectedCall? {
     let status = vt_status_of(program)
-    guard status.refused_call != 0 else { return nil }
-    return RefusedCall(
-      name: Self.name(status.refused_call), laterCalls: status.calls_since_refusal,
-      age: Nanoseconds(status.time_since_refusal))
+    guard status.rejected_call != 0 else { return nil }
+    return RejectedCall(
+      name: Self.name(status.rejected_call), laterCalls: status.calls_since_rejection,
+      age: Nanoseconds(status.time_since_rejection))
   }
 
   package func takeCrashes() -> [ProcessCrash] {
@@ -79,7 +79,7 @@ package final class VirtualProcess: HostedProcess {
     var death = vt_death()
     while vt_next_death(program, &death) {
       let name = withUnsafeBytes(of: death.name) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
-      if let crash = ProcessCrash(of: name, signal: death.signal, isFirst: death.is_first) { crashes.append(crash) }
+      if let crash = ProcessCrash(of: name, signal: death.signal, isMain: death.is_main) { crashes.append(crash) }
     }
     return crashes
   }
@@ -95,6 +95,6 @@ package final class VirtualProcess: HostedProcess {
     var bytes: UnsafePointer<CChar>?
     let count = vt_read(program, stream, &bytes)
     let lines = buffer.lines(after: UnsafeRawBufferPointer(start: bytes, count: count))
-    return vt_status_of(program).condition == VT_RUNS ? lines : lines + buffer.takeRest()
+    return vt_status_of(program).condition == VT_RUNNING ? lines : lines + buffer.takeRest()
   }
 }

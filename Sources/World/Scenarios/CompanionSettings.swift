@@ -3,15 +3,15 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineWorld
 
-/// The section `identity` of a scenario, as far as the rest of Faultline knows it.
+/// The interface through which other modules use a scenario's `identity` section.
 package protocol CompanionSettings: Hashable, Sendable {
   static var keys: Section<Self> { get }
-  /// The kinds of faults and the measures that only a scenario with the companion has.
+  /// The fault types that the companion adds to a scenario. `measures` lists the measures that it adds.
   static var faults: [any Fault.Type] { get }
   static var measures: [Scenario.Measure] { get }
   /// The names of the hosts that the companion adds.
   var hosts: [String] { get }
-  /// Why this build cannot run it; nil if it can.
+  /// The reason why this build cannot run the companion; nil if it can.
   var obstacle: String? { get }
   func companion(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan, logs: Bool)
     -> any MeasuredCompanion
@@ -19,12 +19,12 @@ package protocol CompanionSettings: Hashable, Sendable {
 
 package protocol MeasuredCompanion: Companion {
   func figures(until end: Instant) -> [Figures]
-  /// What the companion has done that may explain a missed expectation; nil if there is nothing.
+  /// A note on companion activity that may explain a failed expectation; nil if there is none.
   var remark: String? { get }
 }
 
 extension Scenario {
-  /// The settings of a companion, as a value.
+  /// A type-erased, hashable wrapper for companion settings.
   package struct CompanionChoice: Hashable, Sendable {
     package let settings: any CompanionSettings
 
@@ -36,10 +36,10 @@ extension Scenario {
     package func hash(into hasher: inout Hasher) { settings.hash(into: &hasher) }
   }
 
-  /// Why this machine or build cannot run the scenario; nil if it can.
+  /// The reason why this host or build cannot run the scenario; nil if it can.
   package var obstacle: String? { cluster.program.processes?.obstacle ?? identity?.settings.obstacle }
 
-  /// The plan of a companion, with one program for each of `hosts.names`. Its disks do not fail.
+  /// Returns the simulation plan for a companion, with one program for each of `hosts.names`. Its disks never fail.
   package func companionPlan<P: Program>(seed: UInt64, programs: [P], _ telemetry: TelemetryPlan, logs: Bool)
     -> SimulationPlan<P>
   {
@@ -47,7 +47,9 @@ extension Scenario {
       seed: seed, programs: programs, nodes: cluster.nodes.count, names: hosts.names, network: network,
       clocks: clocks.profiles(programs.count), faults: faults, shufflesTies: ties == .seeded, duration: duration,
       telemetry: telemetry)
-    (plan.isCompanion, plan.stopsAtViolation, plan.eventRecording) = (true, false, logs ? .log : .nothing)
+    plan.isCompanion = true
+    plan.stopsAtViolation = false
+    plan.eventRecording = logs ? .log : .nothing
     // The spans of the two simulations need different IDs.
     plan.telemetry.identity = ~telemetry.identity
     return plan

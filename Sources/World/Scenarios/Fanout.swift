@@ -3,20 +3,20 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineWorld
 
-// What programs share that spread information from one node to all.
+// Code shared by programs that disseminate information from one node to all others.
 
 extension Format<Int> {
   package static let fanout = integer(1...10_000)
 }
 
 extension ProgramSettings {
-  /// Rejects a fanout that is not below the number of nodes.
-  package static func refuse(
-    fanout: Int, _ field: Field?, _ cluster: Place, nodes: Int
+  /// Rejects a fanout that is not less than the number of nodes.
+  package static func validate(
+    fanout: Int, _ field: Field?, _ cluster: FileLocation, nodes: Int
   ) throws(ScenarioError) {
     guard fanout >= nodes else { return }
     throw ScenarioError(
-      at: field?.inner("fanout")?.value.place ?? cluster,
+      at: field?.inner("fanout")?.value.location ?? cluster,
       "cluster.\(section): a fanout of \(fanout) needs more than \(fanout) nodes, "
         + "and there \(nodes == 1 ? "is 1" : "are \(nodes)")")
   }

@@ -2,13 +2,13 @@ import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineWorld
 
-/// Describes faults in words for reports: `partition leader→others at 10s`.
+/// Human-readable fault names for reports, such as `partition leader→others at 10s`.
 extension Hosts {
-  /// Returns at most 200 characters, which is also the limit for names in scenarios.
-  package func name(_ schedule: PlannedFault.Schedule, at place: FaultPlace? = nil) -> String {
+  /// Returns the default name of a fault, truncated to 200 characters (the limit for names in scenarios).
+  package func name(_ schedule: PlannedFault.Schedule, at trigger: FaultTrigger? = nil) -> String {
     switch schedule {
     case .once(let at, _, let action):
-      shortened("\(action.fault.name(self)) \(beginning(at: place, from: at))")
+      shortened("\(action.fault.name(self)) \(beginning(at: trigger, from: at))")
     case .repeating(let nemesis):
       shortened(
         alternatives(
@@ -18,9 +18,9 @@ extension Hosts {
     }
   }
 
-  private func beginning(at place: FaultPlace?, from time: Instant) -> String {
-    guard let place else { return "at \(Units.text(time - .zero))" }
-    return place.words(name(of:)) + (time == .zero ? "" : " from \(Units.text(time - .zero))")
+  private func beginning(at trigger: FaultTrigger?, from time: Instant) -> String {
+    guard let trigger else { return "at \(Units.text(time - .zero))" }
+    return trigger.describe(name(of:)) + (time == .zero ? "" : " from \(Units.text(time - .zero))")
   }
 
   fileprivate func shortened(_ words: String) -> String {
@@ -43,9 +43,9 @@ extension Scenario {
     return nemesis.branches[branch].action.fault.name(hosts)
   }
 
-  /// Replaces the name of every fault by its default name.
+  /// Resets every fault to its default name.
   package mutating func nameFaults() {
     let hosts = hosts
-    for (index, fault) in faults.enumerated() { faults[index].name = hosts.name(fault.schedule, at: fault.place) }
+    for (index, fault) in faults.enumerated() { faults[index].name = hosts.name(fault.schedule, at: fault.trigger) }
   }
 }

@@ -3,15 +3,16 @@ import FaultlineOutcomes
 /// The observations of one measure, and their statistics.
 package struct Figures: Hashable, Sendable {
   package let measure: Scenario.Measure
-  /// Ascending, in the measure's unit: nanoseconds, percent, or a count.
+  /// The observations in ascending order, in the measure's unit: nanoseconds, percent, or a count.
   package let values: [Double]
-  /// Observations that were cut short by the end of the run, each with its value up to then; ascending. They are not
-  /// part of `values`.
+  /// Observations truncated by the end of the run, with their values at that time, in ascending order. Not included
+  /// in `values`.
   package let unfinished: [Double]
 
-  /// The least that each of `values` can really have been, if clients asked too rarely to know; ascending.
+  /// Lower bounds for `values`, in ascending order. They differ from `values` if client requests were too
+  /// infrequent for an exact measurement.
   package let lowest: [Double]
-  /// By how much the longest observations may be wrong for that reason; nil if that does not matter.
+  /// The maximum error of the longest observations due to infrequent client requests; nil if it is negligible.
   package let resolution: Double?
 
   package init(
@@ -25,8 +26,8 @@ package struct Figures: Hashable, Sendable {
     self.lowest = lowest?.sorted() ?? self.values
   }
 
-  /// The smallest and the largest value that the statistic could have reached if the run had continued, or if clients
-  /// had asked more often; nil if nothing was observed.
+  /// Returns the range of values that the statistic could have with a longer run or more frequent client requests;
+  /// nil if there are no observations.
   package func range(_ statistic: Statistic) -> ClosedRange<Double>? {
     let endless = unfinished.map { _ in Double.infinity }
     guard let least = Figures(measure, lowest + unfinished).value(statistic),
@@ -37,6 +38,6 @@ package struct Figures: Hashable, Sendable {
 
   package var count: Int { values.count }
 
-  /// nil if nothing was observed.
+  /// Returns the value of a statistic; nil if there are no observations.
   package func value(_ statistic: Statistic) -> Double? { values.isEmpty ? nil : statistic.value(of: values) }
 }

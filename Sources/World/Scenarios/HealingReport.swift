@@ -9,27 +9,28 @@ package struct HealingReport: Hashable, Sendable {
     package let hosts: [NodeID]
     package let from: Instant
     package var until: Instant
-    /// The time until the first diagnosis that names the fault; nil if there was none while it lasted.
+    /// The time until the fault was first diagnosed; nil if it was not diagnosed while active.
     package var diagnosed: Nanoseconds?
     package var service = Service.unknown(lastFailure: .zero)
-    /// The share of the affected requests that fails without any fault.
-    package var usualFailures = 0.0
+    /// The baseline failure rate of the affected requests, measured without faults.
+    package var baselineFailureRate = 0.0
 
-    /// What became of the requests that the fault affects. Times count from its beginning.
+    /// The outcome for requests affected by the fault. Times are relative to the start of the fault.
     package enum Service: Hashable, Sendable {
       /// There were too few requests, or the scenario does not expect this kind of fault to be healed.
       case unknown(lastFailure: Nanoseconds)
-      /// They were served again from some time between the last failure and the next success on.
+      /// Service was restored at some time between the last failure and the next success.
       case restored(ClosedRange<Nanoseconds>)
-      /// They were not served again while the fault lasted. This share of them got degraded answers.
+      /// Service was not restored while the fault was active. `degraded` is the fraction of requests with degraded
+      /// responses.
       case lost(degraded: Double)
     }
 
-    /// The time until the first of the requests from which on all were served; nil if there is none.
+    /// The time until the first request after which service was uninterrupted; nil if service was not restored.
     package var restored: Nanoseconds? { if case .restored(let time) = service { time.upperBound } else { nil } }
     package var isEvaluated: Bool { if case .unknown = service { false } else { true } }
 
-    /// The time within which the scenario expects this fault to be healed; nil if it does not expect that.
+    /// Returns the scenario's time limit for healing this fault; nil if healing is not expected.
     package func bound(in scenario: Scenario) -> Nanoseconds? {
       scenario.expectations.compactMap {
         if case .heals(let kinds, let bound) = $0, kinds.contains(kind) { bound } else { nil }
@@ -45,7 +46,7 @@ package struct HealingReport: Hashable, Sendable {
   }
 
   package let injections: [Injection]
-  /// Says how the remedies have made things worse than they are without any; nil if they have not.
+  /// Describes how remediation made the result worse than no remediation; nil if it did not.
   package let harm: String?
   package let incidents: [RunSummary.Incident]
   package let figures: [Figures]

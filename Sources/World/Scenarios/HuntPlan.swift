@@ -1,28 +1,29 @@
 import FaultlinePrimitives
 import FaultlineWorld
 
-/// What a hunt may do to a cluster. The default is what a correct replicated system with a durable state has to survive.
+/// The faults that a hunt may inject. The default is the set that a correct, durable replicated system must
+/// tolerate.
 package struct HuntPlan: Hashable, Sendable {
-  /// The names are those of the faults in a scenario.
+  /// A fault kind. The raw values match the fault names in scenarios.
   package enum Kind: String, CaseIterable, Sendable {
     case partition, latency, link, pause, slow, crash, power, disk, clock
     case holdThread = "hold_thread"
     case wipe, damage
     case callError = "io_error"
 
-    /// Whether a correct program may lose data by it, or stop.
+    /// Whether this fault can cause even a correct program to lose data or stop.
     package var isDestructive: Bool { [.wipe, .damage, .callError].contains(self) }
   }
 
   package var added: [Kind] = []
   package var removed: [Kind] = []
-  /// Whether all faults of a run act on the same minority of the nodes.
+  /// Whether all faults of a run target the same minority of the nodes.
   package var sparesMajority = false
-  /// The names of the nodes on which no fault acts, except for those of the whole network.
+  /// The names of the nodes that are exempt from all faults except network-wide ones.
   package var spared: [String] = []
-  /// The most by which a wall clock is wrong because of the hunt.
+  /// The maximum wall-clock error that the hunt may introduce.
   package var clockError = Nanoseconds.milliseconds(200)
-  /// Faults of the scenario's own, which a hunt injects like its others.
+  /// Custom faults defined by the scenario, which a hunt injects alongside its built-in faults.
   package var actions: [PlannedFault.Branch] = []
 
   package init() {}

@@ -1,8 +1,8 @@
 import FaultlinePrimitives
 import FaultlineWorld
 
-/// The schedule that a seed chooses if the scenario mixes schedules. A third of the seeds each runs events in the order
-/// of their times, by random priorities, and with random delays. The settings are random too.
+/// Selects the schedule for a seed if the scenario uses mixed schedules. Time order, random priorities and random
+/// delays are equally likely, and their parameters are also random.
 extension Scenario.Schedule {
   private static let purpose = Purpose(161, "mixed-schedule")
 
@@ -15,7 +15,7 @@ extension Scenario.Schedule {
     func draw(_ number: UInt64, below bound: UInt64) -> UInt64 {
       choices.choose(purpose, Entities(number), 0, below: bound)
     }
-    /// A power of two in milliseconds, from 1 ms on, each with the same probability.
+    /// Returns a uniformly chosen power of two in milliseconds, starting at 1 ms.
     func length(_ number: UInt64, orders: UInt64) -> Nanoseconds {
       .milliseconds(Int64(1 << draw(number, below: orders)))
     }

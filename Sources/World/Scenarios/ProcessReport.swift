@@ -5,12 +5,12 @@ import FaultlineStorage
 import FaultlineTelemetry
 import FaultlineWorld
 
-/// A place at which a real program can crash, with some of the states in which that can leave its files.
+/// A point at which a real program can crash, with a sample of the file system states that the crash can leave.
 package struct CrashPoint: Hashable, Sendable {
   package struct State: Hashable, Sendable {
-    /// nil if only the processes end.
+    /// The unsynced changes that survive a power loss; nil for a process crash.
     package let survival: Survival?
-    /// Equal for states of one node that have the same files.
+    /// A hash that is equal for states of one node with identical files.
     package let identity: UInt64
 
     package init(survival: Survival?, identity: UInt64) {
@@ -19,25 +19,25 @@ package struct CrashPoint: Hashable, Sendable {
     }
   }
 
-  package let place: FaultPlace
-  /// That of a crash of the processes, that with nothing unsynced, and then the partial ones.
+  package let trigger: FaultTrigger
+  /// The states in order: after a process crash, after losing all unsynced changes, and then after partial losses.
   package let states: [State]
   package var at = Instant.zero
 
-  package init(_ place: FaultPlace, states: [State]) {
-    self.place = place
+  package init(_ trigger: FaultTrigger, states: [State]) {
+    self.trigger = trigger
     self.states = states
   }
 }
 
-/// Something that a real program has done, from which a search can learn.
-package struct Sighting: Hashable, Sendable {
+/// An observed action of a real program, used as search feedback.
+package struct ProcessObservation: Hashable, Sendable {
   package enum Event: Hashable, Sendable {
-    /// The path of a `send` is empty.
-    case call(FaultPlace.Call, path: String)
-    /// The first call in a process.
+    /// A system call. The path is empty for `send`.
+    case call(FaultTrigger.Call, path: String)
+    /// The first call of a function in a process.
     case function(String)
-    /// An assertion has held, or the program has said how close it is to one. A greater score is closer.
+    /// An assertion was satisfied, or the program reported progress toward one. A higher score means closer.
     case progress(String, score: Double)
   }
 
@@ -52,7 +52,7 @@ package struct Sighting: Hashable, Sendable {
   }
 }
 
-/// An executable file of a node, with the functions that count for coverage.
+/// An executable of a node, with the functions that are tracked for coverage.
 package struct ProgramFile: Hashable, Sendable {
   package let name: String
   package let functions: [String]
@@ -62,7 +62,7 @@ package struct ProgramFile: Hashable, Sendable {
     self.functions = functions
   }
 
-  /// The number by which a search knows a function.
+  /// Returns the hash that identifies a function in a search.
   package static func behavior(of function: String) -> UInt64 {
     var digest = Digest()
     digest.fold(bytes: Array(function.utf8))
@@ -73,9 +73,9 @@ package struct ProgramFile: Hashable, Sendable {
 /// The results of the health check of one node.
 package struct HealthRecord: Sendable {
   package let process: Int
-  /// By how much the check can pass later than the node has recovered.
+  /// The maximum delay between the node's recovery and a passing health check.
   package let delay: Nanoseconds
-  /// A failure is a clause about the command.
+  /// The time of each check, with a clause that describes the command's failure, if any.
   package var results: [(at: Instant, failure: String?)] = []
 
   package init(process: Int, delay: Nanoseconds) {
@@ -84,7 +84,7 @@ package struct HealthRecord: Sendable {
   }
 }
 
-/// A server has exited by itself, and the scenario allows that.
+/// A server exit that no fault forced and that the scenario allows.
 package struct ProcessExit: Hashable, Sendable {
   package enum Reason: Sendable { case failure, diskError, workDone }
 
@@ -92,7 +92,7 @@ package struct ProcessExit: Hashable, Sendable {
   package let at: Instant
   package let uptime: Nanoseconds
   package let reason: Reason
-  /// Words that follow the name of the node.
+  /// A description of the exit, worded to follow the node name.
   package let detail: String
 
   package init(process: Int, at: Instant, uptime: Nanoseconds, reason: Reason, detail: String) {
@@ -106,49 +106,50 @@ package struct ProcessExit: Hashable, Sendable {
 
 extension Scenario.Measure {
   package static let automaticRestarts = Scenario.Measure(
-    "automatic_restarts", .count, "How often a real server exited by itself and was restarted.")
+    "automatic_restarts", .count, "The number of times a real server exited on its own and was restarted.")
 }
 
-/// What a checker has seen of real processes, besides their effects.
+/// A checker's observations of real processes, other than their effects on the simulation.
 package struct ProcessReport: Sendable {
-  /// Why a repetition of the run may differ; nil if it cannot.
-  package var notRepeatable: String?
-  /// The real paths that may name an executable file or a script of the run.
+  /// The reason why the run may be nondeterministic; nil if it is deterministic.
+  package var nondeterminismReason: String?
+  /// Host paths that may refer to executables or scripts that the run started.
   package var startedFiles: Set<String> = []
-  /// In the order in which programs have first met them.
+  /// The deviations from Linux behavior, in the order in which programs first encountered them.
   package private(set) var approximations: [Approximation] = []
-  /// What may explain a failure, as a clause; nil if nothing does.
+  /// A clause with a possible explanation for a failure; nil if there is none.
   package var remark: String?
-  /// Why the run proves less than it should, one sentence each.
-  package var doubts: [String] = []
-  /// One sentence for each place of a fault that was not reached.
-  package var missedPlaces: [String] = []
-  /// Reads that Faultline has made to watch the nodes. They count for no measure, but their answers must be right too.
-  package var watchingReads: [HistoryEvent] = []
-  /// In their order; empty unless `TelemetryPlan.crashStates` asks for them.
+  /// The reasons why the run is inconclusive, one sentence each.
+  package var inconclusiveReasons: [String] = []
+  /// One sentence for each fault trigger that was never reached.
+  package var unreachedTriggers: [String] = []
+  /// Reads that Faultline issued to monitor the nodes. They are excluded from measures, but their responses are
+  /// checked.
+  package var monitoringReads: [HistoryEvent] = []
+  /// The crash points in chronological order; empty unless enabled by `TelemetryPlan.crashStates`.
   package var crashPoints: [CrashPoint] = []
-  /// Both are empty unless `TelemetryPlan.knownBehaviors` asks for them.
-  package var sightings: [Sighting] = []
+  /// Observations for search feedback. This and `files` are empty unless enabled by `TelemetryPlan.knownBehaviors`.
+  package var observations: [ProcessObservation] = []
   package var files: [ProgramFile] = []
-  /// The assertions of the programs that have to be reached, each with how often it has held.
+  /// The assertions that the programs must reach, each with the number of times it was satisfied.
   package var properties: [MarkCount] = []
   package var health: [HealthRecord] = []
   package var exported = ExportedTelemetry()
-  /// The content of a pcap file; empty unless `TelemetryPlan.capturesPackets` asks for it.
+  /// The packet capture in pcap format; empty unless enabled by `TelemetryPlan.capturesPackets`.
   package var capture: [UInt8] = []
   package private(set) var violations: [Violation] = []
-  /// The first limit of Faultline that a process has met.
+  /// The first Faultline limit that a process hit.
   package private(set) var limit: Finding?
 
   /// The automatic restarts, in order.
   package var exits: [ProcessExit] = []
-  /// The nodes whose command has exited with 0, and was not restarted.
+  /// The nodes whose command exited with code 0 and was not restarted.
   package var finished: [ProcessExit] = []
   /// When a server last started.
   package var lastServerStart = Instant.zero
-  /// How often another node has become the leader since the cluster was ready.
+  /// The number of leader changes since the cluster became ready.
   package var failovers = 0
-  /// nil unless the run has completed all its phases.
+  /// The results of the settle and verify phases; nil unless the run completed all phases.
   package var settling: SettleReport?
 
   package init() {}
@@ -156,27 +157,27 @@ package struct ProcessReport: Sendable {
   package var endsRun: Bool { limit != nil || !violations.isEmpty }
 
   package mutating func violate(_ invariant: StaticText, on process: Int, at now: Instant, _ detail: String) {
-    // What follows a limit may be its consequence.
-    guard limit == nil, violations.count < Violation.most else { return }
+    // A violation after hitting a limit may be caused by that limit.
+    guard limit == nil, violations.count < Violation.maxRecorded else { return }
     violations.append(Violation(invariant: invariant, at: now, process: process, detail: detail))
   }
 
   package mutating func note(approximation sentence: String, by process: String, on host: String) {
-    let place = approximations.firstIndex { $0.what == sentence } ?? approximations.count
-    if place == approximations.count { approximations.append(Approximation(sentence)) }
-    if !approximations[place].processes.contains(process) { approximations[place].processes.append(process) }
-    if !approximations[place].hosts.contains(host) { approximations[place].hosts.append(host) }
+    let index = approximations.firstIndex { $0.what == sentence } ?? approximations.count
+    if index == approximations.count { approximations.append(Approximation(sentence)) }
+    if !approximations[index].processes.contains(process) { approximations[index].processes.append(process) }
+    if !approximations[index].hosts.contains(host) { approximations[index].hosts.append(host) }
   }
 
-  /// Ends the run without a result, because the cluster did not become ready or a client is broken.
+  /// Ends the run as inconclusive, because the cluster did not become ready or a client is broken.
   package mutating func giveUp(_ sentence: String, as name: String = Finding.service) {
     if !endsRun { limit = Finding(name: name, outcome: .inconclusive, detail: sentence) }
   }
 
-  package mutating func meet(limit name: String, at now: Instant, _ detail: String) {
+  package mutating func hit(limit name: String, at now: Instant, _ detail: String) {
     guard limit == nil else { return }
     limit = Finding(
       name: Finding.limit, outcome: .inconclusive,
-      detail: "it met a limit of Faultline (\(name)) at \(HumanFormat.moment(now.nanoseconds)): \(detail)")
+      detail: "the run hit a Faultline limit (\(name)) at \(HumanFormat.moment(now.nanoseconds)): \(detail)")
   }
 }

@@ -5,7 +5,7 @@ import FaultlineWorld
 /// The caller stopped a run.
 package struct Interrupted: Error { package init() {} }
 
-/// The checker of a program. It also takes the program's measures during the run.
+/// Checks the invariants of a program and collects its measures during a run.
 package protocol ProgramChecker: Checker {
   /// Calls `Simulation.run(until:budget:)`. The program's own module implements it, so that the compiler can specialize
   /// the simulation for the program. Generic code would be many times slower.
@@ -16,32 +16,32 @@ package protocol ProgramChecker: Checker {
   func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures]
   /// Evaluates how the program repaired the faults of a finished run; nil if it does not repair any.
   ///
-  /// - Throws: if `goesOn` has stopped a run with which this one is compared.
+  /// - Throws: `Interrupted` if `shouldContinue` stops a comparison run.
   func healing(
-    in scenario: Scenario, seed: UInt64, _ recording: Recording, until end: Instant, while goesOn: () -> Bool
+    in scenario: Scenario, seed: UInt64, _ recording: Recording, until end: Instant, while shouldContinue: () -> Bool
   )
     throws(Interrupted) -> HealingReport?
-  /// Called when the run has ended, for rules that can only be checked then.
+  /// Checks the invariants that can only be evaluated at the end of the run.
   mutating func finish(at end: Instant)
-  /// nil unless the nodes are real processes.
+  /// The report on real processes; nil if the nodes are simulated.
   var processes: ProcessReport? { get }
-  /// The items that had to spread to all nodes.
+  /// The items, such as rumors or changes, that must propagate to all nodes.
   var spreads: [Spread] { get }
   /// Whether every live node must receive this item.
-  static func isOwed(_ spread: Spread, to nodes: [Int], core: [Int]?) -> Bool
-  /// How messages call these items.
-  static var spreadWords: SpreadWords { get }
-  /// Explains what a simulation without progress waits for; nil if there is no explanation for this program.
+  static func mustPropagate(_ spread: Spread, to nodes: [Int], core: [Int]?) -> Bool
+  /// The terms that messages use for the items in `spreads`.
+  static var spreadTerms: SpreadTerms { get }
+  /// Explains why a simulation is not making progress; nil if the program provides no explanation.
   static func stall(in simulation: Simulation<Watched, Self>, _ scenario: Scenario) -> Stall?
-  /// The rare events of this program that the checker has counted.
+  /// Returns the counts of program-specific rare events.
   ///
   /// - Parameter programs: the nodes at the end of the run.
   func marks(_ programs: [Watched], _ history: [HistoryEvent]) -> [Scenario.Mark: UInt64]
-  /// The current state of the cluster without names: one number for each part of it. The order of the numbers does not
-  /// matter.
+  /// Returns the abstract state of the cluster, with one code per component and no node names. The order of the
+  /// codes is irrelevant.
   func abstraction(_ programs: [Watched], _ conditions: [ProcessState]) -> [UInt64]
   /// The number of events between two calls of `abstraction`; larger if a call is expensive.
-  static func lookInterval(nodes: Int) -> Int
+  static func abstractionInterval(nodes: Int) -> Int
 }
 
 extension ProgramChecker {
@@ -49,37 +49,37 @@ extension ProgramChecker {
   package var processes: ProcessReport? { nil }
   package var spreads: [Spread] { [] }
   package func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] { [] }
-  package static func lookInterval(nodes: Int) -> Int { nodes }
+  package static func abstractionInterval(nodes: Int) -> Int { nodes }
   package func abstraction(_ programs: [Watched], _ conditions: [ProcessState]) -> [UInt64] {
     programs.map { $0.status.epoch << 32 | UInt64($0.status.tags) }
   }
   package func healing(
-    in scenario: Scenario, seed: UInt64, _ recording: Recording, until end: Instant, while goesOn: () -> Bool
+    in scenario: Scenario, seed: UInt64, _ recording: Recording, until end: Instant, while shouldContinue: () -> Bool
   )
     throws(Interrupted) -> HealingReport?
   { nil }
-  package static var spreadWords: SpreadWords { SpreadWords(item: "change") }
+  package static var spreadTerms: SpreadTerms { SpreadTerms(item: "change") }
   package static func stall(in simulation: Simulation<Watched, Self>, _ scenario: Scenario) -> Stall? { nil }
   package func marks(_ programs: [Watched], _ history: [HistoryEvent]) -> [Scenario.Mark: UInt64] { [:] }
 
-  /// If no live node knows the item, it was lost with its first node before it was durable, and so before it was
-  /// acknowledged or sent.
-  package static func isOwed(_ spread: Spread, to nodes: [Int], core: [Int]?) -> Bool {
+  /// Requires an item only if a live node has it. Otherwise it was lost with its origin node before it became
+  /// durable, and so before it was acknowledged or sent.
+  package static func mustPropagate(_ spread: Spread, to nodes: [Int], core: [Int]?) -> Bool {
     nodes.contains { spread.knownAt[$0] != nil }
   }
 }
 
-/// Words for the items that spread to all nodes, for messages.
-package struct SpreadWords: Sendable {
+/// The terms that messages use for items that propagate to all nodes.
+package struct SpreadTerms: Sendable {
   package let item: String
   /// The measure that counts acknowledged items that were lost.
   package let lost: Scenario.Measure
-  /// The verdict's explanation if no item had to spread, such as "no node was ever wrong about the state of another"; nil
-  /// if such a run proves nothing.
+  /// The verdict detail for a run with nothing to propagate, such as "no node was ever wrong about the state of
+  /// another"; nil if such a run is inconclusive.
   package let nothing: String?
-  /// What every live node knew at the end.
+  /// A phrase for what every live node must know at the end, such as "every rumor".
   package let everything: String
-  /// Names one item. It is given the names of all processes.
+  /// Returns the name of an item, given the names of all processes.
   package let name: @Sendable (Spread, [String]) -> String
 
   package init(

@@ -2,29 +2,29 @@ import FaultlineNode
 import FaultlineWorkloads
 import FaultlineWorld
 
-/// The facts about a program that do not depend on its settings.
+/// Program metadata that does not depend on the program's settings.
 package struct ProgramDescription: Sendable {
   /// The name in `cluster.program`, such as `raft-kv`.
   package let name: String
   /// The key of the program's section in `cluster`.
   package let section: String
-  /// The words that select nodes by their tags.
+  /// The role names that select nodes by tag.
   package let roles: [ProgramTraits.Role]
-  /// The names of the kinds of messages, by which faults select them; nil for those of the program's type.
+  /// The message kinds that faults can select; nil to use the kinds of the program's message type.
   package let messageKinds: [String]?
-  /// The kinds of faults that only this program has, such as commands to its leader.
+  /// Program-specific fault types, such as commands to the leader.
   package let faults: [any Fault.Type]
-  /// nil if no `workload` can use the program.
+  /// The capabilities of the program's clients; nil if the program does not support a `workload`.
   package let client: ClientDescription?
-  /// The key that gives the program operations whose outcome is measured; nil if there is none.
+  /// The scenario key that generates measured operations for the program; nil if there is none.
   package let operationsKey: String?
-  /// The names of hosts that the program needs besides nodes and clients. Faults can cut them off.
+  /// The names of hosts that the program needs besides nodes and clients. Faults can partition them.
   package let services: [String]
-  /// The number in the name of the first node, if the scenario only says how many nodes there are.
+  /// The number in the first node's name, if the scenario specifies only a node count.
   package let firstNodeNumber: Int
-  /// Whether the program repairs faults, which `heals` expects.
+  /// Whether the program repairs faults, as the `heals` expectation requires.
   package let heals: Bool
-  /// The measures and rare events that the program has besides the common ones.
+  /// The program-specific measures. `marks` lists the program-specific rare events.
   package let measures: [Scenario.Measure]
   package let marks: [Scenario.Mark]
 
@@ -49,31 +49,31 @@ package struct ProgramDescription: Sendable {
   }
 }
 
-/// What the clients of a program can do. They can run every workload whose functions they have.
+/// The capabilities of a program's clients. They can run any workload whose functions they support.
 package struct ClientDescription: Sendable {
   package let functions: [Function]
-  /// The workload of a scenario that names none; nil if it has to name one.
-  package let standard: String?
-  /// The keys of `workload` that only some clients have, such as `sessions`.
+  /// The default workload; nil if the scenario must specify one.
+  package let defaultWorkload: String?
+  /// The client-specific keys of `workload`, such as `sessions`.
   package let keys: [String]
-  /// Other names for workloads.
+  /// Alternative names for workloads.
   package let aliases: [String: String]
   /// Whether clients can choose their operations themselves.
-  private let chooses: Bool
+  private let choosesOperations: Bool
 
   package init(
-    _ functions: [Function], standard: String? = nil, keys: [String] = [], aliases: [String: String] = [:],
-    chooses: Bool = false
+    _ functions: [Function], defaultWorkload: String? = nil, keys: [String] = [], aliases: [String: String] = [:],
+    choosesOperations: Bool = false
   ) {
     self.functions = functions
-    self.standard = standard
+    self.defaultWorkload = defaultWorkload
     self.keys = keys
     self.aliases = aliases
-    self.chooses = chooses
+    self.choosesOperations = choosesOperations
   }
 
-  /// With their default settings.
+  /// The supported workloads, with their default settings.
   package var workloads: [any Workload] {
-    AnyWorkload.all.filter { $0.isGenerated ? $0.functions.allSatisfy(functions.contains) : chooses }
+    AnyWorkload.all.filter { $0.isGenerated ? $0.functions.allSatisfy(functions.contains) : choosesOperations }
   }
 }

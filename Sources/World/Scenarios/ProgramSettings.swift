@@ -5,27 +5,27 @@ import FaultlineTelemetry
 import FaultlineWorkloads
 import FaultlineWorld
 
-/// When a workload ends with reads of everything, although the scenario does not ask for them.
+/// The default policy for reading back all data at the end of a workload.
 package enum FinalReads: Hashable, Sendable {
   case never
-  /// If the faults end early enough.
-  case ifThereIsTime
-  /// A run without them is inconclusive.
+  /// Final reads run if the faults end early enough.
+  case ifTimeAllows
+  /// Final reads are required. A run without them is inconclusive.
   case always
-  /// In the verify phase of real programs, whenever that begins.
+  /// Final reads run in the verify phase of real programs, whenever it starts.
   case afterSettling
 }
 
-/// The workload of a scenario, with its place.
+/// The workload of a scenario, with the YAML field that defines it.
 package typealias ClientOperations = (plan: Scenario.WorkloadPlan, field: Field)
 
-/// The settings of a program in a scenario, and all that the rest of Faultline knows about the program.
+/// A program's settings in a scenario, and the interface through which the rest of Faultline uses the program.
 ///
-/// A new program is a type that conforms to this protocol, and a line in `IncludedPrograms`.
+/// To add a program, define a conforming type and list it in `IncludedPrograms`.
 package protocol ProgramSettings: Hashable, Sendable {
-  /// What runs in each process.
+  /// The program that runs in each process.
   associatedtype Member: Program
-  /// What watches the run.
+  /// The checker that observes the run.
   associatedtype Checker: ProgramChecker where Checker.Watched == Member
 
   static var about: ProgramDescription { get }
@@ -33,67 +33,68 @@ package protocol ProgramSettings: Hashable, Sendable {
   static func keys(_ nodes: [String]) -> Section<Self>
   /// The keys of `measures`, which define what is measured; nil if there are none.
   static var measureKeys: Section<Self>? { get }
-  /// Rejects settings that do not fit the number of nodes. `section` is nil if the scenario does not have it.
-  func check(_ section: Field?, _ cluster: Place, nodes: Int) throws(ScenarioError)
-  /// Rejects settings that do not fit the duration of the run, or the operations of its clients.
+  /// Validates the settings against the node count. `section` is nil if the scenario omits the program's section.
+  func check(_ section: Field?, _ cluster: FileLocation, nodes: Int) throws(ScenarioError)
+  /// Validates the settings against the run's duration and workload.
   func check(lasting duration: Nanoseconds, _ workload: ClientOperations?, _ cluster: Field) throws(ScenarioError)
-  /// The time in which the nodes receive requests without clients; nil if there are none.
+  /// Returns the interval in which nodes receive requests that do not come from clients; nil if there are none.
   func requestWindow(in duration: Nanoseconds) -> Range<Instant>?
-  /// Whether this workload ends with final reads if neither it nor the scenario asks for them.
+  /// Returns the final read policy to use if neither the workload nor the scenario requests final reads.
   func finalReads(of workload: any Workload) -> FinalReads
-  /// The sampler of a run of this duration whose scenario names none; nil to record all spans.
-  func usualSampler(lasting duration: Nanoseconds) -> Sampler?
-  /// Whether the nodes use processor time and memory.
+  /// Returns the default trace sampler for a run of this duration; nil to record all spans.
+  func defaultSampler(lasting duration: Nanoseconds) -> Sampler?
+  /// Whether the nodes consume simulated CPU time and memory.
   var usesResources: Bool { get }
-  /// Whether a run starts a process of the operating system.
+  /// Whether a run starts an operating system process.
   var startsProcesses: Bool { get }
   /// Whether the selector `leader` can find a node.
   var findsLeader: Bool { get }
   func plan(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan) -> SimulationPlan<Member>
   func checker(_ scenario: Scenario, seed: UInt64) -> Checker
-  /// The settings without one node, after which the numbers decrease by one; nil if that is impossible.
+  /// Returns the settings with a node removed and later node indices decremented; nil if it cannot be removed.
   func without(node: Int) -> Self?
 }
 
-/// A program whose single nodes can have other settings, and which faults can restart with a variant of its settings.
-package protocol VariedSettings: ProgramSettings {
-  /// The keys of the section in the entry of a node in `cluster.nodes`, and in `cluster.variants`.
+/// Program settings that support per-node overrides, and variants with which faults can restart a node.
+package protocol OverridableSettings: ProgramSettings {
+  /// The program keys allowed in a `cluster.nodes` entry. `variantKeys` are those allowed in `cluster.variants`.
   static var nodeKeys: Section<Self> { get }
   static var variantKeys: Section<Self> { get }
   mutating func read(_ field: Field, ofNode node: NodeID) throws(ScenarioError)
   mutating func read(_ field: Field, ofVariant name: String) throws(ScenarioError)
-  /// Returns the section as YAML; empty if the node has no settings of its own.
-  func written(ofNode node: NodeID) -> Spelling.Pairs
-  func written(ofVariant place: Int) -> Spelling.Pairs
+  /// Returns a node's overrides as YAML; empty if it has none.
+  func written(ofNode node: NodeID) -> CanonicalYAML.Pairs
+  func written(ofVariant index: Int) -> CanonicalYAML.Pairs
   var variantNames: [String] { get }
 }
 
-/// A program whose nodes are processes of the operating system. Its simulation cannot be copied, and its files are real.
-package protocol ProcessSettings: VariedSettings {
-  /// Why this machine cannot run a valid scenario, such as a program that is not installed; nil if it can.
+/// Settings of a program whose nodes are operating system processes with real files. Its simulation cannot be
+/// copied.
+package protocol ProcessSettings: OverridableSettings {
+  /// The reason why this host cannot run a valid scenario, such as a missing executable; nil if it can.
   var obstacle: String? { get }
-  /// What the scenario asks for and the run does not do, one sentence each.
+  /// One sentence for each scenario setting that the run does not honor.
   var notes: [String] { get }
-  /// The same for its images, which this loads.
+  /// One sentence for each image setting that the run does not honor. Reading this property loads the images.
   var imageNotes: [String] { get }
   var hasHealthChecks: Bool { get }
-  /// Whether commands can run on a node, beside its program.
+  /// Whether commands can run on a node alongside its program.
   var runsCommands: Bool { get }
   /// Whether the processes run in real time.
   var isRealTime: Bool { get }
-  /// Why they do although the scenario does not ask for it; nil if they do not.
+  /// The reason for falling back to real time when the scenario did not request it; nil if there is no fallback.
   var realTimeReason: String? { get }
-  /// The settings as a scenario file in this directory has them: with relative paths, so that it can be used on another machine.
+  /// Returns the settings with paths relative to `directory`, so that a scenario file stored there is portable.
   func portable(in directory: String) -> Self
-  /// Rejects a place at which these programs cannot be halted.
-  func check(_ place: FaultPlace, _ field: Field) throws(ScenarioError)
+  /// Rejects a fault trigger at which these programs cannot be stopped.
+  func check(_ trigger: FaultTrigger, _ field: Field) throws(ScenarioError)
 }
 
-/// A program whose settings a seed can choose, and which shrinking can make simpler.
-package protocol DrawnSettings: ProgramSettings {
-  /// The settings with which a run has this seed. They no longer depend on the seed.
+/// Program settings that can be randomized by seed and simplified by shrinking.
+package protocol RandomizedSettings: ProgramSettings {
+  /// Returns the concrete settings for a seed. The result no longer depends on the seed.
   func drawn(by seed: UInt64, in scenario: Scenario) -> Self
-  /// The distributions of the first `Member.lengths` in a run with this seed. Their choices can be fixed.
+  /// Returns the distributions of the leading `Member.lengths` for this seed. A scenario can pin their samples.
   func lengths(seed: UInt64) -> [Distribution]
   /// Changes that may make the settings simpler, in the order in which they are tried.
   static var simplifications: [@Sendable (inout Self) -> Void] { get }
@@ -102,13 +103,13 @@ package protocol DrawnSettings: ProgramSettings {
 extension ProgramSettings {
   package var findsLeader: Bool { Self.about.roles.contains { $0.tag == "leader" } }
   package static var measureKeys: Section<Self>? { nil }
-  package func check(_ section: Field?, _ cluster: Place, nodes: Int) throws(ScenarioError) {}
+  package func check(_ section: Field?, _ cluster: FileLocation, nodes: Int) throws(ScenarioError) {}
   package func check(lasting duration: Nanoseconds, _ workload: ClientOperations?, _ cluster: Field)
     throws(ScenarioError)
   {}
   package func requestWindow(in duration: Nanoseconds) -> Range<Instant>? { nil }
-  package func finalReads(of workload: any Workload) -> FinalReads { .ifThereIsTime }
-  package func usualSampler(lasting duration: Nanoseconds) -> Sampler? { nil }
+  package func finalReads(of workload: any Workload) -> FinalReads { .ifTimeAllows }
+  package func defaultSampler(lasting duration: Nanoseconds) -> Sampler? { nil }
   package var usesResources: Bool { false }
   package var startsProcesses: Bool { Self.usesRealProcesses }
   package func without(node: Int) -> Self? { self }
@@ -143,7 +144,7 @@ extension ProgramSettings {
     (about.marks + Scenario.Mark.common).filter { !$0.needsOperations || operations }
   }
 
-  /// The names of nodes that the scenario does not name.
+  /// Returns the default node names.
   package static func nodeNames(count: Int) -> [String] {
     let first = about.firstNodeNumber
     return (first..<first + count).map { "n\($0)" }
@@ -153,8 +154,8 @@ extension ProgramSettings {
   package static var lengths: [Purpose] { Member.lengths }
 }
 
-extension DrawnSettings {
-  /// The simplifications, as changes of a whole scenario.
+extension RandomizedSettings {
+  /// The `simplifications` as transformations of a whole scenario.
   package static var scenarioSimplifications: [(Scenario) -> Scenario] {
     simplifications.map { change in
       { scenario in
@@ -174,12 +175,12 @@ extension Scenario {
     private var chosen: (any ProgramSettings)?
 
     package init(_ settings: any ProgramSettings) { chosen = settings }
-    /// The choice of a scenario whose `cluster` has not been read yet.
+    /// Creates a placeholder for a scenario whose `cluster` section is not parsed yet.
     package init() {}
 
     package var settings: any ProgramSettings {
       get {
-        guard let chosen else { preconditionFailure("the program is read before it is used") }
+        guard let chosen else { preconditionFailure("the program must be parsed before it is used") }
         return chosen
       }
       set { chosen = newValue }
@@ -189,9 +190,9 @@ extension Scenario {
     package var name: String { kind.name }
     package var about: ProgramDescription { kind.about }
     package var startsProcesses: Bool { settings.startsProcesses }
-    package var varied: (any VariedSettings)? { settings as? any VariedSettings }
+    package var varied: (any OverridableSettings)? { settings as? any OverridableSettings }
     package var processes: (any ProcessSettings)? { settings as? any ProcessSettings }
-    package var drawn: (any DrawnSettings)? { settings as? any DrawnSettings }
+    package var drawn: (any RandomizedSettings)? { settings as? any RandomizedSettings }
 
     package static func == (left: ProgramChoice, right: ProgramChoice) -> Bool {
       func equals<S: ProgramSettings>(_ settings: S) -> Bool { settings == right.settings as? S }

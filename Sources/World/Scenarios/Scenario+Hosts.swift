@@ -1,18 +1,18 @@
 import FaultlineWorld
 
 extension Scenario {
-  /// What faults may refer to.
+  /// The hosts, groups and roles that faults can refer to.
   package var hosts: Hosts { Hosts(cluster, clients: workload?.clients ?? 0, identity) }
 
   /// The name of each process of the program, and of its host: the nodes, then the clients `c1`, `c2`, …, then the services.
   package var processNames: [String] { hosts.names.dropLast(identity?.settings.hosts.count ?? 0) }
 
-  /// The name of the settings with which every node starts.
+  /// The name of the settings variant with which every node starts.
   package static let baseVariant = "base"
 }
 
 extension Hosts {
-  /// - Parameter otherRoles: the words that select nodes of other programs, for errors.
+  /// - Parameter otherRoles: the role names of other programs, for error messages.
   package init(
     _ cluster: Scenario.Cluster, clients: Int, _ identity: Scenario.CompanionChoice? = nil,
     otherRoles: [String] = []

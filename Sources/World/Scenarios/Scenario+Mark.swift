@@ -2,13 +2,13 @@ import FaultlineNode
 import FaultlineWorld
 
 extension Scenario {
-  /// A rare event that may occur in a run. If a search never meets it, it has not tested how the program handles it.
-  /// Events of only one program are declared with it, and counted by its checker.
+  /// A rare event that may occur in a run. If a search never reaches it, the program's handling of it is untested.
+  /// Program-specific events are declared with their program and counted by its checker.
   package struct Mark: Hashable, Sendable {
     package let name: String
-    /// Whether it can only occur if the run has operations: those of clients, or the requests in a mesh.
+    /// Whether the event requires client operations or mesh requests.
     package let needsOperations: Bool
-    /// What happens, for the documentation.
+    /// A description of the event, for the documentation.
     package let explanation: String
     /// Counts the event in a finished run; nil if the program's checker does.
     package let count: (@Sendable (Recording) -> UInt64)?
@@ -29,8 +29,8 @@ extension Scenario {
 }
 
 extension Scenario.Mark {
-  /// The events that every program can meet. During the run, only what is rare itself is counted, so this costs almost
-  /// nothing.
+  /// The rare events common to all programs. Counters change only when a rare event occurs, so the overhead is
+  /// negligible.
   package static let common: [Scenario.Mark] = [
     Scenario.Mark("overloaded", needsOperations: true, "An operation was rejected because of overload.") {
       let overloaded = Value.text("overloaded")
@@ -45,23 +45,23 @@ extension Scenario.Mark {
     Scenario.Mark("message_cut", dropped: .cut, "A partition or another cut dropped a message."),
     Scenario.Mark("message_held", effect: .messagesHeld, "A message was held until the end of a fault."),
     Scenario.Mark("message_duplicated", "A link delivered a message twice.") { $0.messages.duplicated },
-    Scenario.Mark("message_corrupted", dropped: .corrupted, "A message arrived damaged, and was dropped."),
+    Scenario.Mark("message_corrupted", dropped: .corrupted, "A message arrived corrupted and was dropped."),
     Scenario.Mark(
-      "message_filtered", dropped: .filtered, "A message was dropped silently, without a reset of its connection."),
-    Scenario.Mark("queue_full", dropped: .queueFull, "A message found the queue of its link full."),
+      "message_filtered", dropped: .filtered, "A message was dropped silently, without a connection reset."),
+    Scenario.Mark("queue_full", dropped: .queueFull, "A message was dropped because the link queue was full."),
     Scenario.Mark("sync_failed", "A sync failed.") { $0.incidents.syncsFailed },
     Scenario.Mark("sync_lost", "A sync reported success although the data was not durable.") {
       $0.incidents.syncsLost
     },
     Scenario.Mark("sync_stalled", effect: .syncsStalled, "A sync waited for a stalled disk."),
-    Scenario.Mark("write_misdirected", "A disk stored a write in the wrong place.") {
+    Scenario.Mark("write_misdirected", "A disk stored a write at the wrong location.") {
       $0.incidents.writesMisdirected
     },
     Scenario.Mark("torn_record", "A crash left an incomplete record.") { $0.incidents.recordsTorn },
     Scenario.Mark("damage_found", "A starting process found a damaged or misplaced record.") {
       $0.incidents.damageFound
     },
-    Scenario.Mark("disk_wiped", effect: .disksWiped, "A fault replaced a disk by an empty one."),
+    Scenario.Mark("disk_wiped", effect: .disksWiped, "A fault replaced a disk with an empty one."),
     Scenario.Mark("clock_changed", effect: .clocksChanged, "A fault changed a clock."),
   ]
 

@@ -4,7 +4,7 @@ import FaultlineWorkloads
 import FaultlineWorld
 
 extension Scenario {
-  /// The parts of a plan that do not depend on the program.
+  /// Builds the program-independent parts of a simulation plan.
   package func plan<P: Program>(
     seed: UInt64, programs: [P], workload: Arrivals<P.Requests>?,
     _ telemetry: TelemetryPlan
@@ -31,17 +31,17 @@ extension Scenario {
 }
 
 extension Scenario.WorkloadPlan {
-  /// When the clients send their requests.
+  /// Returns the arrival schedule of client requests.
   ///
   /// - Parameters:
-  ///   - nodes: the number of nodes, which the clients follow.
-  ///   - servers: the nodes that a client can be told to ask; empty if it finds its server itself.
-  ///   - source: makes the source of the program's requests.
+  ///   - nodes: the number of nodes. Client indices start at this number.
+  ///   - servers: the nodes to which a request can be directed; empty if clients choose their own server.
+  ///   - source: creates the source of the program's requests.
   package func arrivals<Source: RequestSource>(nodes: Int, servers: [String] = [], _ source: (Generator) -> Source)
     -> Arrivals<Source>
   {
     let generator = Generator(
-      operations.base, readsAfter: finalReads == nil ? nil : mostOperations, through: servers)
+      operations.base, readsAfter: finalReads == nil ? nil : maxOperations, through: servers)
     let pacing: Arrivals<Source>.Pacing =
       switch pacing {
       case .rate(let rate): .rate(milliPerSecond: rate)
@@ -50,26 +50,26 @@ extension Scenario.WorkloadPlan {
     var workload = Arrivals(
       source: source(generator), pacing: pacing, start: start, stop: stop, targets: nodes..<(nodes + clients))
     workload.only = only
-    // Clients that run a process for each operation cannot begin all of them at once.
-    let interval = readingTime.map { $0 / Int64(max(1, generator.finalReads.count)) } ?? Self.readingInterval
+    // Clients that spawn a process per operation cannot start all final reads at once.
+    let interval = finalReadPeriod.map { $0 / Int64(max(1, generator.finalReads.count)) } ?? Self.finalReadInterval
     workload.finalReads = generator.finalReads.indices.map { (finalReads ?? stop) + interval * Int64($0) }
     return workload
   }
 
-  private static let readingInterval = Nanoseconds.milliseconds(10)
+  private static let finalReadInterval = Nanoseconds.milliseconds(10)
 
-  /// How long the final reads through this many servers can take, if they are not spread.
-  package func longestReading(through servers: Int) -> Nanoseconds {
-    Self.readingInterval * Int64(mostFinalReads(through: servers)) + timeout
+  /// Returns the maximum duration of the final reads through this many servers, at the default read interval.
+  package func maxFinalReadDuration(through servers: Int) -> Nanoseconds {
+    Self.finalReadInterval * Int64(maxFinalReads(through: servers)) + timeout
   }
 
-  /// A bound for the number of final reads through this many servers.
-  package func mostFinalReads(through servers: Int) -> Int {
-    operations.base.finalReads(after: mostOperations).count * (servers + 1)
+  /// Returns an upper bound on the number of final reads through this many servers.
+  package func maxFinalReads(through servers: Int) -> Int {
+    operations.base.finalReads(after: maxOperations).count * (servers + 1)
   }
 
-  /// A bound for the numbers of the operations. It assumes that a client does not make more than one in a millisecond.
-  private var mostOperations: UInt64 {
+  /// An upper bound on operation numbers, assuming that a client issues at most one operation per millisecond.
+  private var maxOperations: UInt64 {
     let seconds = (stop - start).seconds
     let expected =
       switch pacing {

@@ -14,7 +14,8 @@ package struct Scenario: Hashable, Sendable {
   package var description: String
   package var seed: UInt64
   package var duration: Nanoseconds
-  /// When faults without a duration of their own end. With `Heals.core`, a majority is healed at this time.
+  /// The time at which faults without an explicit duration end. With `Heals.core`, a majority is healed at this
+  /// time.
   package var healAt: Instant
   package var heals: Heals
   package var ties: Ties
@@ -23,30 +24,31 @@ package struct Scenario: Hashable, Sendable {
   package var network: NetworkPlan
   package var disks: PerHost<DiskProfile>
   package var diskBudget: DiskBudget
-  /// The rules for the files of real programs.
+  /// The file system semantics for real programs.
   package var fileSystem = FileSystemRules.ext4
   package var clocks: PerHost<ClockProfile>
-  /// The time from the beginning of the year 2000 to the date at which the run starts.
+  /// The run's start date, as an offset from 2000-01-01.
   package var clockStart = Nanoseconds.zero
   package var resources = ResourceProfile()
   package var telemetry = TelemetrySettings()
-  /// What authenticates the messages; nil if all are accepted.
+  /// The identity system that authenticates messages; nil if all messages are accepted.
   package var identity: CompanionChoice?
   package var workload: WorkloadPlan?
   package var faults: [PlannedFault]
-  /// Random choices whose results the scenario fixes.
+  /// Random choices whose results the scenario pins.
   package var choices: [NamedChoice] = []
   package var onViolation = OnViolation.stop
   package var expectations: [Expectation]
   /// The seeds and settings of a sweep. A single run ignores them.
   package var sweep: SweepPlan?
-  /// nil if a hunt may do what it usually does.
+  /// The hunt settings; nil for the defaults.
   package var hunt: HuntPlan?
   package var settle = SettlePlan()
-  /// If not nil, power losses lose only the files and changes with these subjects. A diagnosis sets it to test a cause; it has no key.
+  /// If set, a power loss discards only files and changes with these subjects. Diagnosis uses this to test a
+  /// suspected cause. There is no scenario key for it.
   package var allowedLosses: Set<String>?
 
-  /// The defaults, before any key is read.
+  /// Creates a scenario with default values for all keys.
   package init(program: ProgramChoice) {
     name = ""
     description = ""
@@ -75,15 +77,15 @@ package struct Scenario: Hashable, Sendable {
 
   /// What a run does after an invariant is violated.
   package enum OnViolation: String, Sendable, CaseIterable {
-    /// It stops. The end of the run is then close to the cause, and shrinking is fast.
+    /// The run stops, which keeps its end close to the cause and makes shrinking fast.
     case stop
-    /// It continues, so that clients see the consequences and all expectations are checked.
+    /// The run continues, so that clients see the consequences and all expectations are checked.
     case `continue`
   }
 
   /// The order of events that are due at the same instant.
   package enum Ties: String, Sendable, CaseIterable {
-    /// The order in which they were scheduled.
+    /// Events run in the order in which they were scheduled.
     case sequence
     /// A random order that depends on the seed.
     case seeded
@@ -112,7 +114,7 @@ package struct Scenario: Hashable, Sendable {
     }
   }
 
-  /// The scenario with the times of a run in which the cluster has taken this long to become ready.
+  /// Returns the scenario with all times shifted by `delay`, the time that the cluster took to become ready.
   package func delayed(by delay: Nanoseconds) -> Scenario {
     guard delay > .zero else { return self }
     var scenario = self
@@ -126,7 +128,7 @@ package struct Scenario: Hashable, Sendable {
     return scenario
   }
 
-  /// The time in which operations are invoked; nil if there are none.
+  /// The interval in which operations are invoked; nil if there are no operations.
   package var operationWindow: Range<Instant>? {
     if let workload { return workload.start..<workload.stop }
     return cluster.program.settings.requestWindow(in: duration)
@@ -135,7 +137,7 @@ package struct Scenario: Hashable, Sendable {
   /// A profile for all hosts, with exceptions for some.
   package struct PerHost<Profile: Hashable & Sendable>: Hashable, Sendable {
     package var base: Profile
-    /// Other profiles for some hosts. Later exceptions take precedence.
+    /// Per-host overrides. Later entries take precedence.
     package var exceptions: [Exception] = []
 
     package init(base: Profile, exceptions: [Exception] = []) {
@@ -153,7 +155,7 @@ package struct Scenario: Hashable, Sendable {
       }
     }
 
-    /// Returns the profiles of the hosts from 0 to `count`, exclusive.
+    /// Returns the profiles of hosts `0..<count`.
     package func profiles(_ count: Int) -> [Profile] {
       var profiles = Array(repeating: base, count: count)
       for exception in exceptions {
@@ -164,7 +166,7 @@ package struct Scenario: Hashable, Sendable {
   }
 
   package struct WorkloadPlan: Hashable, Sendable {
-    /// What clients do.
+    /// The workload that generates the client operations.
     package var operations: AnyWorkload
     package var clients = 1
     package var pacing = Pacing.rate(milliPerSecond: 0)
@@ -173,21 +175,21 @@ package struct Scenario: Hashable, Sendable {
     /// Operations are invoked within `start..<stop`.
     package var start = Instant.zero
     package var stop: Instant
-    /// When simulated clients begin to read everything; nil if they do not, and for real programs.
+    /// The start time of the final reads of simulated clients; nil if there are none, and for real programs.
     package var finalReads: Instant?
-    package var usualFinalReads = FinalReads.never
-    /// Whether the run proves too little without them.
-    package var needsFinalReads: Bool { usualFinalReads == .always }
-    package var hasFinalReads: Bool { finalReads != nil || usualFinalReads == .afterSettling }
-    /// The time over which the final reads are spread; nil if one begins every 10 ms.
-    package var readingTime: Nanoseconds?
+    package var finalReadPolicy = FinalReads.never
+    /// Whether a run without final reads is inconclusive.
+    package var needsFinalReads: Bool { finalReadPolicy == .always }
+    package var hasFinalReads: Bool { finalReads != nil || finalReadPolicy == .afterSettling }
+    /// The period over which the final reads are spread; nil to start one every 10 ms.
+    package var finalReadPeriod: Nanoseconds?
     /// The numbers of the operations that are invoked, in ascending order; nil for all.
     package var only: [UInt64]?
 
-    // Only some clients have the following.
+    // The following settings apply only to some clients.
 
-    /// The shares of the read modes in thousandths of a percent, in the order of `ReadMode`.
-    package var reads = ReadMode.readIndex.alone
+    /// The weight of each read mode in thousandths of a percent, in the order of `ReadMode`.
+    package var reads = ReadMode.readIndex.exclusiveWeights
     /// The size of each written value in bytes.
     package var valueSize = 8
     /// Whether clients write within sessions.
@@ -203,14 +205,14 @@ package struct Scenario: Hashable, Sendable {
 
     package var isGenerated: Bool { operations.base.isGenerated }
 
-    /// Lets the final reads of a workload that needs them take half of the time that is left.
+    /// Spreads the final reads over half of the remaining time, if the workload requires them.
     package mutating func spreadFinalReads(until end: Instant) {
-      readingTime = needsFinalReads ? finalReads.map { (end - $0) / 2 } : nil
+      finalReadPeriod = needsFinalReads ? finalReads.map { (end - $0) / 2 } : nil
     }
   }
 
   /// The default limit for the linearizability check, in search steps.
-  package static let standardSearch = 50_000_000
+  package static let defaultSearchBudget = 50_000_000
 
   package enum Pacing: Hashable, Sendable {
     /// A Poisson process over all clients, with its rate in thousandths of an operation per second.
@@ -231,28 +233,28 @@ package struct Scenario: Hashable, Sendable {
     /// Each read returns the value that results from applying the log up to the index of the read.
     case committedReads
     /// The clients' transactions satisfy a model, or do not have an anomaly.
-    case isolation(Isolation.Demand)
-    /// All servers give the same answers to the final reads.
+    case isolation(Isolation.Criterion)
+    /// All servers return the same responses to the final reads.
     case equalReplicas
-    /// After the last heal, the group serves these operations again within this time. For `all`, that means both reads
-    /// and writes, if clients request them. Reads that a single server can answer alone do not count.
+    /// After the last heal, the cluster serves these operations again within the given time. `all` means both reads
+    /// and writes, if clients issue them. Local reads, which a single server can serve, do not count.
     case recovers(within: Nanoseconds, of: Operations = .all)
     /// Every rumor reaches every live node within this time after the last heal, or after the rumor's start if that is
     /// later.
     case converges(within: Nanoseconds)
-    /// Keys that are affected by faults of these kinds are served again within this time after the beginning of the
-    /// fault, while it still acts.
+    /// Keys affected by faults of these kinds are served again within the given time after the fault starts, while
+    /// it is still active.
     case heals(kinds: [String], within: Nanoseconds)
     case measure(MeasureBound)
     case eventually(EventualCheck)
-    /// Each of these events occurs in at least one run of a sweep. Single runs are not checked for it.
+    /// Each of these events occurs in at least one run of a sweep. Not checked for single runs.
     case sometimes([Mark])
 
-    /// nil unless it is about transactions.
-    package var demand: Isolation.Demand? { if case .isolation(let demand) = self { demand } else { nil } }
+    /// The isolation requirement; nil unless this is an isolation expectation.
+    package var demand: Isolation.Criterion? { if case .isolation(let demand) = self { demand } else { nil } }
   }
 
-  /// nil if the scenario does not expect recovery.
+  /// The parameters of the `recovers` expectation; nil if the scenario has none.
   package var recovery: (bound: Nanoseconds, operations: Operations)? {
     for case .recovers(let bound, let operations) in expectations { return (bound, operations) }
     return nil
@@ -264,14 +266,15 @@ package struct Scenario: Hashable, Sendable {
     return nil
   }
 
-  /// All events that at least one run of a sweep must meet.
-  package var awaitedMarks: [Mark] {
+  /// The rare events that must each occur in at least one run of a sweep.
+  package var expectedMarks: [Mark] {
     expectations.flatMap { if case .sometimes(let marks) = $0 { marks } else { [Mark]() } }
   }
 
   package struct MeasureBound: Hashable, Sendable {
     package var measure: Measure
-    /// What is compared with the bound. Counts and shares have a single value, which every statistic returns.
+    /// The statistic to compare with the bound. Counts and percentages have a single value, which every statistic
+    /// returns.
     package var statistic: Statistic
     package var direction: Direction
     package var bound: Bound

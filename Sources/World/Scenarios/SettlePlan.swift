@@ -2,23 +2,23 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineWorld
 
-/// A check that real programs get without asking for it. A scenario can opt out by its name.
+/// A check that is enabled by default for real programs. A scenario can disable it by name.
 package enum DefaultCheck: String, CaseIterable, Sendable {
-  /// Every node is back after the last fault, and serves every key and every kind of operation.
+  /// Every node recovers after the last fault, and serves every key and every kind of operation.
   case serviceRecovers = "service-recovers"
   case noCrashLoop = "no-crash-loop"
   case testEnds = "test-ends"
-  /// A node does not finish because of a fault.
+  /// No fault causes a long-running node to finish.
   case workerKeepsRunning = "worker-keeps-running"
   /// A node that finishes without faults also finishes with them.
   case jobFinishes = "job-finishes"
-  /// A hunt in a cluster with a leader sees a leader change.
+  /// A hunt on a leader-based cluster causes at least one leader change.
   case failover
 }
 
 extension Scenario {
-  /// The scenario of a baseline run; nil if this one has no faults. Actions that stop no server stay, because they may set up the
-  /// cluster or submit its work.
+  /// The scenario for a baseline run; nil if there are no faults to remove. Keeps actions that do not stop a
+  /// server, because they may set up the cluster or submit work.
   package var withoutFaults: Scenario? {
     var baseline = self
     baseline.faults.removeAll { $0.actions.contains { ($0.fault as? any Action)?.endsServers ?? true } }
@@ -27,16 +27,16 @@ extension Scenario {
   }
 }
 
-/// The section `settle` of a scenario: how a run of real programs ends.
+/// The `settle` section of a scenario, which controls how a run of real programs ends.
 package struct SettlePlan: Hashable, Sendable {
-  /// How long the system has to come back. The default outlasts two retransmissions at TCP's longest backoff, 120 s.
+  /// The recovery timeout. The default exceeds two retransmissions at TCP's maximum backoff of 120 s.
   package var limit = Nanoseconds.seconds(300)
   package var skipped: [DefaultCheck] = []
 
   package init() {}
 }
 
-/// The expectation `eventually`: a command that has to succeed after the faults have healed and the clients have stopped.
+/// The `eventually` expectation: a command that must succeed after the faults heal and the clients stop.
 package struct EventualCheck: Hashable, Sendable {
   package enum Command: Hashable, Sendable {
     case shell(String)
@@ -45,22 +45,22 @@ package struct EventualCheck: Hashable, Sendable {
 
   package var command = Command.shell("")
   package var within = Nanoseconds.zero
-  /// The name of the node that runs it; nil for the first one that is present.
+  /// The name of the node that runs the command; nil for the first node that is present.
   package var node: String?
 
   package init() {}
 }
 
-/// What the settle and verify phases of a run have observed.
+/// The results of the settle and verify phases of a run.
 package struct SettleReport: Sendable {
-  /// Something that did not come back in time.
+  /// A part of the system that did not recover in time.
   package struct Failure: Sendable {
     package let check: DefaultCheck
     package let detail: String
-    /// Whether it had worked earlier in the run. Otherwise the scenario may be misconfigured.
+    /// Whether the failed part worked earlier in the run. If not, the scenario may be misconfigured.
     package let hasWorked: Bool
-    /// Why the servers may not be the cause; nil if nothing else could be.
-    package var excuse: String?
+    /// A possible cause other than the servers; nil if there is none.
+    package var alternativeCause: String?
 
     package init(_ check: DefaultCheck, _ detail: String, hasWorked: Bool = true) {
       self.check = check
@@ -79,15 +79,15 @@ package struct SettleReport: Sendable {
   package var commands: [EventualCheck: CommandResult] = [:]
   /// The time from the end of the planned duration until the system served again.
   package var settlingTime = Nanoseconds.zero
-  /// The final reads that succeeded.
+  /// The number of successful final reads.
   package var finalReads = 0
   /// The number of the first operation in the last round of final reads.
   package var lastRound = RequestID.firstFinal
-  /// How often a user's client was replaced after an error or a timeout.
+  /// The number of times a user-supplied client was replaced after an error or a timeout.
   package var replacedClients = 0
   /// What stuck processes were waiting for, one clause each.
   package var waits: [String] = []
-  /// The names of the nodes that did not come back, and whose files a fault had damaged.
+  /// The names of the nodes that did not recover and whose files were corrupted by a fault.
   package var damagedNodes: [String] = []
 
   package init() {}

@@ -1,17 +1,17 @@
 import FaultlinePrimitives
 import FaultlineWorld
 
-/// How one piece of news, such as a change or a rumor, has spread through a cluster.
+/// Tracks the propagation of one item, such as a change or a rumor, through a cluster.
 package struct Spread: Sendable {
-  /// The number of the operation that began it, of the log entry, or of the node whose state it is, from 1.
+  /// The 1-based number of the originating operation, the log entry, or the node whose state is propagated.
   package let number: UInt64
-  /// Whether it is about a node that is up.
-  package var isOfLiving = false
-  /// Whether the operation that began it was acknowledged.
+  /// Whether the item describes a node that is up.
+  package var describesLiveNode = false
+  /// Whether the originating operation was acknowledged.
   package var isAcknowledged = false
   package let begunAt: Instant
-  /// For each node, since when it has known this, whether durably or not; nil if it does not know it, or has lost it in
-  /// a crash.
+  /// The time at which each node learned the item, durably or not; nil if the node never learned it or lost it in a
+  /// crash.
   package var knownAt: [Instant?]
 
   package init(number: UInt64, begunAt: Instant, nodes: Int) {
@@ -20,14 +20,14 @@ package struct Spread: Sendable {
     knownAt = Array(repeating: nil, count: nodes)
   }
 
-  /// Whether it was acknowledged and no node has it any more.
+  /// Whether the item was acknowledged but no node has it anymore.
   ///
   /// - Parameter forgetful: for each node, whether it is down and the content of its disk was lost.
   package func isLost(_ forgetful: ContiguousArray<Bool>) -> Bool {
     isAcknowledged && !zip(knownAt, forgetful).contains { $0 != nil && !$1 }
   }
 
-  /// The time from its beginning until the last of these nodes knew it; nil if one of them does not.
+  /// Returns the time that the item took to reach all of `nodes`; nil if one of them does not have it.
   package func time(to nodes: [Int]) -> Nanoseconds? {
     var last = begunAt
     for node in nodes {
@@ -39,7 +39,8 @@ package struct Spread: Sendable {
 }
 
 extension Spread {
-  /// The number of nodes that are not fully up, at most 4, and how far each item has spread.
+  /// Returns an abstract state: the number of nodes that are not fully up (capped at 4), and how far each item
+  /// propagated.
   package static func abstraction(
     _ spreads: some Sequence<Spread>, _ conditions: [ProcessState]
   ) -> [UInt64] {
@@ -58,10 +59,10 @@ extension Figures {
   /// - Parameter end: the end of the run, up to which items that have not reached all live nodes are measured.
   package static func spreadTime(_ spreads: [Spread], _ live: [Int], until end: Instant) -> Figures {
     // An item that no live node knows was lost together with the nodes that knew it.
-    let owed = spreads.filter { spread in live.contains { spread.knownAt[$0] != nil } }
-    let times = owed.map { $0.time(to: live) }
+    let requiredSpreads = spreads.filter { spread in live.contains { spread.knownAt[$0] != nil } }
+    let times = requiredSpreads.map { $0.time(to: live) }
     return Figures(
       .spreadTime, times.compactMap { $0.map { Double($0.count) } },
-      unfinished: zip(owed, times).filter { $1 == nil }.map { spread, _ in Double((end - spread.begunAt).count) })
+      unfinished: zip(requiredSpreads, times).filter { $1 == nil }.map { spread, _ in Double((end - spread.begunAt).count) })
   }
 }

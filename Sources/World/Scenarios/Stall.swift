@@ -1,20 +1,19 @@
 import FaultlineNode
 import FaultlineWorld
 
-/// Why a cluster makes no progress: a short explanation from the state of its nodes at the time by which it should have
-/// recovered.
+/// A short explanation of why a cluster is not making progress, based on the node states at the recovery deadline.
 package struct Stall: Hashable, Sendable {
   package let sentence: String
   /// Whether no correct program could have made progress, because no majority of the nodes could communicate and work.
-  package let isExcused: Bool
+  package let isUnavoidable: Bool
 
-  package init(sentence: String, isExcused: Bool) {
+  package init(sentence: String, isUnavoidable: Bool) {
     self.sentence = sentence
-    self.isExcused = isExcused
+    self.isUnavoidable = isUnavoidable
   }
 }
 
-/// Describes in a few words what is wrong with a node or between two nodes, and names the faults that cause it.
+/// Briefly describes problems with a node or between two nodes, and names the faults that cause them.
 package struct Obstacles<P: Program, J: Checker> where J.Watched == P {
   package let simulation: Simulation<P, J>
   package let scenario: Scenario
@@ -26,7 +25,7 @@ package struct Obstacles<P: Program, J: Checker> where J.Watched == P {
 
   package func name(_ index: Int) -> String { simulation.plan.names[index] }
 
-  /// nil if the node can work normally.
+  /// Describes what prevents a node from working; nil if it works normally.
   package func obstacle(with node: Int) -> String? {
     let condition = simulation.condition(of: node)
     let causes = simulation.faults(holding: node)
@@ -35,14 +34,14 @@ package struct Obstacles<P: Program, J: Checker> where J.Watched == P {
     if condition.clockIsFrozen { return "has frozen clocks" + by(causes) }
     if condition.diskIsFull { return "has a full disk" + by(causes) }
     if condition.diskStalls { return "has a stalled disk" + by(causes) }
-    if condition.hasLost { return "has lost durable data and not recovered it" }
+    if condition.hasDataLoss { return "has lost durable data and not recovered it" }
     return nil
   }
 
-  /// nil if both nodes can reach each other.
+  /// Describes the connectivity problem between two nodes; nil if they can reach each other.
   package func obstacle(between one: Int, and other: Int) -> String? {
-    let there = simulation.carries(from: one, to: other)
-    let back = simulation.carries(from: other, to: one)
+    let there = simulation.isReachable(from: one, to: other)
+    let back = simulation.isReachable(from: other, to: one)
     guard !there || !back else { return nil }
     let causes =
       (there ? [] : simulation.faults(from: one, to: other)) + (back ? [] : simulation.faults(from: other, to: one))
@@ -55,7 +54,7 @@ package struct Obstacles<P: Program, J: Checker> where J.Watched == P {
     return what + by(causes)
   }
 
-  private func by(_ faults: [ActingFault], otherwise: String? = nil) -> String {
+  private func by(_ faults: [ActiveFaultReference], otherwise: String? = nil) -> String {
     var names: [String] = []
     for each in faults {
       let name = scenario.words(ofFault: each.fault, branch: each.branch)
@@ -66,7 +65,7 @@ package struct Obstacles<P: Program, J: Checker> where J.Watched == P {
   }
 }
 
-/// Whether a majority of the nodes could work together, and if not, which nodes are missing and why.
+/// Determines whether a quorum is available, and if not, which nodes are missing and why.
 package struct QuorumLoss<P: Program, J: Checker> where J.Watched == P {
   private let obstacles: Obstacles<P, J>
   private let circle: (center: Int, members: [Int])
@@ -74,7 +73,7 @@ package struct QuorumLoss<P: Program, J: Checker> where J.Watched == P {
 
   package init(_ simulation: Simulation<P, J>, _ scenario: Scenario) {
     obstacles = Obstacles(simulation: simulation, scenario: scenario)
-    circle = simulation.largestCircle
+    circle = simulation.largestConnectedGroup
     majority = simulation.plan.nodes / 2 + 1
   }
 
@@ -96,12 +95,12 @@ package struct QuorumLoss<P: Program, J: Checker> where J.Watched == P {
       sentence: "a majority was never up, connected and intact at the same time, so the group could not recover: "
         + "\(majority) of \(simulation.plan.nodes) nodes are needed, but \(together); "
         + (reasons + more).joined(separator: ", "),
-      isExcused: true)
+      isUnavoidable: true)
   }
 }
 
 extension [String] {
-  /// `n1, n2 and n3`.
+  /// The node names as an English list, such as `n1, n2 and n3`.
   package var listed: String {
     guard count > 1, let last else { return first ?? "no node" }
     return dropLast().joined(separator: ", ") + " and " + last

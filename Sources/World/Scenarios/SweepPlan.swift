@@ -2,7 +2,7 @@ import FaultlineLanguage
 
 /// The seeds and the settings with which a sweep runs a scenario.
 package struct SweepPlan: Hashable, Sendable {
-  /// The seeds, both ends included; nil if they must be given on the command line.
+  /// The inclusive seed range; nil if it must be given on the command line.
   package var seeds: ClosedRange<UInt64>?
   package var variations: [Variation]
 
@@ -31,15 +31,15 @@ package struct SweepPlan: Hashable, Sendable {
     package var text: String { "\(key)=\(value)" }
   }
 
-  /// The maximum number of points of the grid. All of them are read before anything runs.
+  /// The maximum number of grid points. All points are parsed before the first run.
   package static let pointLimit = 1_000
-  /// The maximum number of seeds, followed by the greatest seed. Results store seeds as SQLite integers, which are
-  /// signed.
+  /// The maximum number of seeds. `maxSeed` is the largest seed value, because results store seeds as signed
+  /// SQLite integers.
   package static let seedLimit: UInt64 = 100_000_000
-  package static let greatestSeed = UInt64(Int64.max)
+  package static let maxSeed = UInt64(Int64.max)
 
-  /// All combinations of the alternatives; those of the last variation change fastest. Without variations there is one
-  /// point without settings.
+  /// All combinations of the alternatives, with the last variation changing fastest. Without variations, there is
+  /// one empty point.
   package var points: [[Setting]] {
     variations.reduce([[]]) { points, variation in
       points.flatMap { point in variation.alternatives.map { point + [Setting(key: variation.key, value: $0)] } }

@@ -3,41 +3,43 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// A second simulation on the same hosts and the same clock, which decides whether the messages of the first are accepted.
+/// A sidecar simulation that shares the main simulation's hosts and clock, and decides which of its messages are
+/// accepted.
 ///
-/// It has one process beside each process of the program, followed by hosts of its own. The two share faults and nothing else, so
-/// that a companion works with any program, and uses none of its timers, files and kinds of messages.
+/// The companion runs one process alongside each program process, followed by its own hosts. The two simulations
+/// share only faults, so a companion works with any program and uses none of its timers, files or message kinds.
 package protocol Companion: Sendable {
   associatedtype Member: Program
   associatedtype Watcher: Checker where Watcher.Watched == Member
 
   var simulation: Simulation<Member, Watcher> { get set }
-  /// Calls `simulation.run`, which the companion's own module specializes.
+  /// Calls `simulation.run` from the companion's own module, so that the call is specialized.
   mutating func run(until time: Instant)
-  /// Whether a message that arrives now is given to the program.
+  /// Decides whether a message that arrives now is delivered to the program.
   ///
   /// - Parameters:
-  ///   - link: a small number that stands for the pair of sender and receiver.
+  ///   - link: a small integer that identifies the sender-receiver pair.
   ///   - wall: the receiver's wall clock.
   ///   - isChanged: set if `simulation` may have a new event, or a violation was found.
   mutating func admission(from: Int, to: Int, link: Int, wall: Instant, at now: Instant, isChanged: inout Bool)
     -> Admission
-  /// A fault has begun or ended.
+  /// Called when a fault begins or ends.
   mutating func faultsChanged(at time: Instant)
   var violations: [Violation] { get }
-  /// Adds the effects of faults that only the companion has seen.
+  /// Adds the fault effects that only the companion observed to `recording`.
   func complete(_ recording: inout Recording)
 }
 
 package enum Admission: Equatable {
   case refused
   case accepted
-  /// The companion need not see further messages on the link until the receiver's wall clock shows this time, the status of one
-  /// of the companion's processes changes, or a fault begins or ends.
+  /// Accepts the message and caches the decision for the link until the receiver's wall clock reaches this time, a
+  /// companion process changes status, or a fault begins or ends.
   case acceptedUntil(Instant)
 }
 
-/// The links whose messages are accepted without asking the companion. This is read for each message, so it has to be small.
+/// A cache of the links whose messages are accepted without consulting the companion. It is read for every message,
+/// so it must stay small.
 @usableFromInline struct AdmittedLinks: Sendable {
   @usableFromInline var bits: ContiguousArray<UInt64> = []
   @usableFromInline var until = Instant.never
@@ -68,7 +70,10 @@ package enum FaultScope: Sendable {
 }
 
 extension Simulation {
-  /// - Precondition: neither simulation has run. The companion's plan has the same faults, and `isCompanion`.
+  /// Attaches a companion simulation.
+  ///
+  /// - Precondition: neither simulation has run, and the companion's plan has the same faults and sets
+  ///   `isCompanion`.
   package mutating func attach(_ companion: some Companion) {
     precondition(events == 0 && companion.simulation.plan.isCompanion)
     self.companion = companion
@@ -76,9 +81,9 @@ extension Simulation {
     scheduleCompanion()
   }
 
-  /// The violations of the program and of its companion, in the order of time.
+  /// Returns the violations of the program and its companion in chronological order.
   ///
-  /// - Parameter own: those of the program.
+  /// - Parameter own: the program's violations.
   package func violations(besides own: [Violation]) -> [Violation] {
     companion.map { (own + $0.violations).sorted { $0.at < $1.at } } ?? own
   }
@@ -91,7 +96,7 @@ extension Simulation {
     scheduleCompanion()
   }
 
-  /// Brings the companion to the present, and changes its faults.
+  /// Advances the companion to the current time, then applies a change to its faults.
   mutating func changeCompanion(_ change: (inout any Companion) -> Void) {
     guard hasCompanion else { return }
     companion!.run(until: now)
@@ -107,7 +112,7 @@ extension Simulation {
     let admission = companion!.admission(
       from: Int(from), to: to, link: link, wall: wall, at: now, isChanged: &isChanged)
     if isChanged { scheduleCompanion() }
-    // With the greatest drift and slew, a wall clock is less than three times as fast as it should be.
+    // Even with maximum drift and slew, a wall clock runs at less than three times the true rate.
     if case .acceptedUntil(let end) = admission { admitted.insert(link, until: now + (end - wall) / 3, at: now) }
     return admission != .refused
   }
@@ -122,7 +127,7 @@ extension Simulation {
     companionEvent = queue.push(.companion, at: next)
   }
 
-  // MARK: For the companion itself
+  // MARK: API for companions
 
   package var activeFaults: [ActiveFault] { faults.active }
 
@@ -132,7 +137,7 @@ extension Simulation {
     processes[index].state == .down ? nil : processes[index].status.epoch
   }
 
-  package mutating func tell(_ command: any AdministratorCommand, to index: Int, at time: Instant) {
+  package mutating func sendCommand(_ command: any AdministratorCommand, to index: Int, at time: Instant) {
     schedule(.admin(command), for: index, at: time)
   }
 }
@@ -153,28 +158,29 @@ extension Companion {
     simulation.endFault(number)
   }
 
-  /// The companion's own hosts always belong to the core.
+  /// Heals the hosts in `core` and all of the companion's own hosts.
   mutating func heal(_ core: ContiguousArray<Bool>) {
     simulation.heal(core + repeatElement(true, count: hostCount - core.count))
   }
 
-  /// Adds the companion's hosts, the effects of faults on it, and its telemetry.
+  /// Merges the companion's hosts, fault effects and telemetry into `recording`.
   func add(to recording: inout Recording, at now: Instant) {
     var ended = simulation
     ended.advanceClock(to: now)
     let own = ended.recording()
     let shared = recording.processes.count
-    (recording.processes, recording.clockDrifts) = (own.processes, own.clockDrifts)
-    for (place, fault) in own.faults.enumerated() {
-      recording.faults[place].effects = zip(recording.faults[place].effects, fault.effects).map(+)
+    recording.processes = own.processes
+    recording.clockDrifts = own.clockDrifts
+    for (position, fault) in own.faults.enumerated() {
+      recording.faults[position].effects = zip(recording.faults[position].effects, fault.effects).map(+)
     }
     recording.traces.append(own.traces)
-    // On a shared host, what every process reports would have the labels of the program's series.
-    recording.metrics.series += own.metrics.series.filter { $0.metric.isAboutIdentity || $0.process ?? 0 >= shared }
+    // On shared hosts, generic process metrics are skipped, because their labels would collide with the program's.
+    recording.metrics.series += own.metrics.series.filter { $0.metric.isIdentityMetric || $0.process ?? 0 >= shared }
     complete(&recording)
   }
 
-  /// Adds the companion's details to those of the program's processes, and its own hosts to the list.
+  /// Returns `processes` with the companion's details added and the companion's own hosts appended.
   func inspect(besides processes: [Inspection.Process], at now: Instant) -> [Inspection.Process] {
     var present = simulation
     var processes = processes
@@ -189,7 +195,7 @@ extension Companion {
 private typealias CompanionProgress = (nextEvent: Instant?, statusChanges: UInt64, log: [LogEntry])
 
 extension Simulation {
-  /// A companion's clock stands still between its events.
+  /// Advances a companion's clock, which otherwise moves only when the companion handles an event.
   fileprivate mutating func advanceClock(to time: Instant) {
     if nextSample <= time { sample(upTo: time) }
     now = time

@@ -1,6 +1,6 @@
 import FaultlinePrimitives
 
-/// The behavior of a host's disk, which serves operations one after another. `DiskChange.keys` explains the properties.
+/// The behavior of a host's disk, which serves operations sequentially. `DiskChange.keys` documents the properties.
 @usableFromInline package struct DiskProfile: Hashable, Sendable {
   @usableFromInline package var write = Distribution.constant(.zero)
   @usableFromInline package var sync = Distribution.constant(.milliseconds(1))
@@ -12,21 +12,21 @@ import FaultlinePrimitives
   @usableFromInline package var stalls = false
   @usableFromInline package var unsynced = Unsynced.sectors
 
-  /// What a crash leaves of writes that were not durable.
+  /// Specifies which unsynced writes survive a crash.
   @usableFromInline package enum Unsynced: String, Sendable, CaseIterable {
-    /// None, all, or a random subset of the sectors, drawn for each crash.
+    /// None, all, or a random subset of the sectors survive, chosen per crash.
     case sectors
-    /// Nothing.
+    /// All unsynced writes are lost.
     case lost
   }
 
   @usableFromInline package static let standard = DiskProfile()
 
-  /// The size of a sector in bytes. A sector is written completely or not at all.
+  /// The sector size in bytes. Sector writes are atomic.
   @usableFromInline static var sector: Int { 512 }
 }
 
-/// Changes to some properties of a disk. nil leaves a property unchanged.
+/// A partial override of a `DiskProfile`. A nil property leaves the value unchanged.
 @usableFromInline package struct DiskChange: Hashable, Sendable {
   @usableFromInline package var write: Distribution?
   @usableFromInline package var sync: Distribution?
@@ -64,6 +64,6 @@ import FaultlinePrimitives
   /// At most a minority of the nodes has lost data at any time, and at most one of two mirrored files is damaged.
   /// Records whose loss goes unnoticed are durable on a majority of the nodes, not counting the node that loses them.
   case recoverable
-  /// Anything may be lost.
+  /// Any amount of data may be lost.
   case unlimited
 }

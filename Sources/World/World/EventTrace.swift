@@ -1,10 +1,9 @@
 import FaultlinePrimitives
 
-/// A detailed trace of a run: every event with its cause, every message with its fate, and all changes in the visible
-/// state of each process. Pages are drawn from it.
+/// A detailed trace of a run: every event with its cause, every message with its outcome, and every change in a
+/// process's visible state. HTML reports are rendered from it.
 ///
-/// Events are numbered from 1, messages from 1 in the order in which they were sent, processes from 0. The number 0
-/// stands for no event or no message.
+/// Events and messages are numbered from 1, messages in send order; 0 means none. Processes are numbered from 0.
 package struct EventTrace: Sendable {
   package struct Event: Sendable {
     package enum Kind: UInt8, Sendable {
@@ -13,23 +12,23 @@ package struct EventTrace: Sendable {
       case timer
       case sync
       case start
-      /// A client's request, or a message that had waited for its process.
+      /// A client request, or a message that was queued for its process.
       case request
       /// A process learns that a connection is closed.
       case closed
       /// A fault begins, ends or enters its next phase, or the core of the cluster heals.
       case fault
-      /// Completed work, exhausted memory, restart orders and resource readings.
+      /// Work completions, out-of-memory kills, restart requests and resource readings.
       case resources
       case other
       /// A message is returned to its sender because there is no connection.
       case undelivered
     }
 
-    /// Virtual time in ns.
+    /// The event's virtual time in nanoseconds.
     package var at: Int64
     package var kind = Kind.other
-    /// -1 if the event belongs to no process.
+    /// The index of the process; -1 if the event does not belong to one.
     package var process: Int32
     /// The number of the message, timer or sync, or the number of the operation plus one.
     package var detail: UInt32 = 0
@@ -39,25 +38,25 @@ package struct EventTrace: Sendable {
 
   package struct Message: Sendable {
     package enum Outcome: Hashable, Sendable {
-      case underWay
+      case inFlight
       case delivered
-      /// It reached a process that was paused or busy, and had to wait.
+      /// The message was queued because its receiver was paused or busy.
       case waited
       case lost(DropReason)
     }
 
     package var sentIn: UInt32
-    /// The event in which it arrived or was lost; 0 while it is in flight.
+    /// The event in which the message arrived or was lost; 0 while it is in flight.
     package var endIn: UInt32 = 0
     package var from: Int32
     package var to: Int32
     package var kind: UInt8
-    package var outcome = Outcome.underWay
-    /// Whether it is the second copy of a message that the network duplicated.
+    package var outcome = Outcome.inFlight
+    /// Whether the message is a duplicate created by the network.
     package var isCopy = false
-    /// Whether a fault held it back in flight.
+    /// Whether a fault held the message in flight.
     package var isHeld = false
-    /// The index in the plan of the fault that affected it; -1 for none.
+    /// The plan index of the fault that affected the message; -1 for none.
     package var fault: Int32 = -1
   }
 
@@ -65,15 +64,15 @@ package struct EventTrace: Sendable {
   package struct Change: Sendable {
     package var event: UInt32
     package var process: Int32
-    /// The index in `names`.
+    /// The changed property, as an index into `names`.
     package var name: UInt16
   }
 
   package struct Operation: Sendable {
     package var number: UInt64
-    package var askedIn: UInt32
-    /// 0 if it has no answer.
-    package var answeredIn: UInt32 = 0
+    package var invokedIn: UInt32
+    /// The event in which the operation completed; 0 if it did not complete.
+    package var completedIn: UInt32 = 0
   }
 
   /// A sync that had not completed when the run ended.
@@ -90,30 +89,32 @@ package struct EventTrace: Sendable {
   package var end = Instant.zero
   package var events: [Event] = []
   package var messages: [Message] = []
-  package var words = TraceTexts.Column()
+  package var summaries = TraceStrings.Column()
   package var changes: [Change] = []
   /// The new value of each change; empty if the process no longer shows it.
-  package var values = TraceTexts.Column()
+  package var values = TraceStrings.Column()
   package var operations: [Operation] = []
   package var openSyncs: [OpenSync] = []
-  /// What changes: the `condition` (up, paused, down or slow), and what the program shows.
+  /// The names of the tracked properties: `condition` (up, paused, down or slow), `clock`, `disk` and the program's
+  /// details.
   package var names = ["condition", "clock", "disk"]
-  package var texts = TraceTexts()
+  package var texts = TraceStrings()
 }
 
 extension EventTrace {
-  /// When an event happened, in ns.
+  /// Returns the time of an event in nanoseconds.
   package func time(of event: UInt32) -> Int64 { events[Int(event) - 1].at }
 
-  /// When a message was sent, in ns. `message` is its index in `messages`.
+  /// Returns the send time of a message in nanoseconds. `message` is an index into `messages`.
   package func sentAt(_ message: Int) -> Int64 { time(of: messages[message].sentIn) }
 
-  /// When a message arrived or was lost, in ns; the end of the run if it was still in flight.
+  /// Returns the time in nanoseconds when a message arrived or was lost, or the end of the run if it was still in
+  /// flight.
   package func endedAt(_ message: Int) -> Int64 {
     messages[message].endIn == 0 ? end.nanoseconds : time(of: messages[message].endIn)
   }
 
-  package func words(of message: Int) -> String { texts.text(words, row: message) }
+  package func summary(of message: Int) -> String { texts.text(summaries, row: message) }
 
   package func changes(
     of wanted: Set<String>
@@ -128,8 +129,8 @@ extension EventTrace {
     }
   }
 
-  /// The visible state of all processes at a moment, in ns: for each process, its texts by name.
-  package func scene(at moment: Int64) -> [[String: String]] {
+  /// Returns each process's visible state, keyed by property name, at a time in nanoseconds.
+  package func visibleState(at moment: Int64) -> [[String: String]] {
     var last = processes.map { _ in [UInt16: Int]() }
     for (row, change) in changes.enumerated() {
       guard time(of: change.event) <= moment else { break }

@@ -1,19 +1,20 @@
 import FaultlinePrimitives
 
-/// How far a host's clocks may deviate from virtual time. Each run draws two uniform values: a drift from `slowest` to
-/// `fastest` for both clocks, in parts per million of virtual time, and an offset of the wall clock.
+/// The bounds on a host's clock error. Each run samples two values uniformly: a drift for both clocks in
+/// `slowest...fastest`, in parts per million, and a wall-clock offset.
 @usableFromInline package struct ClockProfile: Hashable, Sendable {
   @usableFromInline package var slowest: Int64
   @usableFromInline package var fastest: Int64
   /// The maximum offset of the wall clock, in either direction.
   @usableFromInline package var offset: Nanoseconds
 
-  /// The range of possible drifts in parts per million: from half the speed of virtual time to one and a half times.
+  /// The allowed drift range in parts per million, from 0.5 to 1.5 times the speed of virtual time.
   package static let limits: ClosedRange<Int64> = -500_000...500_000
 
   @usableFromInline package static let exact = ClockProfile(slowest: 0, fastest: 0)
 
-  /// - Precondition: `slowest <= fastest`, both within `limits`, and `offset` is not negative.
+  /// Creates a profile. `slowest...fastest` must be a valid range within `limits`, and `offset` must not be
+  /// negative.
   @usableFromInline package init(slowest: Int64, fastest: Int64, offset: Nanoseconds = .zero) {
     precondition(slowest <= fastest && Self.limits.contains(slowest) && Self.limits.contains(fastest))
     precondition(offset >= .zero)
@@ -23,12 +24,12 @@ import FaultlinePrimitives
   }
 }
 
-/// What a fault does to a host's clocks.
+/// The change that a fault makes to a host's clocks.
 @usableFromInline package enum ClockChange: Hashable, Sendable {
   case step(Nanoseconds)
-  /// The wall clock runs fast by this many parts per million of the monotonic clock; negative if it runs slow.
+  /// Slews the wall clock relative to the monotonic clock, in parts per million; negative values slow it down.
   case slew(Int64)
-  /// Both clocks run fast by this many parts per million of virtual time, instead of with their own drift.
+  /// Replaces the drift of both clocks, in parts per million of virtual time.
   case drift(Int64)
   case freeze
 }
@@ -37,17 +38,17 @@ import FaultlinePrimitives
 /// the year 2000. Drift and freezing affect both clocks, steps and slews only the wall clock. Readings are whole
 /// nanoseconds, rounded down.
 @usableFromInline struct HostClock: Hashable, Sendable {
-  /// The parts per million by which the clocks run fast; negative if they run slow.
+  /// The current drift in parts per million; negative if the clocks run slow.
   @usableFromInline private(set) var drift: Int64
-  /// The drift while no fault changes it.
-  let ownDrift: Int64
+  /// The baseline drift, which applies when no fault overrides it.
+  let baselineDrift: Int64
   @usableFromInline private(set) var isFrozen = false
-  /// When the rate last changed, and the reading of the monotonic clock at that moment.
+  /// The virtual time of the last rate change. `anchorReading` is the monotonic reading at that time.
   @usableFromInline private(set) var anchor = Instant.zero
-  @usableFromInline private(set) var shown = Instant.zero
-  /// Whether the monotonic clock shows virtual time.
+  @usableFromInline private(set) var anchorReading = Instant.zero
+  /// Whether the monotonic clock equals virtual time.
   @usableFromInline private(set) var isExact: Bool
-  /// How far the wall clock was ahead of the monotonic clock plus the epoch when the slew last changed.
+  /// The wall clock's offset from the monotonic clock plus the epoch, as of the last slew change.
   private var ahead: Nanoseconds
   private(set) var slew: Int64 = 0
   private var slewedSince = Instant.zero
@@ -56,31 +57,31 @@ import FaultlinePrimitives
 
   init(drift: Int64, offset: Nanoseconds = .zero) {
     self.drift = drift
-    ownDrift = drift
+    baselineDrift = drift
     isExact = drift == 0
     ahead = offset
     wallIsPlain = offset == .zero
   }
 
-  /// 2000-01-01T00:00:00Z in nanoseconds since 1970.
+  /// The wall clock's origin, 2000-01-01T00:00:00Z, as Unix time in nanoseconds.
   @usableFromInline static var epoch: Nanoseconds { @inlinable get { Nanoseconds(946_684_800_000_000_000) } }
 
-  /// The monotonic clock's reading at a moment of virtual time, not before the last change of its rate.
+  /// Returns the monotonic reading at a virtual time, which must not precede the last rate change.
   @inlinable
   func reading(at time: Instant) -> Instant { isExact ? time : inexactReading(at: time) }
 
   @usableFromInline func inexactReading(at time: Instant) -> Instant {
-    isFrozen ? shown : shown + (time - anchor).scaled(by: rate, over: 1_000_000)
+    isFrozen ? anchorReading : anchorReading + (time - anchor).scaled(by: rate, over: 1_000_000)
   }
 
   /// The number of microseconds that the clock advances in a second of virtual time.
   private var rate: UInt64 { UInt64(1_000_000 + drift) }
 
-  /// The wall clock's reading at the moment when the monotonic clock shows `reading`.
+  /// Converts a monotonic reading to the corresponding wall-clock time.
   @inlinable
-  func wall(_ reading: Instant) -> Instant { wallIsPlain ? reading + Self.epoch : setWall(reading) }
+  func wall(_ reading: Instant) -> Instant { wallIsPlain ? reading + Self.epoch : adjustedWall(reading) }
 
-  @usableFromInline func setWall(_ reading: Instant) -> Instant {
+  @usableFromInline func adjustedWall(_ reading: Instant) -> Instant {
     max(.zero, reading + Self.epoch + lead(at: reading))
   }
 
@@ -89,7 +90,8 @@ import FaultlinePrimitives
     return slew < 0 ? ahead - gained : ahead + gained
   }
 
-  /// The first moment from `now` on at which `time` has passed on the monotonic clock, which must not be frozen.
+  /// Returns the earliest virtual time at which the monotonic clock has advanced by `time` since `now`. The clock
+  /// must not be frozen.
   @inlinable
   func moment(after time: Nanoseconds, from now: Instant) -> Instant {
     isExact ? now + time : firstMoment(showing: reading(at: now) + time, from: now)
@@ -97,7 +99,7 @@ import FaultlinePrimitives
 
   @usableFromInline func firstMoment(showing reading: Instant, from now: Instant) -> Instant {
     // This estimate may be off by a few nanoseconds, because readings are rounded.
-    var moment = anchor + max(.zero, reading - shown).scaled(by: 1_000_000, over: rate)
+    var moment = anchor + max(.zero, reading - anchorReading).scaled(by: 1_000_000, over: rate)
     while self.reading(at: moment) < reading { moment = moment + Nanoseconds(1) }
     while moment > now, self.reading(at: moment - Nanoseconds(1)) >= reading { moment = moment - Nanoseconds(1) }
     return max(moment, now)
@@ -110,10 +112,11 @@ import FaultlinePrimitives
     ahead = lead(at: reading)
     slewedSince = reading
     self.slew = slew
-    (shown, anchor) = (reading, now)
+    anchorReading = reading
+    anchor = now
     self.drift = drift
     isFrozen = frozen
-    isExact = drift == 0 && !frozen && shown == anchor
+    isExact = drift == 0 && !frozen && anchorReading == anchor
     wallIsPlain = ahead == .zero && slew == 0
   }
 

@@ -2,17 +2,17 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineStorage
 
-/// A readable snapshot of a simulation.
+/// A human-readable snapshot of a simulation.
 package struct Inspection: Sendable {
   package typealias Detail = (name: String, value: String)
 
   package struct Process: Sendable {
     package let name: String
-    /// `up`, `down`, `paused` or `slow`, and the process's tags.
+    /// The process state: `up`, `down`, `paused` or `slow`.
     package let state: String
     package let tags: [String]
     package let monotonic: Instant
-    /// The details that the program shows, the contents of its disk, its timers, and its waiting messages and inputs.
+    /// The program's details, followed by the process's disk contents, timers, and queued messages and inputs.
     package internal(set) var details: [Detail]
     package let digest: Digest
   }
@@ -21,31 +21,31 @@ package struct Inspection: Sendable {
   package let events: UInt64
   package let digest: Digest
   package let processes: [Process]
-  /// The faults that are active or wait for a target.
+  /// The faults that are active or waiting for a target.
   package let faults: [String]
   /// The messages in flight, in order of arrival.
-  package let underWay: [String]
+  package let inFlight: [String]
   package let operationsOpen: Int
 }
 
 extension Simulation {
   package func inspection() -> Inspection {
-    var underWay: [String] = []
+    var inFlight: [String] = []
     queue.pendingInOrder { position, event in
       guard case .delivery(let delivery) = event else { return }
       guard delivery.connection == links.links[Int(delivery.link)].connection else { return }
-      underWay.append(
+      inFlight.append(
         "\(plan.names[Int(delivery.from)]) → \(plan.names[Int(delivery.to)]) "
           + "\(plan.interface.messageKinds[Int(delivery.message.kind)]), arrives at \(HumanFormat.moment(position.time.nanoseconds))"
       )
     }
-    let acting = faults.active.map { "\(faults.records[$0.index].name) acts" }
-    let waiting = faults.waiting.map { "\(faults.records[$0.fault].name) waits for a target" }
+    let acting = faults.active.map { "\(faults.records[$0.index].name) is active" }
+    let waiting = faults.waiting.map { "\(faults.records[$0.fault].name) is waiting for a target" }
     let own = processes.indices.map(inspect)
     return Inspection(
       at: now, events: events, digest: digest, processes: companion?.inspect(besides: own, at: now) ?? own,
       faults: acting + waiting,
-      underWay: underWay, operationsOpen: operations.open.count)
+      inFlight: inFlight, operationsOpen: operations.open.count)
   }
 
   private func inspect(_ index: Int) -> Inspection.Process {

@@ -5,34 +5,34 @@ import FaultlineRPC
 /// One directed link between two hosts: its current behavior and the state of its connection.
 @usableFromInline struct Link: Sendable {
   // Each datagram reads the properties up to `ordinals`. They come first, so that the others need not be prefetched.
-  @inlinable static var bytesOfADatagram: Int { 96 }
+  @inlinable static var datagramPrefetchBytes: Int { 96 }
 
   @usableFromInline let from: NodeID
   @usableFromInline let to: NodeID
-  /// Most links have the same profile. They share it, so that more of them fit into the processor's caches.
+  /// The link's profile. Links with equal profiles share one box, so that more links fit in the CPU cache.
   @usableFromInline var shared: Boxed<LinkProfile>
-  /// The number of the connection. Messages that were sent over an earlier one never arrive.
+  /// The connection's generation number. Messages sent on an earlier connection never arrive.
   @usableFromInline var connection: UInt32 = 0
-  /// Cached here, so that the profile is not read for every message.
+  /// Whether the profile drops or corrupts messages, cached to avoid reading the profile for every message.
   @usableFromInline var dropsOrCorrupts: Bool
-  /// Whether active faults cut the link, hold its messages, or change its behavior.
+  /// Whether an active fault cuts the link. `isHeld` and `isChanged` track holds and profile changes.
   @usableFromInline var isCut = false
   @usableFromInline var isHeld = false
   @usableFromInline var isChanged = false
-  /// Whether one of those changes affects only some kinds of messages.
+  /// Whether an active fault changes the link for only some message kinds.
   @usableFromInline var dependsOnKind = false
   /// The number of messages sent so far, by kind.
   @usableFromInline var ordinals = InlineArray<16, UInt32>(repeating: 0)
   @usableFromInline var state = ConnectionState.closed
   @usableFromInline var closeReason = DropReason.reset
-  /// The fault that ended the last connection; -1 if none did.
+  /// The fault that closed the last connection; -1 for none.
   @usableFromInline var closedBy: Int32 = -1
   @usableFromInline var connectAttempts: UInt32 = 0
   @usableFromInline var resets: UInt32 = 0
-  @usableFromInline var dialling = Dialling()
-  /// When the transmission of everything sent so far ends.
+  @usableFromInline var dialState = DialState()
+  /// The time at which the link finishes transmitting all data sent so far.
   @usableFromInline var freeAt = Instant.zero
-  /// The latest arrival so far. On a stream, no later message arrives before it.
+  /// The latest scheduled arrival time. On a stream, later messages cannot arrive before it.
   @usableFromInline var lastArrival = Instant.zero
 
   @inlinable
@@ -47,7 +47,8 @@ import FaultlineRPC
     _read { yield shared.value }
     set {
       guard newValue != shared.value else { return }
-      (shared, dropsOrCorrupts) = (Boxed(newValue), newValue.dropsOrCorrupts)
+      shared = Boxed(newValue)
+      dropsOrCorrupts = newValue.dropsOrCorrupts
     }
   }
 
@@ -66,7 +67,7 @@ import FaultlineRPC
   @inlinable
   var isFaulty: Bool { isCut || isHeld || isChanged || dropsOrCorrupts }
 
-  /// When a message arrives that leaves at `time`. On a stream, it arrives after all earlier ones.
+  /// Returns the arrival time of a message sent at `time`. On a stream, messages arrive in order.
   @inlinable
   mutating func arrival(leaving time: Instant, after latency: Nanoseconds) -> Instant {
     guard profile.transport == .stream else { return time + latency }
@@ -74,7 +75,7 @@ import FaultlineRPC
     return lastArrival
   }
 
-  /// Ends the connection. Messages in flight on it are lost.
+  /// Terminates the connection, dropping its in-flight messages.
   @inlinable
   mutating func end(_ reason: DropReason, by fault: Int32 = -1) {
     connection &+= 1
@@ -82,13 +83,13 @@ import FaultlineRPC
     closedBy = fault
     freeAt = .zero
     lastArrival = .zero
-    dialling.hangUp()
+    dialState.hangUp()
   }
 }
 
 @usableFromInline enum ConnectionState: UInt8, Sendable {
   case closed, open
-  /// It has ended without the sender's knowledge. The next message opens another one.
+  /// The connection closed without the sender's knowledge. The next message reconnects.
   case halfOpen
 }
 
@@ -101,7 +102,7 @@ import FaultlineRPC
 
   @inlinable
   func find(from: NodeID, to: NodeID) -> Int? {
-    var slot = place(from, to)
+    var slot = homeSlot(from, to)
     while slots[slot] != 0 {
       let index = Int(slots[slot]) - 1
       if links[index].from == from, links[index].to == to { return index }
@@ -110,13 +111,13 @@ import FaultlineRPC
     return nil
   }
 
-  /// Starts to load the link that `find` looks at first.
+  /// Prefetches the first link that `find` will probe.
   @inlinable
   func prefetch(from: NodeID, to: NodeID) {
-    links.prefetch(Int(slots[place(from, to)]) &- 1, bytes: Link.bytesOfADatagram)
+    links.prefetch(Int(slots[homeSlot(from, to)]) &- 1, bytes: Link.datagramPrefetchBytes)
   }
 
-  /// - Precondition: the link is not in the table.
+  /// Inserts a link, which must not be in the table yet, and returns its index.
   @usableFromInline mutating func insert(_ link: Link) -> Int {
     if (links.count + 1) * 4 > slots.count {
       slots = ContiguousArray(repeating: 0, count: slots.count * 2)
@@ -132,13 +133,13 @@ import FaultlineRPC
   }
 
   private mutating func occupy(_ index: Int, _ link: Link) {
-    var slot = place(link.from, link.to)
+    var slot = homeSlot(link.from, link.to)
     while slots[slot] != 0 { slot = (slot + 1) & (slots.count - 1) }
     slots[slot] = UInt32(index + 1)
   }
 
   @inlinable
-  func place(_ from: NodeID, _ to: NodeID) -> Int {
+  func homeSlot(_ from: NodeID, _ to: NodeID) -> Int {
     let key = UInt64(from.rawValue) << 32 | UInt64(to.rawValue)
     return Int(truncatingIfNeeded: (key &* 0x9E37_79B9_7F4A_7C15) &>> 32) & (slots.count &- 1)
   }

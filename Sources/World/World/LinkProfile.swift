@@ -2,7 +2,7 @@ import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineRPC
 
-/// How a link carries messages.
+/// The delivery semantics of a link.
 @usableFromInline package enum Transport: String, Sendable, CaseIterable {
   /// Messages arrive in order. A loss or a cut resets the connection, and messages in flight on it are lost.
   case stream
@@ -22,23 +22,25 @@ import FaultlineRPC
   @usableFromInline package var duplication = Ratio.zero
   @usableFromInline package var reordering = Ratio.zero
   @usableFromInline package var reorderDelay = Distribution.uniform(.milliseconds(1), .milliseconds(10))
-  /// Bytes per second; nil is unlimited.
+  /// The bandwidth in bytes per second; nil for unlimited.
   @usableFromInline package var bandwidth: UInt64?
-  /// In bytes.
+  /// The capacity of the send queue in bytes.
   @usableFromInline package var queueLimit: UInt64 = 1 << 20
   @usableFromInline package var setup = Distribution.constant(.zero)
   @usableFromInline package var setupTimeout = Nanoseconds.seconds(1)
   @usableFromInline package var setupFailure = Ratio.zero
-  @usableFromInline package var reconnect = Backoff.ofConnections
+  @usableFromInline package var reconnect = Backoff.connectionDefault
 
-  /// Whether streams open without delay, and never fail by random choice.
-  @usableFromInline package var opensAtOnce: Bool { setup == .constant(.zero) && setupFailure.isZero }
+  /// Whether stream connections open instantly and never fail at random.
+  @usableFromInline package var connectsInstantly: Bool { setup == .constant(.zero) && setupFailure.isZero }
 
-  /// The same profile, but with streams that open at once.
-  package var openingAtOnce: LinkProfile {
+  /// A copy of the profile in which stream connections open instantly.
+  package var connectingInstantly: LinkProfile {
     var profile = self
-    (profile.setup, profile.setupFailure) = (Self.standard.setup, Self.standard.setupFailure)
-    (profile.setupTimeout, profile.reconnect) = (Self.standard.setupTimeout, Self.standard.reconnect)
+    profile.setup = Self.standard.setup
+    profile.setupFailure = Self.standard.setupFailure
+    profile.setupTimeout = Self.standard.setupTimeout
+    profile.reconnect = Self.standard.reconnect
     return profile
   }
 
@@ -47,7 +49,7 @@ import FaultlineRPC
   @usableFromInline package static let standard = LinkProfile()
 }
 
-/// Changes to some properties of a link. nil leaves a property unchanged.
+/// A partial override of a `LinkProfile`. A nil property leaves the value unchanged.
 @usableFromInline package struct LinkChange: Hashable, Sendable {
   @usableFromInline package var transport: Transport?
   @usableFromInline package var latency: Distribution?
@@ -63,7 +65,7 @@ import FaultlineRPC
   @usableFromInline package var setupTimeout: Nanoseconds?
   @usableFromInline package var setupFailure: Ratio?
   @usableFromInline package var reconnect: Backoff?
-  /// The kinds of messages that the change affects, one bit for each; all by default.
+  /// A bit mask of the message kinds that the change affects; all by default.
   @usableFromInline package var kinds: UInt16 = .max
 
   @usableFromInline package func applied(to profile: LinkProfile) -> LinkProfile {
@@ -79,34 +81,34 @@ import FaultlineRPC
 }
 
 extension LinkChange {
-  // The initializers that the compiler provides are internal.
+  // The synthesized initializers are internal, so other modules need this one.
   package init(affecting kinds: UInt16 = .max) {
     self.init()
     self.kinds = kinds
   }
 }
 
-/// The latency from each node to each other one.
+/// The one-way latency between each pair of nodes.
 package struct LatencyMatrix: Hashable, Sendable {
   package let file: DataFile
   private let nodes: Int
   private let latencies: ContiguousArray<Nanoseconds>
 
-  /// - Parameter latencies: row by row, with a row for each sender.
+  /// Creates a matrix from latencies in row-major order, with one row per sender.
   package init(file: DataFile, nodes: Int, latencies: ContiguousArray<Nanoseconds>) {
-    precondition(latencies.count == nodes * nodes, "the matrix is a square")
+    precondition(latencies.count == nodes * nodes, "the matrix must be square")
     self.file = file
     self.nodes = nodes
     self.latencies = latencies
   }
 
-  /// nil unless the hosts are two different nodes.
+  /// The latency between two hosts; nil unless they are two different nodes.
   subscript(from: NodeID, to: NodeID) -> Nanoseconds? {
     from != to && from.index < nodes && to.index < nodes ? latencies[from.index * nodes + to.index] : nil
   }
 }
 
-/// The network of a run: one profile for all links, and changes for some of them, applied in order.
+/// A run's network configuration: a default link profile, and overrides that are applied in order.
 @usableFromInline package struct NetworkPlan: Hashable, Sendable {
   @usableFromInline package struct Exception: Hashable, Sendable {
     @usableFromInline package var from: [NodeID]
@@ -121,7 +123,7 @@ package struct LatencyMatrix: Hashable, Sendable {
   }
 
   @usableFromInline package var base: LinkProfile
-  /// Replaces the latency of `base` between nodes.
+  /// Node-to-node latencies that override the latency in `base`.
   package var matrix: LatencyMatrix?
   @usableFromInline package var exceptions: [Exception]
   /// Whether every message is encoded and decoded in flight. This is slower, and does not change the outcome of a run.

@@ -1,7 +1,7 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// A random choice that the user has fixed: its subject, its number among those of its kind, and its value.
+/// A random choice that a scenario fixes to a value, identified by subject, purpose and occurrence number.
 @usableFromInline package struct NamedChoice: Hashable, Sendable {
   @usableFromInline package enum Subject: Hashable, Sendable {
     /// Messages of one kind over one directed link.
@@ -13,7 +13,7 @@ import FaultlinePrimitives
   }
 
   @usableFromInline package var subject: Subject
-  /// How many earlier choices of this kind the link, the disk, the process or the fault has had.
+  /// The number of earlier choices with the same subject and purpose.
   @usableFromInline package var number: UInt64
   @usableFromInline package var purpose: Purpose
   @usableFromInline package var value: FixedChoice.Value
@@ -27,14 +27,14 @@ import FaultlinePrimitives
     self.value = value
   }
 
-  /// The same choice with the key that the simulator uses to draw it.
+  /// The choice converted to the key that the simulator looks up.
   @usableFromInline package var fixed: FixedChoice {
     switch subject {
     case .message(let kind, let from, let to):
       let key = Entities.message(from: Endpoint(from).word, to: Endpoint(to).word, kind: kind, group: 0)
       return FixedChoice(purpose, key, number, value)
     case .node(let node) where purpose == .crashSurvival:
-      // What survives a crash is keyed by the incarnation that follows, which is 1 after the first crash.
+      // Crash survival is keyed by the next incarnation, which is 1 after the first crash.
       return FixedChoice(purpose, Entities(Endpoint(node).word, number &+ 1), 0, value)
     case .node(let node): return FixedChoice(purpose, Entities(Endpoint(node).word), number, value)
     case .fault(let id): return FixedChoice(purpose, Entities(UInt64(id)), number, value)
@@ -42,8 +42,8 @@ import FaultlinePrimitives
     }
   }
 
-  /// The choices that can be fixed by name. A program's own durations (`Program.lengths`) can be fixed too.
-  package enum Words {
+  /// The purposes that scenarios can fix by name, in addition to the program's own durations (`Program.lengths`).
+  package enum Purposes {
     package static let message: [Purpose] = [
       .latency, .loss, .filter, .corruption, .duplication, .reordering, .reorderDelay,
     ]
@@ -53,7 +53,7 @@ import FaultlinePrimitives
     package static let fault: [Purpose] = [.faultInterval, .faultBranch]
     package static let operation: [Purpose] = [.arrivalInterval, .arrivalTarget]
 
-    /// The name in scenarios. For a property of a link or a disk, it is the key of that property.
+    /// Returns a purpose's name in scenarios. For a link or disk property, this is the property's key.
     package static func word(_ purpose: Purpose) -> String {
       switch purpose {
       case .filter: "drop"
@@ -70,7 +70,7 @@ import FaultlinePrimitives
       }
     }
 
-    /// An example of the choice's value, which shows its type: a duration, a number or a truth value.
+    /// Returns an example value that indicates the choice's type: a duration, a number or a Boolean.
     package static func sample(_ purpose: Purpose) -> FixedChoice.Value {
       switch purpose {
       case .loss, .filter, .corruption, .duplication, .reordering, .diskFailure, .diskLoss: .truth(true)
@@ -82,8 +82,8 @@ import FaultlinePrimitives
 }
 
 extension Simulation {
-  /// The indices in the plan of fixed choices that the run never made. A run without its fixed choice proves nothing.
-  var unmadeChoices: [Int] { plan.choices.indices.filter { !wasMade(plan.choices[$0]) } }
+  /// The plan indices of the fixed choices that the run never reached. Such a run is inconclusive.
+  var unreachedChoices: [Int] { plan.choices.indices.filter { !wasMade(plan.choices[$0]) } }
 
   private func wasMade(_ choice: NamedChoice) -> Bool {
     switch choice.subject {

@@ -4,90 +4,93 @@ import FaultlineStorage
 
 /// The operating system of the hosts, for programs whose messages are the packets of a transport protocol.
 ///
-/// With one, the crash of a process leaves its host running: unsynced writes survive, and peers learn that their
-/// connections are gone. Only a loss of power does neither. The simulation's own streams are never reset. Instead, a packet
-/// that a stream loses is returned to its sender as `undelivered`, which then resets the packet's connection.
+/// With an operating system, a process crash leaves the host running: unsynced writes survive, and peers are
+/// notified that their connections closed. Neither holds for a power loss. The simulation's own streams are never
+/// reset. Instead, a lost packet is returned as `undelivered` to its sender, which then resets the packet's
+/// connection.
 package protocol OperatingSystem<Message>: AnyObject, Sendable {
   associatedtype Message
 
-  /// A process has ended. Returns the packets with which its host closes the connections.
+  /// Handles a process's termination. Returns the packets that its host sends to close its connections.
   func end(process: Int, losesPower: Bool) -> [(message: Message, to: Endpoint)]
-  /// Returns the host's answer to a packet for a process that is down; nil if there is none.
+  /// Returns the host's response, if any, to a packet addressed to a process that is down.
   func refusal(of message: Message, by process: Int) -> Message?
-  /// Returns the system calls since the last call, if the log is to have them.
+  /// Returns and clears the process's system call log, which is empty unless call logging is enabled.
   func takeCalls(of process: Int) -> [String]
-  /// The faults that act on a host have changed. Returns whether the process has something to do because of that, for which it then
-  /// gets its last timer.
+  /// Applies a change in a host's fault state. Returns true if the process must be woken, which fires its
+  /// highest-numbered timer.
   func update(_ process: Int, to state: HostState) -> Bool
-  func takeNews(of process: Int) -> [SystemNews]
-  func service(of process: Int) -> Service
-  /// What has last gone wrong with a command or a check of readiness, as a clause; nil if nothing has.
+  func takeNotifications(of process: Int) -> [SystemNotification]
+  func service(of process: Int) -> ServerPhase
+  /// Returns the most recent command or readiness check error as a sentence fragment, or nil if there was none.
   func lastError(of process: Int) -> String?
-  /// Changes all further random numbers of the programs.
+  /// Reseeds the random numbers that the programs receive from now on.
   func reseed(_ seed: UInt64)
 
-  /// A sync has reached the disk. The process learns of it by an input.
+  /// Called when a sync completes on disk. The process is notified separately through an input.
   func endSync(_ token: WriteToken, of process: Int, _ outcome: SyncOutcome)
-  /// Changes the files of a process that has ended. Returns a sentence for each loss.
+  /// Applies a power loss to a terminated process's files. Returns a description of each lost change.
   ///
-  /// - Parameter time: on the host's monotonic clock.
+  /// - Parameter time: the host's monotonic time.
   func losePower(of process: Int, keeping survival: Survival, at time: Instant) -> [String]
-  /// Changes the files when the process next starts.
+  /// Schedules corruption of the process's files for its next start.
   func damage(_ process: Int, _ damage: Damage, seed: UInt64, by fault: Int)
 
-  /// Counts the events of a place from now on, and halts the process that reaches it until its next step.
-  func watch(_ place: FaultPlace, for occurrence: UInt32)
+  /// Starts counting the events that match a trigger. The process that fires the trigger is halted until its next
+  /// step.
+  func watch(_ trigger: FaultTrigger, for occurrence: UInt32)
   func unwatch(_ occurrence: UInt32)
-  /// Keeps the thread at which the process has halted from going on. Returns false if there is none.
+  /// Suspends the thread that fired a trigger. Returns false if there is no such thread.
   func holdThread(of process: Int) -> Bool
 }
 
-/// What a real program has met in a step.
-package enum SystemNews: Hashable, Sendable {
-  /// The place of the occurrence of a fault with this number.
+/// A notification from the operating system about a real program's last step.
+package enum SystemNotification: Hashable, Sendable {
+  /// The trigger of the given fault occurrence fired.
   case reached(UInt32)
   case callFailed
-  /// Damage by the fault with this index.
+  /// The program encountered corruption caused by the fault with the given index.
   case damaged(by: Int)
-  /// The order of the action with this number has ended.
+  /// The command of the given action occurrence finished.
   case finished(UInt32, failure: String?)
-  /// A server has not stopped in time.
+  /// A server was killed because it did not stop within its grace period.
   case killed
-  /// The process with this index may start, or has something else to do.
+  /// The process with the given index must be woken, because it may start or has other work.
   case wakes(Int)
   case clusterIsReady
-  /// All faults are to end, and none is to begin for this time.
+  /// A request to end all faults and suppress new ones for the given duration.
   case stopsFaults(for: Nanoseconds)
-  /// The run is to go on for at least this time.
+  /// A request to continue the run for at least the given duration.
   case needsTime(Nanoseconds)
 }
 
 /// The state of the server on a host.
-package enum Service: Sendable {
+package enum ServerPhase: Sendable {
   case starting, ready, stopping, stopped
 }
 
 extension Simulation {
   @usableFromInline func endRealSync(_ token: WriteToken, of index: Int, _ outcome: SyncOutcome) {
-    // Nothing shows whether a majority has the same data, so the budget spares all of it.
+    // The simulator cannot tell whether a majority holds the same data, so the disk budget prevents every lost
+    // sync.
     let isSpared = outcome == .lost && plan.diskBudget == .recoverable
     plan.system?.endSync(token, of: index, isSpared ? .written : outcome)
   }
 
-  /// A stream has lost a message.
+  /// Resets the affected connection after a stream lost a message.
   @usableFromInline mutating func resetStream(of delivery: Delivery<P.Message>) {
     guard plan.system != nil else { return reset(Int(delivery.link), .reset) }
     schedule(
       .undelivered(delivery.message, to: processes[Int(delivery.to)].endpoint), for: Int(delivery.from), at: now)
   }
 
-  /// A message has reached a process that is down.
+  /// Drops a message addressed to a process that is down, and refuses the connection.
   @usableFromInline mutating func refuse(_ delivery: Delivery<P.Message>) {
     let number = Int(delivery.link)
     let target = Int(delivery.to)
     drop(.processDown)
     if links.links[number].profile.transport == .stream { reset(number, .processDown) }
-    guard let answer = plan.system?.refusal(of: delivery.message, by: target) else { return }
-    transmit(answer, from: target, to: processes[Int(delivery.from)].endpoint, mark: answer.mark, nil)
+    guard let response = plan.system?.refusal(of: delivery.message, by: target) else { return }
+    transmit(response, from: target, to: processes[Int(delivery.from)].endpoint, fingerprint: response.fingerprint, nil)
   }
 }

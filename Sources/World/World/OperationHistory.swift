@@ -2,39 +2,40 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// The growing history of client operations. Requests are not stored, but computed from their numbers.
+/// The append-only history of client operations. Generated requests are recomputed from their numbers instead of
+/// being stored.
 @usableFromInline struct OperationHistory<P: Program>: Sendable {
-  @usableFromInline enum Fact: UInt8, Sendable { case invoked, answered, lost }
+  @usableFromInline enum EntryKind: UInt8, Sendable { case invoked, completed, lost }
 
-  @usableFromInline var lines = Chunks<(number: UInt64, at: Instant, process: Int32, fact: Fact)>()
-  /// In the order of their lines.
-  @usableFromInline var responses = Chunks<P.Response>()
-  /// The reasons for which operations were lost, in the order of their lines.
+  @usableFromInline var entries = ChunkedArray<(number: UInt64, at: Instant, process: Int32, entryKind: EntryKind)>()
+  /// The responses of completed operations, in history order.
+  @usableFromInline var responses = ChunkedArray<P.Response>()
+  /// The reasons why operations were lost, in history order.
   @usableFromInline var reasons: [StaticText] = []
-  /// In order of invocation.
+  /// The pending operations in invocation order.
   @usableFromInline var open: ContiguousArray<(number: UInt64, process: Int32)> = []
   @usableFromInline var outcomes = (ok: UInt64(0), fail: UInt64(0), info: UInt64(0))
-  /// The number of operations that were due so far, whether or not a process was up to take them.
+  /// The number of operation arrivals so far, including those for which no process was up.
   @usableFromInline var arrivals: UInt64 = 0
-  /// The number of turns that each client has taken, by process index minus that of the first target.
+  /// The number of closed-loop iterations per client, indexed relative to the first target process.
   @usableFromInline var turns: [UInt64] = []
-  /// The operations that clients have chosen themselves, by number.
+  /// The client-generated operations, keyed by number.
   var chosen: [UInt64: Operation] = [:]
 
   @inlinable
   mutating func invoke(_ number: UInt64, by process: Int, at now: Instant) {
     let process = Int32(truncatingIfNeeded: process)
-    lines.append((number, now, process, .invoked))
+    entries.append((number, now, process, .invoked))
     open.append((number, process))
   }
 
   @inlinable
-  mutating func answer(_ number: UInt64, _ response: P.Response, at now: Instant) {
-    var place = 0
-    while place < open.count, open[place].number != number { place += 1 }
-    precondition(place < open.count, "an operation is answered once, after it was invoked")
-    lines.append((number, now, open[place].process, .answered))
-    open.remove(at: place)
+  mutating func complete(_ number: UInt64, _ response: P.Response, at now: Instant) {
+    var position = 0
+    while position < open.count, open[position].number != number { position += 1 }
+    precondition(position < open.count, "an operation must complete only once, after its invocation")
+    entries.append((number, now, open[position].process, .completed))
+    open.remove(at: position)
     responses.append(response)
     switch response.kind {
     case .ok: outcomes.ok &+= 1
@@ -43,35 +44,37 @@ import FaultlineTelemetry
     }
   }
 
-  /// The client's process has ended, so its open operations will never get an answer.
+  /// Marks the pending operations of a terminated client process as having an unknown outcome.
   mutating func lose(of process: Int, _ reason: StaticText, at now: Instant) {
     for operation in open where Int(operation.process) == process {
-      lines.append((operation.number, now, operation.process, .lost))
+      entries.append((operation.number, now, operation.process, .lost))
       reasons.append(reason)
       outcomes.info += 1
     }
     open.removeAll { Int($0.process) == process }
   }
 
-  /// The complete history. Operations that are still open at the end get an unknown outcome.
+  /// Builds the complete history. Operations still pending at `end` get an unknown outcome.
   func history(endingAt end: Instant, _ request: (UInt64) -> some RecordedOperation) -> [HistoryEvent] {
     var events: [HistoryEvent] = []
-    events.reserveCapacity(lines.count + open.count)
+    events.reserveCapacity(entries.count + open.count)
     var responses = responses.all.makeIterator()
     var lost = 0
     var names: [UInt64: StaticText] = [:]
-    for line in lines.all {
-      var name = line.fact == .invoked ? nil : names.removeValue(forKey: line.number)
+    for entry in entries.all {
+      var name = entry.entryKind == .invoked ? nil : names.removeValue(forKey: entry.number)
       var kind = HistoryEvent.Kind.invoke
       var fields: [(name: StaticText, value: Value)]
-      switch line.fact {
+      switch entry.entryKind {
       case .invoked:
-        let request = request(line.number)
-        (name, fields) = (request.name, request.arguments)
-        names[line.number] = name
-      case .answered:
-        guard let response = responses.next() else { preconditionFailure("each answered operation has a response") }
-        (kind, fields) = (.outcome(response.kind), response.results)
+        let request = request(entry.number)
+        name = request.name
+        fields = request.arguments
+        names[entry.number] = name
+      case .completed:
+        guard let response = responses.next() else { preconditionFailure("a completed operation has no response") }
+        kind = .outcome(response.kind)
+        fields = response.results
       case .lost:
         kind = .outcome(.info)
         fields = [("error", .text(reasons[lost].description))]
@@ -79,8 +82,8 @@ import FaultlineTelemetry
       }
       events.append(
         HistoryEvent(
-          operation: line.number, kind: kind, at: line.at, process: Int(line.process),
-          name: name ?? request(line.number).name,
+          operation: entry.number, kind: kind, at: entry.at, process: Int(entry.process),
+          name: name ?? request(entry.number).name,
           fields: fields.map { .init(name: $0.name, value: $0.value) }))
     }
     for operation in open {
@@ -94,8 +97,8 @@ import FaultlineTelemetry
   }
 }
 
-/// An append-only list that is stored in chunks of one size, so that growing never moves existing elements.
-@usableFromInline struct Chunks<Element: Sendable>: Sendable {
+/// An append-only list stored in fixed-size chunks, so that growing never moves existing elements.
+@usableFromInline struct ChunkedArray<Element: Sendable>: Sendable {
   @usableFromInline var full: ContiguousArray<ContiguousArray<Element>> = []
   @usableFromInline var last: ContiguousArray<Element> = []
   @inlinable static var size: Int { 4_096 }

@@ -4,11 +4,12 @@ import FaultlineTelemetry
 
 @usableFromInline package enum ProcessState: UInt8, Sendable {
   case up, paused, down
-  /// Each input takes some time. Other inputs wait meanwhile.
+  /// Each input takes processing time, during which other inputs are queued.
   case slow
 }
 
-/// The program of a process, its state across restarts, and the state of the current incarnation.
+/// A simulated process: its program, the state that persists across restarts, and the state of the current
+/// incarnation.
 @usableFromInline struct Process<P: Program>: Sendable {
   /// A message that waits for a write to become durable, or is queued behind one that does.
   @usableFromInline struct Held: Sendable {
@@ -36,7 +37,7 @@ import FaultlineTelemetry
   }
 
   // Each step reads the properties up to `program`. They come first, so that the others need not be prefetched.
-  @inlinable static var bytesOfAStep: Int { 56 &+ MemoryLayout<P>.size }
+  @inlinable static var stepPrefetchBytes: Int { 56 &+ MemoryLayout<P>.size }
 
   @usableFromInline let endpoint: Endpoint
   @usableFromInline var state = ProcessState.down
@@ -47,18 +48,18 @@ import FaultlineTelemetry
   @usableFromInline var digest = Digest()
   @usableFromInline var program: P
   @usableFromInline var restarts: UInt64 = 0
-  /// When its latest incarnation began.
+  /// The start time of the latest incarnation.
   @usableFromInline var startedAt = Instant.zero
-  /// The index of the program variant that it is started with.
+  /// The index of the program variant that the process starts with.
   @usableFromInline var variant = 0
   @usableFromInline var isKeptDown = false
-  /// How long each input takes; nil for no time.
+  /// The processing time per input; nil if processing is instantaneous.
   @usableFromInline var service: Distribution?
   /// Whether a slow process is working on an input.
   @usableFromInline var isBusy = false
-  /// The number of restart orders that the process has given, in all incarnations.
-  @usableFromInline var orders: UInt64 = 0
-  /// The number of inputs that took time, in all incarnations.
+  /// The number of restart requests that the process sent, across all incarnations.
+  @usableFromInline var restartRequests: UInt64 = 0
+  /// The number of inputs that incurred processing time, across all incarnations.
   @usableFromInline var served: UInt64 = 0
   @usableFromInline var disk = ProcessDisk<P.Record>()
   /// The last write that became durable in this incarnation.
@@ -78,8 +79,8 @@ import FaultlineTelemetry
     count > 0 && held.withElements { $0.suffix(count).contains { $0.to == endpoint } }
   }
 
-  /// Gives an input to the program, and the result to the checker. This happens here, so that the program is changed in
-  /// place and not copied. Returns whether the process's status has changed.
+  /// Runs one step of the program and passes the result to the checker. Returns true if the process's status
+  /// changed. Defined on `Process` so that the program is mutated in place instead of copied.
   @inlinable
   mutating func step<J: Checker>(
     _ input: Input<P>, context: inout StepContext, effects: inout Effects<P>, checker: inout J, index: Int,
@@ -87,9 +88,9 @@ import FaultlineTelemetry
   ) -> Bool where J.Watched == P {
     program.step(input, context: &context, effects: &effects)
     checker.observe(input, effects: effects, program: program, process: index, at: now)
-    let shown = program.status
-    guard shown != status else { return false }
-    status = shown
+    let newStatus = program.status
+    guard newStatus != status else { return false }
+    status = newStatus
     return true
   }
 }

@@ -6,9 +6,9 @@ import FaultlineStorage
 @usableFromInline struct ProcessDisk<Record: StoredRecord>: Sendable {
   @usableFromInline var files = RecordFiles<Record>()
   @usableFromInline var journal = Journal<RecordFiles<Record>.Operation>()
-  /// When the disk will have finished everything that was requested.
+  /// The time at which the disk finishes all queued operations.
   @usableFromInline var freeAt = Instant.zero
-  /// The number of writes whose duration was drawn, and the number of syncs, in all incarnations.
+  /// The number of writes whose duration was sampled, across all incarnations. `synced` counts syncs likewise.
   @usableFromInline var written: UInt64 = 0
   @usableFromInline var synced: UInt64 = 0
   /// The number of appends for which misdirection was possible.
@@ -25,9 +25,9 @@ import FaultlineStorage
   }
 
   /// Whether the latest sync covers an operation that needs free space.
-  @usableFromInline var lastSyncNeedsRoom: Bool {
+  @usableFromInline var lastSyncNeedsSpace: Bool {
     guard let sync = journal.syncs.last else { return false }
-    return journal.pending.withElements { $0.suffix(sync.changes).contains { $0.needsRoom } }
+    return journal.pending.withElements { $0.suffix(sync.changes).contains { $0.needsSpace } }
   }
 
   @inlinable
@@ -49,7 +49,7 @@ import FaultlineStorage
     }
 
     /// Whether the operation needs free space on the disk.
-    @usableFromInline var needsRoom: Bool {
+    @usableFromInline var needsSpace: Bool {
       switch self {
       case .append, .replace: true
       case .truncate, .discard: false
@@ -57,24 +57,24 @@ import FaultlineStorage
     }
   }
 
-  /// A record that cannot be read correctly. `durable` contains it intact until another one is written in its place.
+  /// Marks a record as unreadable. `durable` keeps the intact record until it is overwritten.
   @usableFromInline struct DamagedRecord: Hashable, Sendable {
     @usableFromInline let file: FileID
     @usableFromInline let position: Int
     @usableFromInline let kind: StoredFile<Record>.DamagedRecord.Kind
-    /// The fault that caused it; -1 for records torn by a crash or a failed write.
+    /// The fault that caused the damage; -1 for records torn by a crash or a failed write.
     @usableFromInline let fault: Int32
   }
 
-  /// The durable content of each file. A process finds it after a crash, except for damaged records.
+  /// The durable content of each file. All of it except damaged records is recovered after a crash.
   @usableFromInline var durable = [FileContent<Record>](repeating: FileContent(), count: StepLimits.files)
-  /// The damaged records, in no particular order. There are few.
+  /// The damaged records, unordered. The list is usually short.
   @usableFromInline var damagedRecords: ContiguousArray<DamagedRecord> = []
-  /// One bit for each file: whether its name is durable in the directory.
+  /// A bit mask of the files whose directory entries are durable.
   @usableFromInline var isNamed: UInt8 = 0
-  /// Replacements whose data is durable but whose names are not, with what was written to the new files since.
+  /// Replacement files whose data is durable but whose renames are not, including any later writes to them.
   @usableFromInline var renames: ContiguousArray<(file: FileID, content: FileContent<Record>)> = []
-  /// Whether the disk was replaced by an empty one. The process is told so until it has stored something.
+  /// Whether the disk was replaced with an empty one. This is reported at each start until the process stores data.
   @usableFromInline var isNew = false
 
   @inlinable
@@ -93,7 +93,7 @@ import FaultlineStorage
     }
   }
 
-  /// Applies an operation to a file that is to replace another one.
+  /// Applies an operation to a replacement file whose rename is not durable yet.
   @usableFromInline mutating func perform(_ operation: consuming Operation, onRename rename: Int) {
     switch operation {
     case .append(let record, _): renames[rename].content.append(record)
@@ -137,7 +137,7 @@ import FaultlineStorage
     }
   }
 
-  /// Replaced files get their new content.
+  /// Syncs the directory, making pending renames and new directory entries durable.
   @inlinable mutating func syncNames() {
     for (file, content) in renames { replace(file, with: content) }
     renames.removeAll(keepingCapacity: true)
@@ -155,7 +155,7 @@ import FaultlineStorage
     if !damagedRecords.isEmpty { damagedRecords.removeAll { $0.file == file } }
   }
 
-  /// What a process finds on its disk when it starts.
+  /// Returns the state that a process reads from the disk at startup.
   func recovered(restarts: UInt64) -> Recovered<Record> {
     let files = durable.indices.map { file in
       let marks = damagedRecords.filter { Int($0.file.rawValue) == file }.sorted { $0.position < $1.position }
@@ -167,7 +167,7 @@ import FaultlineStorage
   }
 }
 
-/// The records of one file by position. Those before `first` were discarded.
+/// The records of one file, indexed by position. Records before `first` were discarded.
 @usableFromInline struct FileContent<Record: StoredRecord>: Sendable {
   @usableFromInline private(set) var first = 0
   @usableFromInline private(set) var records: ContiguousArray<Record> = []
@@ -192,9 +192,10 @@ import FaultlineStorage
   @inlinable
   mutating func append(_ record: consuming Record) { records.append(record) }
 
-  /// Removes the records from `keeping` on. If everything before it was discarded, the file is empty and ends there.
+  /// Removes the records from position `keeping` onward. If all earlier records were discarded, the file becomes
+  /// empty and ends at `keeping`.
   @usableFromInline mutating func truncate(keeping: Int) {
-    // A failed write may already have lost the records that are to be removed.
+    // A failed write may already have lost the records to remove.
     if keeping < end { records.removeLast(min(records.count, end - keeping)) }
     first = min(first, keeping)
   }

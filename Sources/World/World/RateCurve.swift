@@ -1,15 +1,15 @@
 import FaultlinePrimitives
 
-/// The factor by which a rate of arrivals is multiplied, as a step function of time.
+/// A step function of time that scales an arrival rate.
 @usableFromInline package struct RateCurve: Sendable {
-  /// The factor holds from its time until that of the next step.
+  /// A factor that applies from `from` until the next step.
   package typealias Step = (from: Instant, factor: Double)
 
   private let steps: [Step]
 
-  /// - Parameter steps: ascending, the first one at time zero. No factor is negative.
+  /// Creates a curve. `steps` must be sorted by time, start at time zero and have non-negative factors.
   package init(_ steps: [Step]) {
-    precondition(steps.first?.from == .zero, "the curve is defined for the whole run")
+    precondition(steps.first?.from == .zero, "the curve must start at time zero")
     self.steps = steps
   }
 
@@ -19,18 +19,18 @@ import FaultlinePrimitives
 
   /// The time of the next arrival of a Poisson process with this curve; `never` if there is none.
   ///
-  /// Time passes faster by the factor, so the same random choices serve every curve (Çinlar, "Introduction to Stochastic
+  /// The factor rescales time, so the same random choices work for every curve (Çinlar, "Introduction to Stochastic
   /// Processes", 1975, section 4.7).
   ///
-  /// - Parameter interval: the time until the next arrival at the factor 1.
+  /// - Parameter interval: the time until the next arrival at a factor of 1.
   @usableFromInline package func arrival(after time: Instant, _ interval: Nanoseconds) -> Instant {
-    var left = Double(interval.count)
-    for place in step(at: time)..<steps.count where steps[place].factor > 0 {
-      let from = max(time, steps[place].from)
-      let until = place + 1 < steps.count ? steps[place + 1].from : .zero + Distribution.longest
-      let room = Double((until - from).count) * steps[place].factor
-      if left < room { return from + Nanoseconds(Int64(left / steps[place].factor)) }
-      left -= room
+    var remaining = Double(interval.count)
+    for index in step(at: time)..<steps.count where steps[index].factor > 0 {
+      let from = max(time, steps[index].from)
+      let until = index + 1 < steps.count ? steps[index + 1].from : .zero + Distribution.longest
+      let capacity = Double((until - from).count) * steps[index].factor
+      if remaining < capacity { return from + Nanoseconds(Int64(remaining / steps[index].factor)) }
+      remaining -= capacity
     }
     return .never
   }

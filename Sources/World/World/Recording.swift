@@ -2,7 +2,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// Why a message did not arrive.
+/// The reason why a message was dropped.
 @usableFromInline package enum DropReason: Int, Sendable, CaseIterable {
   case loss, cut, reset, queueFull, processDown, undecodable, filtered, corrupted, unreachable, unauthenticated
 
@@ -32,42 +32,42 @@ import FaultlineTelemetry
 
 @usableFromInline package struct MessageCounts: Hashable, Sendable {
   @usableFromInline package var sent: UInt64 = 0
-  /// The size of all messages that were sent, in their encoded form.
+  /// The total encoded size of all sent messages.
   @usableFromInline package var bytesSent: UInt64 = 0
   @usableFromInline package var delivered: UInt64 = 0
   @usableFromInline package var duplicated: UInt64 = 0
-  /// By `DropReason.rawValue`.
+  /// The number of dropped messages, indexed by `DropReason.rawValue`.
   @usableFromInline package var dropped = [UInt64](repeating: 0, count: DropReason.allCases.count)
   @usableFromInline package var connections = ConnectionCounts()
   @usableFromInline package var byKind = [UInt64](repeating: 0, count: StepLimits.kinds)
 
   @usableFromInline package init() {}
 
-  @usableFromInline package var droppedInAll: UInt64 { dropped.reduce(0, +) }
+  @usableFromInline package var totalDropped: UInt64 { dropped.reduce(0, +) }
 }
 
 @usableFromInline package struct ConnectionCounts: Hashable, Sendable {
   @usableFromInline package var opened: UInt64 = 0
   @usableFromInline package var failed: UInt64 = 0
-  /// By the raw value of the `DropReason` that ended them.
+  /// The number of closed connections, indexed by `DropReason.rawValue`.
   @usableFromInline package var closed = [UInt64](repeating: 0, count: DropReason.allCases.count)
 }
 
 /// Counts of failures in processes and on disks, whether caused by a fault or by the plan's own settings.
 @usableFromInline package struct IncidentCounts: Hashable, Sendable {
-  /// The number of times that a process ended for any reason, including its own exit.
+  /// The number of process terminations for any reason, including voluntary exits.
   @usableFromInline package var crashes: UInt64 = 0
   /// The number of times that a process exited on its own.
   @usableFromInline package var exits: UInt64 = 0
   @usableFromInline package var recordsTorn: UInt64 = 0
-  /// The number of damaged or misplaced records that starting processes found.
+  /// The number of damaged or misplaced records that processes found at startup.
   @usableFromInline package var damageFound: UInt64 = 0
   @usableFromInline package var syncsFailed: UInt64 = 0
   @usableFromInline package var syncsLost: UInt64 = 0
   @usableFromInline package var writesMisdirected: UInt64 = 0
 }
 
-/// What a fault did: its occurrences, and a count for each kind of effect.
+/// The record of one fault in a run: its occurrences and a count for each kind of effect.
 @usableFromInline package struct FaultRecord: Hashable, Sendable {
   @usableFromInline package enum Effect: Int, Sendable, CaseIterable {
     case processesCrashed, recordsLost, processesPaused, inputsDelayed, messagesCut, messagesHeld, messagesAffected,
@@ -124,8 +124,9 @@ import FaultlineTelemetry
       }
     }
 
-    /// Whether a program can notice this effect. It cannot notice damage that is never read, a slow process that has no
-    /// inputs, a changed clock that is never read, a lost sync without a crash, or what the disk budget has prevented.
+    /// Whether a program can observe this effect. Unobservable effects include unread corruption, a slowdown
+    /// without inputs, an unread clock change, a lost sync without a crash, and damage that the disk budget
+    /// prevented.
     var isNoticeable: Bool {
       switch self {
       case .recordsDamaged, .processesSlowed, .clocksChanged, .syncsLost, .recordsSpared, .disksSpared,
@@ -136,29 +137,29 @@ import FaultlineTelemetry
     }
   }
 
-  /// The place at which a fault has begun, and since when its events were counted.
+  /// The trigger that started a fault, and the time at which it was armed.
   @usableFromInline package struct Trigger: Hashable, Sendable {
-    package let place: FaultPlace
+    package let definition: FaultTrigger
     package let since: Instant
   }
 
   @usableFromInline package struct Occurrence: Hashable, Sendable {
     @usableFromInline package var from: Instant
-    /// When it ended; nil while it is active.
+    /// The end time of the occurrence; nil while it is active.
     @usableFromInline package var until: Instant?
     @usableFromInline package var hosts: [NodeID]
     /// The index of the branch of a repeating fault; 0 for other faults.
     @usableFromInline package var branch: Int
     /// The action with every selector replaced by hosts; nil if it is not recorded.
     @usableFromInline package var action: FaultAction?
-    /// When it is due to end; nil if it ended at once.
+    /// The scheduled end time; nil for an instantaneous fault.
     @usableFromInline package var due: Instant?
-    /// The key of its other random choices: the id of a fault, and how often that fault had begun before.
+    /// The key of the occurrence's random choices: a fault ID and the number of that fault's earlier occurrences.
     @usableFromInline package var choiceKey: PlannedFault.ChoiceKey?
     package var trigger: Trigger?
-    /// What real programs have lost by it, one sentence each.
+    /// A description of each change that real programs lost in this occurrence.
     package var losses: [String] = []
-    /// Where and why an action has failed: `on n2: it is down`.
+    /// The host and reason of an action's failure, such as `on n2: it is down`.
     package var failure: String?
 
     @usableFromInline package init(
@@ -183,7 +184,7 @@ import FaultlineTelemetry
   @usableFromInline package var occurrences: [Occurrence] = []
   /// The number of occurrences that found no target in time.
   @usableFromInline package var withoutTarget: UInt64 = 0
-  /// By `Effect.rawValue`.
+  /// The count of each effect, indexed by `Effect.rawValue`.
   @usableFromInline package var effects = [UInt64](repeating: 0, count: Effect.allCases.count)
 
   @usableFromInline package init(id: UInt32, name: String, timed: Bool) {
@@ -192,13 +193,14 @@ import FaultlineTelemetry
     self.timed = timed
   }
 
-  /// Whether the fault had an effect that a program could notice.
+  /// Whether the fault had an effect that a program could observe.
   @usableFromInline package var hadEffect: Bool {
     Effect.allCases.contains { $0.isNoticeable && effects[$0.rawValue] > 0 }
   }
 
-  /// Whether a timed fault had no effect, or the disk budget kept it from harming at least one of its disks.
-  package var provesNothing: Bool { timed && (!hadEffect || effects[Effect.disksSpared.rawValue] > 0) }
+  /// Whether the fault makes the run inconclusive: it is timed, and either had no effect or was blocked by the disk
+  /// budget on at least one disk.
+  package var wasIneffective: Bool { timed && (!hadEffect || effects[Effect.disksSpared.rawValue] > 0) }
 }
 
 /// The results of a run, for reports and files.
@@ -207,11 +209,11 @@ import FaultlineTelemetry
   @usableFromInline package var processes: [String]
   @usableFromInline package var history: [HistoryEvent] = []
   package var output = ProcessOutput()
-  /// When the cluster became ready. The times of the scenario count from then.
+  /// The time at which the cluster became ready. Scenario times are relative to it.
   package var readyAt = Instant.zero
-  /// The nodes that are not there at the end.
+  /// The nodes that are absent from the cluster at the end of the run.
   package var absent: [NodeID] = []
-  /// For each process, when its latest incarnation began.
+  /// The start time of each process's latest incarnation.
   package var lastStarts: [Instant] = []
   package var exported = ExportedTelemetry()
   package var traces = Traces()
@@ -219,13 +221,13 @@ import FaultlineTelemetry
   @usableFromInline package var messages = MessageCounts()
   @usableFromInline package var incidents = IncidentCounts()
   @usableFromInline package var faults: [FaultRecord] = []
-  /// How many random choices each process has used.
+  /// The number of random choices that each process made.
   @usableFromInline package var draws: [Draws] = []
 
   @usableFromInline package struct Draws: Hashable, Sendable {
-    /// How often each of the program's durations was drawn.
+    /// The number of samples drawn for each of the program's random durations.
     package let lengths: [UInt64]
-    /// The number of incarnations that have ended.
+    /// The number of terminated incarnations.
     package let incarnations: UInt64
     package let syncs: UInt64
   }
@@ -236,14 +238,14 @@ import FaultlineTelemetry
   @usableFromInline package struct LinkDraws: Hashable, Sendable {
     package let from: NodeID
     package let to: NodeID
-    /// By kind.
+    /// The number of messages sent, indexed by kind.
     package let messages: [UInt64]
   }
 
-  /// The parts per million by which each host's clocks run fast, as drawn for this run.
+  /// Each host's clock drift in this run, in parts per million.
   @usableFromInline package var clockDrifts: [Int64] = []
-  /// The indices in the plan of fixed choices that the run never made.
-  @usableFromInline package var unmadeChoices: [Int] = []
+  /// The plan indices of the fixed choices that the run never reached.
+  @usableFromInline package var unreachedChoices: [Int] = []
 
   @usableFromInline package init(processes: [String]) { self.processes = processes }
 }

@@ -2,17 +2,17 @@ import FaultlineKernel
 import FaultlineNode
 import FaultlinePrimitives
 
-/// Changes of clocks, and their effect on timers.
+/// Applies clock changes and reschedules the affected timers.
 extension Simulation {
   @usableFromInline struct FrozenTimer: Hashable, Sendable {
     let process: Int
     let timer: TimerID
-    /// The time until it fires, on the monotonic clock.
+    /// The monotonic time remaining until the timer fires.
     var remaining: Nanoseconds
   }
 
-  /// Sets the drift, slew and freezing of a host's clocks.
-  mutating func runClocks(of index: Int, _ state: HostState) {
+  /// Updates the drift, slew and frozen state of a host's clocks.
+  mutating func updateClocks(of index: Int, _ state: HostState) {
     let drift = state.drift
     let slew = state.slew
     let frozen = state.clocksAreFrozen
@@ -29,7 +29,7 @@ extension Simulation {
       guard let handle = timers[index * StepLimits.timers + timer], let due = queue.time(of: handle) else {
         continue
       }
-      // The scheduler may have delayed the timer beyond its time.
+      // The scheduler may have delayed the timer past its deadline.
       let remaining = max(.zero, clock.reading(at: due) - clock.reading(at: now))
       waiting.append(FrozenTimer(process: index, timer: id, remaining: remaining))
       cancelTimer(id, of: index)
@@ -50,7 +50,8 @@ extension Simulation {
 
   @usableFromInline mutating func freeze(_ timer: TimerID, of index: Int, _ remaining: Nanoseconds) {
     cancelTimer(timer, of: index)
-    // An operating system uses such a timer to handle packets, which it does whatever the clock shows.
+    // The operating system uses zero-delay timers to handle packets, which must work even while the clock is
+    // frozen.
     if remaining == .zero, plan.system != nil { return setTimer(timer, of: index, at: now) }
     frozenTimers.append(FrozenTimer(process: index, timer: timer, remaining: remaining))
   }

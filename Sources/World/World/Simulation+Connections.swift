@@ -3,26 +3,27 @@ import FaultlinePrimitives
 import FaultlineRPC
 import FaultlineTelemetry
 
-/// The connections of streams between two hosts. The first message opens one; a loss, a cut or a crash ends it.
+/// Manages stream connections between hosts. The first message opens a connection; a loss, partition or crash
+/// closes it.
 extension Simulation {
-  /// Ensures that a message on a stream has a connection. If none can be opened, returns false, and the message is
-  /// returned to its sender when the attempt has failed.
+  /// Ensures that a stream message has a connection. Returns false if connecting fails, in which case the sender
+  /// gets the message back as `undelivered`.
   @usableFromInline mutating func prepare(_ delivery: Delivery<P.Message>, _ number: Int) -> Bool {
     let link = links.links[number]
-    // A held message has not left yet, so it needs no connection.
+    // A held message is not transmitted yet, so it needs no connection.
     guard !link.isConnected, !link.isHeld else { return true }
-    if link.profile.opensAtOnce {
+    if link.profile.connectsInstantly {
       if !link.isCut { open(number, at: now) }
       return true
     }
     links.links[number].state = .closed
     let back = links.links[links.find(from: link.to, to: link.from) ?? addLink(from: link.to, to: link.from)]
     if back.isConnected, back.profile.transport == .stream, !link.isCut {
-      // The other host has already opened a connection, which is used for the way back.
-      open(number, at: max(now, back.dialling.readyAt))
+      // Reuse the connection that the peer already opened in the opposite direction.
+      open(number, at: max(now, back.dialState.readyAt))
       return true
     }
-    if link.dialling.state(at: now) == .idle, dial(number, back, for: delivery.context) { return true }
+    if link.dialState.state(at: now) == .idle, dial(number, back, for: delivery.context) { return true }
     if processes[Int(delivery.to)].state != .down {
       if link.isCut { faults.credit(.messagesCut, from: link.from, to: link.to) }
       if back.isCut { faults.credit(.messagesCut, from: link.to, to: link.from) }
@@ -33,17 +34,17 @@ extension Simulation {
     drop(.unreachable)
     schedule(
       .undelivered(delivery.message, to: processes[Int(delivery.to)].endpoint), for: Int(delivery.from),
-      delivery.context, at: max(now, links.links[number].dialling.failsAt))
+      delivery.context, at: max(now, links.links[number].dialState.failsAt))
     return false
   }
 
   private mutating func open(_ number: Int, at ready: Instant) {
-    links.links[number].dialling.succeed(at: ready)
+    links.links[number].dialState.succeed(at: ready)
     links.links[number].state = .open
     counts.connections.opened &+= 1
   }
 
-  /// Tries to open a connection, which fails across a cut, and if the other process is down.
+  /// Attempts to open a connection. The attempt always fails across a partition or if the peer is down.
   private mutating func dial(_ number: Int, _ back: Link, for context: TraceContext?) -> Bool {
     let link = links.links[number]
     let profile = links.links[number].profile
@@ -56,37 +57,37 @@ extension Simulation {
     let isAccepted = !choices.choose(.connectionFailure, ends, ordinal, chance: profile.setupFailure)
     let succeeds = isAccepted && !isCut && processes[index(of: Endpoint(link.to))].state != .down
     if telemetry.isOn {
-      telemetry.dialled(
+      telemetry.recordDial(
         from: index(of: Endpoint(link.from)), to: link.to, context, attempt: ordinal + 1, during: now..<ready,
         fails: !succeeds)
     }
     if succeeds {
       open(number, at: ready)
     } else {
-      let pause = profile.reconnect.pause(after: link.dialling.failures)
-      links.links[number].dialling.fail(
-        at: ready, restingFor: choices.choose(.connectionRest, ends, ordinal, from: pause))
+      let pause = profile.reconnect.pause(after: link.dialState.failures)
+      links.links[number].dialState.fail(
+        at: ready, backingOffFor: choices.choose(.connectionRest, ends, ordinal, from: pause))
       counts.connections.failed &+= 1
     }
     return succeeds
   }
 
-  /// Ends a connection without notifying its sender.
+  /// Closes a connection without notifying its sender.
   mutating func close(_ number: Int, _ reason: DropReason) {
     guard links.links[number].isConnected else { return }
     links.links[number].state = .halfOpen
     counts.connections.closed[reason.rawValue] &+= 1
   }
 
-  /// Ends the connection in the opposite direction as well, if connections take time to open or can fail. Otherwise
-  /// each direction would be reopened over the other one forever.
+  /// Closes the reverse direction of a connection, unless connections open instantly. Otherwise each direction
+  /// would keep reopening by reusing the other.
   mutating func closeReverse(of number: Int, _ reason: DropReason) {
     let link = links.links[number]
-    guard !link.profile.opensAtOnce, let back = links.find(from: link.to, to: link.from) else { return }
+    guard !link.profile.connectsInstantly, let back = links.find(from: link.to, to: link.from) else { return }
     if links.links[back].profile.transport == .stream { close(back, reason) }
   }
 
-  /// Ends a stream's connection. Its sender is notified, unless the way back is cut or held.
+  /// Resets a stream's connection. The sender is notified unless the reverse link is cut or held.
   @usableFromInline mutating func reset(_ number: Int, _ reason: DropReason) {
     guard plan.system == nil else { return }
     let wasOpen = links.links[number].state != .closed
@@ -110,20 +111,20 @@ extension Simulation {
     schedule(.connectionClosed(Endpoint(to)), for: sender, at: now + latency)
   }
 
-  /// Ends all connections of a process that has ended. On streams, messages in flight to it are lost, while messages
-  /// that it had already sent still arrive. Datagrams in flight to it may reach its next incarnation.
+  /// Closes all connections of a terminated process. On streams, inbound in-flight messages are lost, while
+  /// outbound ones still arrive. Inbound datagrams may reach the next incarnation.
   mutating func endConnections(of host: NodeID) {
     for number in links.links.indices {
       let isStream = links.links[number].profile.transport == .stream
-      let hasLeft = links.links[number].isConnected || links.links[number].profile.opensAtOnce
+      let hasLeft = links.links[number].isConnected || links.links[number].profile.connectsInstantly
       if links.links[number].to == host, isStream { reset(number, .processDown) }
       guard links.links[number].from == host || links.links[number].to == host else { continue }
       close(number, .processDown)
       links.links[number].state = .closed
       guard links.links[number].from == host else { continue }
-      // Messages that wait for a connection to open have not left, and are lost.
-      if isStream, !hasLeft || links.links[number].dialling.readyAt > now { links.links[number].end(.processDown) }
-      links.links[number].dialling = Dialling()
+      // Messages still waiting for a connection were never transmitted, so they are lost.
+      if isStream, !hasLeft || links.links[number].dialState.readyAt > now { links.links[number].end(.processDown) }
+      links.links[number].dialState = DialState()
     }
   }
 }

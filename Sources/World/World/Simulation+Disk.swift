@@ -4,13 +4,13 @@ import FaultlinePrimitives
 import FaultlineStorage
 import FaultlineTelemetry
 
-/// Writes to disk. A write is durable when its sync completes, and not earlier.
+/// Simulates disk writes. A write becomes durable only when its sync completes.
 extension Simulation {
   /// Keeps the disk busy for the duration of an append, truncation, discard or replacement.
   @inlinable
   mutating func occupyDisk(of index: Int) {
     let time = disks[index].write
-    if case .constant(.zero) = time, !choices.someAreFixed { return }
+    if case .constant(.zero) = time, !choices.hasFixedChoices { return }
     let number = processes[index].disk.written
     processes[index].disk.written &+= 1
     let duration = choices.choose(.diskWrite, Entities(processes[index].endpoint.word), number, from: time)
@@ -19,7 +19,7 @@ extension Simulation {
 
   @inlinable
   mutating func beginSync(_ token: WriteToken, directory: Bool, of index: Int) {
-    if faults.someAct { credit(.syncsAffected, on: index) }
+    if faults.hasActiveFaults { credit(.syncsAffected, on: index) }
     if telemetry.measures { telemetry.beginSync(of: index, at: now) }
     let number = processes[index].disk.synced
     processes[index].disk.synced &+= 1
@@ -35,10 +35,10 @@ extension Simulation {
 
   @inlinable
   func outcome(ofSync number: UInt64, _ key: Entities, of index: Int) -> SyncOutcome {
-    if disks[index].isFull, processes[index].disk.lastSyncNeedsRoom { return .failed }
+    if disks[index].isFull, processes[index].disk.lastSyncNeedsSpace { return .failed }
     if choices.choose(.diskFailure, key, number, chance: disks[index].failure) { return .failed }
     let lost = disks[index].lost
-    return (!lost.isZero || choices.someAreFixed) && choices.choose(.diskLoss, key, number, chance: lost)
+    return (!lost.isZero || choices.hasFixedChoices) && choices.choose(.diskLoss, key, number, chance: lost)
       ? .lost : .written
   }
 
@@ -57,13 +57,13 @@ extension Simulation {
     if hasSystem { endRealSync(token, of: index, outcome) }
     if misdirects { misdirect(of: index, after: before) }
     if telemetry.measures { telemetry.endSync(of: index, succeeded: succeeded, at: now) }
-    give(
+    dispatch(
       succeeded ? .writeCompleted(token) : .writeFailed(token), to: index, nil,
-      mark: (succeeded ? 4 : 5) | token.rawValue << 8)
+      fingerprint: (succeeded ? 4 : 5) | token.rawValue << 8)
   }
 
-  /// Handles the result of a sync when the process is told of it. Messages that waited for the sync leave only now,
-  /// because a paused process sends nothing. If the sync failed, they are dropped.
+  /// Sends the messages that were waiting for a sync, or drops them if it failed. This runs when the process
+  /// receives the result, because a paused process must not send.
   @inlinable
   mutating func finishSync(_ token: WriteToken, of index: Int, succeeded: Bool) {
     if succeeded {
@@ -74,12 +74,12 @@ extension Simulation {
     }
   }
 
-  /// Completes the syncs that ended while their disk stalled, on all disks that no longer stall.
+  /// Completes the stalled syncs on all disks that are no longer stalled.
   mutating func releaseStalledSyncs() {
     guard stalledSyncs.contains(where: { !disks[Int($0.process)].stalls }) else { return }
     let stalled = stalledSyncs
     stalledSyncs = []
-    let late = late { lane in lane.from == lane.to && stalled.contains { UInt32($0.process) == lane.to } }
+    let dueEvents = dueEvents { lane in lane.from == lane.to && stalled.contains { UInt32($0.process) == lane.to } }
     for sync in stalled {
       if disks[Int(sync.process)].stalls {
         stalledSyncs.append(sync)
@@ -87,6 +87,6 @@ extension Simulation {
         queue.push(.sync(sync.process, incarnation: sync.incarnation, sync.token, sync.outcome), at: now)
       }
     }
-    putBehind(late)
+    requeueLast(dueEvents)
   }
 }

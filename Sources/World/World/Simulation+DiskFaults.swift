@@ -17,42 +17,43 @@ extension Simulation {
       of: .syncsLost, on: processes[index].endpoint.host)
   }
 
-  // MARK: At a crash
+  // MARK: Crashes
 
   /// Decides which of the process's unsynced writes survive a crash.
   mutating func crashDisk(of index: Int, keepsSectors: Bool) -> ProcessDisk<P.Record>.CrashOutcome {
     let key = Entities(processes[index].endpoint.word, UInt64(processes[index].incarnation))
     let choices = choices
-    // One crash in four loses everything and one nothing. The others keep a random subset of the sectors.
-    let fate: UInt64 =
+    // A quarter of crashes lose everything, a quarter lose nothing, and the rest keep a random subset of the
+    // sectors.
+    let survivalMode: UInt64 =
       if keepsSectors, plan.system != nil {
         1
       } else {
         disks[index].unsynced == .lost || !keepsSectors ? 0 : choices.choose(.crashSurvival, key, 0, below: 4)
       }
     let kept = cachedOperationsToKeep(of: index)
-    if processes[index].disk.journal.cached.count > kept { checker.observeForgetting(process: index) }
+    if processes[index].disk.journal.cached.count > kept { checker.observeDataLoss(process: index) }
     // If the crash loses nothing, the budget had nothing to prevent.
-    let spared = fate == 1 ? [] : processes[index].disk.faultsOfCachedRecords(among: kept)
-    var remains = processes[index].disk.crash(keeping: kept) { number in
-      switch fate {
+    let spared = survivalMode == 1 ? [] : processes[index].disk.faultsOfCachedRecords(among: kept)
+    var crashOutcome = processes[index].disk.crash(keeping: kept) { number in
+      switch survivalMode {
       case 0: false
       case 1: true
       default: choices.choose(.sectorSurvival, key, number, below: 2) == 1
       }
     }
     let host = processes[index].endpoint.host
-    for fault in remains.reportedAndLost {
+    for fault in crashOutcome.reportedAndLost {
       faults.credit(.syncedRecordsLost, fault: fault)
       faults.noteDamage(to: host, by: fault)
     }
     for fault in spared { faults.noteSpared(1, of: host, by: fault) }
-    remains.spared = spared.count
-    return remains
+    crashOutcome.spared = spared.count
+    return crashOutcome
   }
 
-  /// The number of cached operations that must survive a crash. Only the last records may be lost, and only if a
-  /// majority of the nodes has them at the same position without this one.
+  /// Returns the number of cached operations that must survive a crash. Only trailing records may be lost, and only
+  /// if a majority of the nodes, not counting this one, stores them at the same position.
   private func cachedOperationsToKeep(of index: Int) -> Int {
     let disk = processes[index].disk
     guard plan.diskBudget == .recoverable, !disk.journal.cached.isEmpty else { return 0 }
@@ -75,14 +76,14 @@ extension Simulation {
     return kept
   }
 
-  /// Whether a majority of the nodes has the record, not counting this one.
+  /// Whether a majority of the nodes stores the record, not counting node `index`.
   private func hasMajority(of record: P.Record, _ file: FileID, _ position: Int, without index: Int) -> Bool {
     guard plan.interface.layout.replicated.contains(file) else { return false }
-    let mark = record.mark
+    let fingerprint = record.fingerprint
     var copies = 0
     for other in 0..<plan.nodes where other != index {
       let disk = processes[other].disk
-      guard disk.files.durable[Int(file.rawValue)][position]?.mark == mark,
+      guard disk.files.durable[Int(file.rawValue)][position]?.fingerprint == fingerprint,
         !disk.files.damagedRecords.contains(where: { $0.file == file && $0.position <= position })
       else { continue }
       copies += 1
@@ -92,7 +93,7 @@ extension Simulation {
 
   // MARK: Damage
 
-  /// Damages up to `count` durable records, for each of which first a file is drawn. Returns their number.
+  /// Corrupts up to `count` durable records, each in a randomly chosen file. Returns the number corrupted.
   mutating func damage(_ index: Int, count: Int, by fault: Int, _ choiceKey: PlannedFault.ChoiceKey) -> Int {
     let host = processes[index].endpoint.host
     let stored = processes[index].disk.files.durable.reduce(0) { $0 + $1.count }
@@ -113,8 +114,8 @@ extension Simulation {
       let occurrence = choiceKey.number
       let file = files[Int(choices.choose(.damagedFile, key, UInt64(occurrence), below: UInt64(files.count)))]
       let content = processes[index].disk.files.durable[file]
-      let place = choices.choose(.damagedRecord, key, UInt64(occurrence), below: UInt64(content.count))
-      let position = content.first + Int(place)
+      let offset = choices.choose(.damagedRecord, key, UInt64(occurrence), below: UInt64(content.count))
+      let position = content.first + Int(offset)
       let isOld = processes[index].disk.files.damagedRecords.contains {
         Int($0.file.rawValue) == file && $0.position == position
       }
@@ -125,7 +126,7 @@ extension Simulation {
     return done
   }
 
-  /// The same for a real program, whose files are changed when it next starts.
+  /// Schedules corruption of a real program's files for its next start. Returns the number of affected records.
   mutating func damageFiles(of index: Int, _ damage: Damage, by fault: ActiveFault) -> Int {
     let host = processes[index].endpoint.host
     guard mayImpair(index) else {
@@ -141,13 +142,13 @@ extension Simulation {
     return damage.records
   }
 
-  /// Lets some of the records that were appended after `before` overwrite an earlier record of their file.
+  /// Randomly misdirects newly appended records onto earlier records of the same file. `before` holds each file's
+  /// previous end position.
   @usableFromInline mutating func misdirect(of index: Int, after before: [Int]) {
     let host = processes[index].endpoint.host
     for file in before.indices {
-      let (first, end) = (
-        processes[index].disk.files.durable[file].first, processes[index].disk.files.durable[file].end
-      )
+      let first = processes[index].disk.files.durable[file].first
+      let end = processes[index].disk.files.durable[file].end
       for position in max(first, min(before[file], end))..<end where position > first {
         let key = Entities(processes[index].endpoint.word, UInt64(file))
         let number = processes[index].disk.misdirections
@@ -159,8 +160,8 @@ extension Simulation {
           faults.noteSpared(1, of: host, by: fault)
           continue
         }
-        let place = choices.choose(.misdirectionTarget, key, number, below: UInt64(position - first))
-        let target = first + Int(place)
+        let offset = choices.choose(.misdirectionTarget, key, number, below: UInt64(position - first))
+        let target = first + Int(offset)
         recordDamage(index, id, target, .misplaced(from: position), by: fault)
         recordDamage(index, id, position, .torn, by: fault)
         faults.credit(.writesMisdirected, fault: fault)
@@ -179,9 +180,9 @@ extension Simulation {
     processes[index].disk.isImpaired = true
   }
 
-  // MARK: The budget
+  // MARK: Disk budget
 
-  /// Whether the budget allows a loss on this host: a majority of the nodes must remain intact.
+  /// Whether the disk budget allows data loss on a host: a majority of the nodes must remain intact.
   mutating func mayImpair(_ index: Int) -> Bool {
     guard plan.diskBudget == .recoverable else { return true }
     guard index < plan.nodes, !plan.sparesDisks else { return false }
@@ -198,12 +199,13 @@ extension Simulation {
     else {
       return false
     }
-    // The program may be storing that it has recovered. A crash would undo that.
+    // A pending replacement may be the program's recovery marker, which a crash would undo.
     for case .replace in processes[node].disk.journal.pending { return false }
     return plan.interface.layout.impaired.map { !processes[node].status.has($0) } ?? true
   }
 
-  /// Whether the budget allows damage to this file: the program must be able to recover a record of it.
+  /// Whether the disk budget allows corrupting `file`: the program must be able to recover it from a replica or
+  /// mirror.
   private func mayDamage(_ file: FileID, of index: Int) -> Bool {
     guard plan.diskBudget == .recoverable else { return true }
     if plan.interface.layout.replicated.contains(file) { return true }

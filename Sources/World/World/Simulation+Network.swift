@@ -4,21 +4,22 @@ import FaultlinePrimitives
 import FaultlineRPC
 import FaultlineTelemetry
 
-/// Messages from one process to another.
+/// Simulates message transmission between processes.
 extension Simulation {
-  // MARK: Leaving
+  // MARK: Sending
 
-  /// Sends a message once the write that it waits for is durable, and after earlier ones to the same endpoint.
+  /// Sends a message once the write `after` is durable, preserving order with earlier messages to the same
+  /// endpoint.
   @inlinable
   mutating func send(
-    _ message: consuming P.Message, from index: Int, to: Endpoint, after: WriteToken?, mark: UInt64,
+    _ message: consuming P.Message, from index: Int, to: Endpoint, after: WriteToken?, fingerprint: UInt64,
     _ context: TraceContext?
   ) {
     let waits = after.map { $0 > processes[index].completed } ?? false
     if waits || processes[index].holds(to, among: processes[index].held.count) {
       processes[index].held.append(.init(message: message, to: to, after: after, context: context))
     } else {
-      transmit(message, from: index, to: to, mark: mark, context)
+      transmit(message, from: index, to: to, fingerprint: fingerprint, context)
     }
   }
 
@@ -37,15 +38,15 @@ extension Simulation {
       } else {
         let to = send.to
         let context = send.context
-        let mark = plan.digests ? send.message.mark : 0
-        transmit(send.takeMessage(), from: index, to: to, mark: mark, context)
+        let fingerprint = plan.digests ? send.message.fingerprint : 0
+        transmit(send.takeMessage(), from: index, to: to, fingerprint: fingerprint, context)
       }
     }
   }
 
   @inlinable
   mutating func transmit(
-    _ message: consuming P.Message, from index: Int, to: Endpoint, mark: UInt64, _ context: TraceContext?
+    _ message: consuming P.Message, from index: Int, to: Endpoint, fingerprint: UInt64, _ context: TraceContext?
   ) {
     let from = processes[index].endpoint
     let target = self.index(of: to)
@@ -54,37 +55,37 @@ extension Simulation {
     counts.bytesSent &+= UInt64(message.wireSize)
     counts.byKind[Int(kind)] &+= 1
     let number = links.find(from: from.host, to: to.host) ?? addLink(from: from.host, to: to.host)
-    // A process that sends to all of its peers has usually added their links in the same order.
-    if isLarge, !effects.items.isEmpty { links.links.prefetch(number &+ 1, bytes: Link.bytesOfADatagram) }
+    // A broadcast usually visits links in creation order, so prefetch the next link.
+    if isLarge, !effects.items.isEmpty { links.links.prefetch(number &+ 1, bytes: Link.datagramPrefetchBytes) }
     let ordinal = links.links[number].nextOrdinal(kind)
     let key = Entities.message(from: from.word, to: to.word, kind: kind, group: 0)
     if recorder.isOn { recordSending(of: message, from: index, to: target, ordinal) }
     if !links.links[number].dependsOnKind {
-      scheduleDelivery(message, from: index, to: target, over: number, kind, key, ordinal, mark: mark, context)
+      scheduleDelivery(message, from: index, to: target, over: number, kind, key, ordinal, fingerprint: fingerprint, context)
     } else {
       scheduleDeliveryByKind(
-        message, from: index, to: target, over: number, kind, key, ordinal, mark: mark, context)
+        message, from: index, to: target, over: number, kind, key, ordinal, fingerprint: fingerprint, context)
     }
     if recorder.keepsTrace { recorder.attribute(to: faults.lastCredited) }
   }
 
-  /// Sends a message over a link that behaves differently for messages of this kind.
+  /// Sends a message over a link whose profile depends on the message kind.
   @usableFromInline mutating func scheduleDeliveryByKind(
     _ message: consuming P.Message, from index: Int, to target: Int, over number: Int, _ kind: UInt8,
-    _ key: Entities, _ ordinal: UInt64, mark: UInt64, _ context: TraceContext?
+    _ key: Entities, _ ordinal: UInt64, fingerprint: UInt64, _ context: TraceContext?
   ) {
-    let usual = links.links[number].profile
+    let baseProfile = links.links[number].profile
     links.links[number].profile = faults.profile(
       from: links.links[number].from, to: links.links[number].to, plan.network, kind: kind)
-    scheduleDelivery(message, from: index, to: target, over: number, kind, key, ordinal, mark: mark, context)
-    links.links[number].profile = usual
+    scheduleDelivery(message, from: index, to: target, over: number, kind, key, ordinal, fingerprint: fingerprint, context)
+    links.links[number].profile = baseProfile
   }
 
   @inlinable
   @inline(__always)
   mutating func scheduleDelivery(
     _ message: consuming P.Message, from index: Int, to target: Int, over number: Int, _ kind: UInt8,
-    _ key: Entities, _ ordinal: UInt64, mark: UInt64, _ context: TraceContext?
+    _ key: Entities, _ ordinal: UInt64, fingerprint: UInt64, _ context: TraceContext?
   ) {
     let profile = links.links[number].profile
     if plan.network.encodesMessages {
@@ -98,21 +99,21 @@ extension Simulation {
     let size = profile.bandwidth == nil ? 0 : message.wireSize
     let delivery = Delivery(
       message: consume message, from: index, to: target, link: number, connection: links.links[number].connection,
-      mark: mark, context: context, traced: recorder.currentMessage)
+      fingerprint: fingerprint, context: context, traced: recorder.currentMessage)
     let isStream = profile.transport == .stream
     if isStream, !links.links[number].isConnected, !prepare(delivery, number) { return }
-    if links.links[number].isFaulty || choices.someAreFixed {
+    if links.links[number].isFaulty || choices.hasFixedChoices {
       guard passesPartitions(delivery, kind: kind) else { return }
-      let mayDrop = links.links[number].dropsOrCorrupts || choices.someAreFixed
+      let mayDrop = links.links[number].dropsOrCorrupts || choices.hasFixedChoices
       if mayDrop, dropOrCorrupt(delivery, key, ordinal, kind) { return }
     }
-    if !profile.loss.isZero || choices.someAreFixed, choices.choose(.loss, key, ordinal, chance: profile.loss) {
+    if !profile.loss.isZero || choices.hasFixedChoices, choices.choose(.loss, key, ordinal, chance: profile.loss) {
       drop(.loss)
       if links.links[number].isChanged { creditLoss(number, kind) }
       if isStream { resetStream(of: delivery) }
       return
     }
-    var leaves = isStream ? max(now, links.links[number].dialling.readyAt) : now
+    var leaves = isStream ? max(now, links.links[number].dialState.readyAt) : now
     if let bandwidth = profile.bandwidth {
       guard
         let end = endOfTransmission(of: size, over: number, from: leaves, bandwidth, limit: profile.queueLimit)
@@ -126,26 +127,26 @@ extension Simulation {
     let latency = choices.choose(.latency, key, ordinal, from: profile.latency)
     var arrives = links.links[number].arrival(leaving: leaves, after: latency)
     if !isStream {
-      if !profile.reordering.isZero || choices.someAreFixed,
+      if !profile.reordering.isZero || choices.hasFixedChoices,
         choices.choose(.reordering, key, ordinal, chance: profile.reordering)
       {
         arrives = arrives + choices.choose(.reorderDelay, key, ordinal, from: profile.reorderDelay)
       }
-      if !profile.duplication.isZero || choices.someAreFixed,
+      if !profile.duplication.isZero || choices.hasFixedChoices,
         choices.choose(.duplication, key, ordinal, chance: profile.duplication),
-        !plan.kindsWithoutCopies.contains(kind)
+        !plan.neverDuplicatedKinds.contains(kind)
       {
         counts.duplicated &+= 1
         let copy = leaves + choices.choose(.copyLatency, key, ordinal, from: profile.latency)
-        var doubled = delivery
-        if recorder.keepsTrace { doubled.traced = recorder.duplicate(doubled.message.summary) }
-        queue.push(.delivery(doubled), at: copy)
+        var duplicateDelivery = delivery
+        if recorder.keepsTrace { duplicateDelivery.traced = recorder.duplicate(duplicateDelivery.message.summary) }
+        queue.push(.delivery(duplicateDelivery), at: copy)
       }
     }
     queue.push(.delivery(consume delivery), at: arrives)
   }
 
-  /// Silent loss and corruption, which a stream does not notice (`loss` resets it). Returns whether the message is lost.
+  /// Applies the link's `drop` and `corruption` probabilities to a message. Returns true if the message is lost.
   @usableFromInline mutating func dropOrCorrupt(
     _ delivery: Delivery<P.Message>, _ key: Entities, _ ordinal: UInt64, _ kind: UInt8
   ) -> Bool {
@@ -180,7 +181,8 @@ extension Simulation {
     return digest.words.low
   }
 
-  /// When the last of `size` bytes has been transmitted; nil if more than `limit` bytes would be waiting.
+  /// Queues `size` bytes on a link and returns the time when their transmission ends, or nil if the queue would
+  /// exceed `limit` bytes.
   @inlinable
   mutating func endOfTransmission(
     of size: Int, over number: Int, from time: Instant, _ bandwidth: UInt64, limit: UInt64
@@ -198,12 +200,12 @@ extension Simulation {
   @usableFromInline func recoded(_ message: P.Message) -> P.Message? {
     var writer = WireWriter()
     message.encode(into: &writer)
-    precondition(writer.bytes.count == message.wireSize, "a message's size is that of its wire form")
+    precondition(writer.bytes.count == message.wireSize, "wireSize must equal the encoded size")
     var reader = WireReader(writer.bytes)
     return try? P.Message.decode(from: &reader)
   }
 
-  // MARK: Arriving
+  // MARK: Delivery
 
   @inlinable
   mutating func deliver(_ delivery: consuming Delivery<P.Message>) {
@@ -229,19 +231,19 @@ extension Simulation {
     case .up:
       counts.delivered &+= 1
       let from = Endpoint(links.links[number].from)
-      let mark = 2 | from.word << 8 &+ delivery.mark
+      let fingerprint = 2 | from.word << 8 &+ delivery.fingerprint
       let context = delivery.context
-      step(.message(delivery.takeMessage(), from: from), target, context, mark: mark)
+      step(.message(delivery.takeMessage(), from: from), target, context, fingerprint: fingerprint)
     case .paused, .slow:
       counts.delivered &+= 1
       let from = Endpoint(links.links[number].from)
       let context = delivery.context
-      give(.message(delivery.takeMessage(), from: from), to: target, context, mark: 0)
+      dispatch(.message(delivery.takeMessage(), from: from), to: target, context, fingerprint: 0)
     case .down: refuse(delivery)
     }
   }
 
-  /// - Parameter fault: the fault that ended the connection of the message; -1 for none.
+  /// Records a dropped message. `fault` is the fault that closed its connection, or -1 for none.
   @inlinable
   mutating func drop(_ reason: DropReason, by fault: Int32 = -1) {
     counts.dropped[reason.rawValue] &+= 1
@@ -255,10 +257,10 @@ extension Simulation {
     links.insert(link(from: from, to: to))
   }
 
-  /// A link as the active faults make it, without connection.
+  /// Creates an unconnected link with the active faults applied.
   func link(from: NodeID, to: NodeID) -> Link {
     var link = Link(from: from, to: to, profile: plan.network.profile(from: from, to: to))
-    if faults.someAct {
+    if faults.hasActiveFaults {
       faults.cut(&link)
       faults.change(&link, plan.network)
     }
@@ -269,7 +271,7 @@ extension Simulation {
   @inlinable
   func index(of endpoint: Endpoint) -> Int {
     precondition(
-      endpoint.host.index < processes.count && endpoint.process == 0, "a message to an endpoint that does not exist"
+      endpoint.host.index < processes.count && endpoint.process == 0, "the destination endpoint does not exist"
     )
     return endpoint.host.index
   }

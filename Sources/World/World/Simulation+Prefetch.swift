@@ -2,15 +2,16 @@ import FaultlineKernel
 import FaultlineNode
 import FaultlinePrimitives
 
-/// In a large cluster each event is for another process, whose state is not in the processor's cache. Most of the time of a step
-/// would be spent waiting for memory, so the state is requested while earlier events run.
+/// Prefetches process state while earlier events run. In a large cluster, consecutive events go to different
+/// processes, so steps would otherwise spend most of their time on cache misses.
 extension Simulation {
-  /// Measured with meshes: at 1,000 nodes prefetching saves about as much as it costs.
+  /// Whether the cluster is large enough for prefetching to pay off. Mesh benchmarks break even at about 1,000
+  /// nodes.
   @inlinable
   var isLarge: Bool { processes.count >= 2_000 }
 
-  /// Works in three stages, each of which reads what the one before has requested. For the third event from now it requests the process.
-  /// For the second, the program requests the memory that it refers to. For the next one, it requests the link over which the process will send.
+  /// Runs a three-stage prefetch pipeline in which each stage reads what the previous one loaded: the process for
+  /// the third upcoming event, the program's own memory for the second, and the outgoing link for the next.
   @inlinable
   mutating func prefetch() {
     switch queue.peek(ahead: 2) {
@@ -35,7 +36,7 @@ extension Simulation {
   @inlinable
   @inline(__always)
   func prefetch(process index: Int) {
-    processes.prefetch(index, bytes: Process<P>.bytesOfAStep)
+    processes.prefetch(index, bytes: Process<P>.stepPrefetchBytes)
     clocks.prefetch(index)
     draws.prefetch(index)
     checker.prefetch(process: index)

@@ -3,17 +3,17 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// The start, crash, pause and resumption of processes.
+/// Starts, crashes, pauses and resumes processes.
 extension Simulation {
   @inlinable
   mutating func start(_ index: Int) {
     guard processes[index].state == .down, !processes[index].isKeptDown else { return }
     let recovered = beginIncarnation(of: index)
-    step(.started(recovered), index, nil, mark: 1 | processes[index].restarts << 8)
+    step(.started(recovered), index, nil, fingerprint: 1 | processes[index].restarts << 8)
     if isUp(index) { finishStart(of: index) }  // A real program can crash in its first step.
   }
 
-  /// Returns what the process finds on its disk.
+  /// Starts a new incarnation of a process and returns the state recovered from its disk.
   @usableFromInline mutating func beginIncarnation(of index: Int) -> Recovered<P.Record> {
     setState(of: index, to: processes[index].service == nil ? .up : .slow)
     if processes[index].incarnation > 0 { processes[index].restarts += 1 }
@@ -23,7 +23,7 @@ extension Simulation {
       faults.credit(.damageFound, fault: damagedRecord.fault)
       incidents.damageFound += 1
     }
-    beginUse(of: index)
+    resetUsage(of: index)
     return recovered
   }
 
@@ -31,13 +31,13 @@ extension Simulation {
     if case .think(_, let inFlight)? = plan.workload?.value.pacing, processes[index].incarnation > 0 {
       for _ in 0..<inFlight { scheduleTurn(of: index, after: .zero) }
     }
-    if faults.someAct { watchStart(of: index) }
+    if faults.hasActiveFaults { watchStart(of: index) }
     // Some selectors, such as {random: 3}, wait for more processes to be up.
-    if faults.someWait { resolveWaitingFaults() }
+    if faults.hasWaitingFaults { resolveWaitingFaults() }
   }
 
-  /// Ends a process at once. Its memory and its connections are lost, and its unsynced writes, of which sectors may
-  /// survive if `keepsSectors` is true. Returns what became of its unsynced records.
+  /// Terminates a process immediately, discarding its memory, connections and unsynced writes. If `keepsSectors` is
+  /// true, some unsynced sectors may survive. Returns the counts of lost, torn and surviving records.
   @discardableResult
   @usableFromInline mutating func crash(
     _ index: Int, _ reason: StaticText, keepsSectors: Bool = true
@@ -48,27 +48,27 @@ extension Simulation {
     setState(of: index, to: .down)
     processes[index].incarnation += 1
     processes[index].isBusy = false
-    loseWork(of: index)
+    discardWork(of: index)
     processes[index].held.removeAll()
     processes[index].backlog.removeAll()
     processes[index].completed = WriteToken(0)
     for timer in 0..<StepLimits.timers { cancelTimer(TimerID(UInt8(timer)), of: index) }
-    let remains = crashDisk(of: index, keepsSectors: keepsSectors)
+    let crashOutcome = crashDisk(of: index, keepsSectors: keepsSectors)
     let packets = plan.system?.end(process: index, losesPower: !keepsSectors) ?? []
     incidents.crashes += 1
-    incidents.recordsTorn += UInt64(remains.torn)
+    incidents.recordsTorn += UInt64(crashOutcome.torn)
     processes[index].program = plan.program(of: index, variant: processes[index].variant)
     processes[index].status = processes[index].program.status
     if plan.digests { processes[index].digest.fold(UInt64(bitPattern: now.nanoseconds), 10) }
     checker.observeCrash(process: index, at: now)
     telemetry.crash(of: index, reason, at: now)
     operations.lose(of: index, reason, at: now)
-    for (message, to) in packets { transmit(message, from: index, to: to, mark: message.mark, nil) }
+    for (message, to) in packets { transmit(message, from: index, to: to, fingerprint: message.fingerprint, nil) }
     endConnections(of: processes[index].endpoint.host)
-    return remains
+    return crashOutcome
   }
 
-  /// Ends a process, which starts again after `restartAfter`.
+  /// Terminates a process and schedules its restart after `restartAfter`.
   @usableFromInline mutating func restart(_ index: Int, _ reason: StaticText) {
     crash(index, reason)
     scheduleStart(of: index, at: now + plan.restartAfter)
@@ -78,7 +78,7 @@ extension Simulation {
     queue.push(.start(Int32(index), incarnation: processes[index].incarnation), at: time)
   }
 
-  /// Gives an input to the current incarnation of a process at `time`.
+  /// Schedules an input for the current incarnation of a process.
   @inlinable
   mutating func schedule(
     _ input: Input<P>, for index: Int, _ context: TraceContext? = nil, at time: Instant
@@ -86,7 +86,7 @@ extension Simulation {
     queue.push(.input(Int32(index), incarnation: processes[index].incarnation, input, context), at: time)
   }
 
-  /// Credits the faults on the host of a process that cause this effect.
+  /// Credits `effect` to the active faults that cause it on a process's host.
   @usableFromInline mutating func credit(_ effect: FaultRecord.Effect, on index: Int) {
     faults.credit(effect, on: processes[index].endpoint.host, incarnation: processes[index].incarnation)
   }
@@ -108,26 +108,26 @@ extension Simulation {
     rescheduleWork(of: index)
   }
 
-  /// The process is neither paused nor slow any more. All waiting inputs reach it now, in order.
+  /// Returns a paused or slow process to normal speed and delivers its backlog in order.
   private mutating func catchUp(_ index: Int) {
     processes[index].state = .up
-    let late = late { $0.to == UInt32(index) }
+    let dueEvents = dueEvents { $0.to == UInt32(index) }
     var backlog = ContiguousArray<Process<P>.Waiting>()
     swap(&backlog, &processes[index].backlog)
     for waiting in backlog {
       switch waiting {
       case .input(let input, let context): schedule(input, for: index, context, at: now)
       case .timer(let timer):
-        // Set as a pending timer, so that an earlier input of the backlog can still change or cancel it.
+        // Re-arm the timer, so that an earlier input in the backlog can still reset or cancel it.
         setTimer(timer, of: index, at: now)
       }
     }
-    putBehind(late)
+    requeueLast(dueEvents)
   }
 
   // MARK: Slow processes
 
-  /// Sets how long each input takes from now on; nil for no time.
+  /// Sets the processing time per input; nil makes processing instantaneous.
   mutating func setServiceTime(_ index: Int, _ service: Distribution?) {
     slowProcesses += (service == nil ? 0 : 1) - (processes[index].service == nil ? 0 : 1)
     processes[index].service = service
@@ -147,7 +147,8 @@ extension Simulation {
     }
   }
 
-  /// The process handles the first waiting input. The effects happen at once, and the process is then busy for a while.
+  /// Handles a slow process's first queued input. The effects apply immediately, and the process then stays busy
+  /// for its service time.
   private mutating func handleNext(_ index: Int) {
     guard let service = processes[index].service, !processes[index].backlog.isEmpty else { return }
     let waiting = processes[index].backlog.removeFirst()
@@ -160,8 +161,8 @@ extension Simulation {
       recorder.handleWaiting(from: from.host.index, by: index)
     }
     switch waiting {
-    case .input(let input, let context): take(input, by: index, context, mark: plan.digests ? input.mark : 0)
-    case .timer(let timer): step(.timerFired(timer), index, nil, mark: 3 | UInt64(timer.rawValue) << 8)
+    case .input(let input, let context): take(input, by: index, context, fingerprint: plan.digests ? input.fingerprint : 0)
+    case .timer(let timer): step(.timerFired(timer), index, nil, fingerprint: 3 | UInt64(timer.rawValue) << 8)
     }
   }
 
@@ -170,8 +171,8 @@ extension Simulation {
     if processes[index].state == .slow { handleNext(index) }
   }
 
-  /// Removes a timer that has fired from the backlog, because it was set again or canceled.
-  @usableFromInline mutating func forgetWaiting(_ timer: TimerID, of index: Int) {
+  /// Removes a fired timer from the backlog because it was reset or canceled.
+  @usableFromInline mutating func removeFromBacklog(_ timer: TimerID, of index: Int) {
     guard processes[index].state == .slow else { return }
     processes[index].backlog.removeAll { if case .timer(timer) = $0 { true } else { false } }
   }

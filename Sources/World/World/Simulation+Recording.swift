@@ -2,14 +2,15 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// The results of a run.
+/// Collects the results of a run.
 extension Simulation {
   package func history() -> [HistoryEvent] {
     guard let source = plan.workload?.value.source else {
       return operations.history(endingAt: now) { operations.chosen[$0]! }
     }
     guard operations.chosen.isEmpty else {
-      // Only real programs mix both kinds, and their requests are operations.
+      // Only real programs mix workload-generated and client-generated requests, and their request type is
+      // `Operation`.
       return operations.history(endingAt: now) { [chosen = operations.chosen, requestChoices] in
         chosen[$0] ?? source.request(number: $0, choices: requestChoices) as! Operation
       }
@@ -18,11 +19,11 @@ extension Simulation {
     var history = operations.history(endingAt: now) { [requestChoices] in
       source.request(number: $0, choices: requestChoices)
     }
-    (source as? any RestatingSource)?.restate(&history)
+    (source as? any HistoryRewritingSource)?.rewriteHistory(&history)
     return history
   }
 
-  /// All results so far, for reports and files. The simulation does not change and can continue.
+  /// Returns a snapshot of all results so far, for reports and exports. The simulation can continue afterward.
   @usableFromInline package func recording() -> Recording {
     var recording = Recording(processes: plan.names)
     recording.history = history()
@@ -46,8 +47,8 @@ extension Simulation {
         from: link.from, to: link.to,
         messages: plan.interface.messageKinds.indices.map { UInt64(link.ordinals[$0]) })
     }
-    recording.clockDrifts = clocks.map(\.ownDrift)
-    recording.unmadeChoices = unmadeChoices
+    recording.clockDrifts = clocks.map(\.baselineDrift)
+    recording.unreachedChoices = unreachedChoices
     companion?.add(to: &recording, at: now)
     return recording
   }

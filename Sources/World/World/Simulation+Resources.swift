@@ -3,11 +3,11 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// Processor time, memory and its limit, and restarts that other processes ask for.
+/// Simulates CPU time, memory limits and restart requests.
 extension Simulation {
-  // MARK: Processors
+  // MARK: CPU
 
-  /// Adds a job. Jobs run one after another, in order of submission.
+  /// Queues a job. Jobs run sequentially in submission order.
   @inlinable
   mutating func begin(_ work: WorkID, _ demand: Demand, of index: Int) {
     advanceWork(of: index)
@@ -27,10 +27,10 @@ extension Simulation {
     resources[index].held &-= job.memory
     rescheduleWork(of: index)
     if job.memory > 0 { rescheduleOutOfMemory(of: index) }
-    give(.workDone(job.id), to: index, nil, mark: plan.digests ? Input<P>.workDone(job.id).mark : 0)
+    dispatch(.workDone(job.id), to: index, nil, fingerprint: plan.digests ? Input<P>.workDone(job.id).fingerprint : 0)
   }
 
-  /// Accounts for the processor time up to now.
+  /// Accounts for the CPU time used up to now.
   @inlinable
   mutating func advanceWork(of index: Int) {
     let elapsed = now - resources[index].since
@@ -43,7 +43,7 @@ extension Simulation {
     resources[index].jobs[0].remaining = max(.zero, resources[index].jobs[0].remaining - done)
   }
 
-  /// Schedules when the first job completes, or cancels this if no job is running.
+  /// Schedules the first job's completion event, or cancels the event if no job is running.
   @inlinable
   mutating func rescheduleWork(of index: Int) {
     advanceWork(of: index)
@@ -57,9 +57,9 @@ extension Simulation {
     resources[index].completion = queue.push(.work(Int32(truncatingIfNeeded: index)), at: now + time)
   }
 
-  /// Changes the share of the host's processor that other load takes, in millionths.
+  /// Sets the host's background CPU load, in parts per million.
   mutating func changeLoad(of index: Int, to load: UInt64) {
-    let load = min(HostResources.mostLoad, load)
+    let load = min(HostResources.maxLoad, load)
     guard load != resources[index].load else { return }
     advanceWork(of: index)
     resources[index].load = load
@@ -69,7 +69,7 @@ extension Simulation {
 
   // MARK: Memory
 
-  /// Changes the number of bytes per second that the process leaks.
+  /// Sets the process's memory leak rate, in bytes per second.
   mutating func changeLeak(of index: Int, to rate: UInt64) {
     guard rate != resources[index].leakRate else { return }
     advanceLeak(of: index)
@@ -101,7 +101,7 @@ extension Simulation {
     plan.resources.idle &+ resources[index].held &+ resources[index].retained &+ resources[index].leaked
   }
 
-  /// Schedules the end of the process for the moment when its memory reaches the limit.
+  /// Schedules an out-of-memory kill for the time when the process reaches its memory limit.
   @inlinable
   mutating func rescheduleOutOfMemory(of index: Int) {
     guard let limit = plan.resources.limit, processes[index].state != .down else { return }
@@ -131,20 +131,25 @@ extension Simulation {
     restart(index, "out of memory")
   }
 
-  // MARK: Starts and ends of processes
+  // MARK: Process start and termination
 
-  /// A process starts. Resets the processor time and the leaked memory that are accounted for.
-  mutating func beginUse(of index: Int) {
+  /// Resets the CPU and memory leak accounting when a process starts.
+  mutating func resetUsage(of index: Int) {
     advanceWork(of: index)
-    (resources[index].worked, resources[index].loaded, resources[index].readAt) = (.zero, .zero, now)
-    (resources[index].leaked, resources[index].leakSince) = (0, now)
+    resources[index].worked = .zero
+    resources[index].loaded = .zero
+    resources[index].readAt = now
+    resources[index].leaked = 0
+    resources[index].leakSince = now
     if resources[index].leakRate > 0 { rescheduleOutOfMemory(of: index) }
   }
 
-  /// The process has ended. Its jobs are lost, and its memory is free again.
-  mutating func loseWork(of index: Int) {
+  /// Discards a terminated process's jobs and frees its memory.
+  mutating func discardWork(of index: Int) {
     resources[index].jobs.removeAll()
-    (resources[index].held, resources[index].retained, resources[index].leaked) = (0, 0, 0)
+    resources[index].held = 0
+    resources[index].retained = 0
+    resources[index].leaked = 0
     rescheduleWork(of: index)
     if let handle = resources[index].full { queue.cancel(handle) }
     resources[index].full = nil
@@ -164,38 +169,40 @@ extension Simulation {
     let reading = ResourceReading(
       busy: min(HostResources.whole, (own + load).millionths(of: elapsed)), own: own.millionths(of: elapsed),
       memory: memory(of: index), limit: plan.resources.limit)
-    (resources[index].worked, resources[index].loaded, resources[index].readAt) = (.zero, .zero, now)
-    schedule(.resources(shown(reading, to: index)), for: index, at: now)
+    resources[index].worked = .zero
+    resources[index].loaded = .zero
+    resources[index].readAt = now
+    schedule(.resources(reportedReading(reading, to: index)), for: index, at: now)
   }
 
-  /// The reading as the host's sensors report it.
-  @usableFromInline mutating func shown(_ reading: ResourceReading, to index: Int) -> ResourceReading {
+  /// Returns `reading` with any active sensor faults applied.
+  @usableFromInline mutating func reportedReading(_ reading: ResourceReading, to index: Int) -> ResourceReading {
     guard faults.active.contains(where: { $0.causes(.readingsFalsified) }) else { return reading }
     let state = state(of: processes[index].endpoint.host)
     credit(.readingsFalsified, on: index)
-    let busy = state.shownCPU ?? reading.busy
-    let memory = state.shownMemory.map { UInt64(UInt128(reading.limit ?? 0) * UInt128($0) / 1_000_000) }
+    let busy = state.reportedCPU ?? reading.busy
+    let memory = state.reportedMemory.map { UInt64(UInt128(reading.limit ?? 0) * UInt128($0) / 1_000_000) }
     return ResourceReading(
       busy: busy, own: min(reading.own, busy), memory: memory ?? reading.memory, limit: reading.limit)
   }
 
-  // MARK: Restarts that a process asks for
+  // MARK: Restart requests
 
   @usableFromInline mutating func requestRestart(of endpoint: Endpoint, by index: Int) {
     let target = self.index(of: endpoint)
-    processes[index].orders &+= 1
+    processes[index].restartRequests &+= 1
     guard target != index else {
       queue.push(.restart(Int32(target)), at: now)
       return
     }
-    guard carries(from: index, to: target) else { return }
+    guard isReachable(from: index, to: target) else { return }
     let profile = plan.network.profile(from: processes[index].endpoint.host, to: endpoint.host)
-    let way = Entities(processes[index].endpoint.word, endpoint.word)
-    let latency = choices.choose(.orderLatency, way, processes[index].orders, from: profile.latency)
+    let route = Entities(processes[index].endpoint.word, endpoint.word)
+    let latency = choices.choose(.restartRequestLatency, route, processes[index].restartRequests, from: profile.latency)
     queue.push(.restart(Int32(target)), at: now + latency)
   }
 
-  /// A request to restart a process arrives. It has no effect if the process is down.
+  /// Handles a restart request. Does nothing if the process is down.
   @usableFromInline mutating func restartOnRequest(_ index: Int) {
     if processes[index].state != .down { restart(index, "restarted") }
   }

@@ -2,11 +2,12 @@ import FaultlineKernel
 import FaultlineNode
 import FaultlinePrimitives
 
-/// The start of a cluster of real servers. Workload, faults and the duration count from the moment at which it is ready.
+/// The startup phase of a cluster of real servers. The workload, faults and run duration are timed from when the
+/// cluster is ready.
 package struct StartUp: Sendable {
-  /// The processes that start only when the operating system says so.
+  /// The processes that start only when the operating system wakes them.
   let waiting: [Int]
-  /// When the run ends if the cluster is not ready by then.
+  /// The startup timeout, after which the run ends if the cluster is not ready.
   let limit: Nanoseconds
 
   package init(waiting: [Int], limit: Nanoseconds) {
@@ -16,10 +17,10 @@ package struct StartUp: Sendable {
 }
 
 extension Simulation {
-  /// When the run ends. It changes when a cluster with a start-up becomes ready, and while real programs settle.
+  /// The end time of the run, which moves when startup completes and while real programs settle.
   package var end: Instant { .zero + (plan.startUp?.limit ?? plan.duration) }
 
-  /// Plans the first start of each process.
+  /// Schedules the first start of each process.
   mutating func scheduleStarts() {
     absent = plan.absent
     for host in absent { update(host) }
@@ -37,7 +38,7 @@ extension Simulation {
   }
 
   mutating func finishStartUp() {
-    precondition(plan.startUp != nil, "a cluster becomes ready once")
+    precondition(plan.startUp != nil, "startup must finish only once")
     let delay = now - Instant.zero
     readyAt = now
     plan.startUp = nil
@@ -53,7 +54,7 @@ extension Simulation {
     schedulePlan()
   }
 
-  /// Lets a real program take a step now. If its process is down, it starts whatever the faults say.
+  /// Schedules an immediate step for a real program. If its process is down, starts it regardless of active faults.
   package mutating func wake(_ index: Int) {
     guard !isUp(index) else { return setTimer(TimerID(UInt8(StepLimits.timers - 1)), of: index, at: now) }
     processes[index].isKeptDown = false
@@ -61,20 +62,21 @@ extension Simulation {
   }
 }
 
-/// What the phases after the planned duration need from a simulation of real programs.
+/// Supports the phases that follow the planned duration in a simulation of real programs.
 extension Simulation {
-  /// Makes the run last at least this much longer than now.
+  /// Extends the run, if necessary, so that it continues for at least `length` from now.
   package mutating func extend(by length: Nanoseconds) {
     plan.duration = max(plan.duration, now + length - Instant.zero)
   }
 
-  /// Lets no further fault begin. Active faults end as planned.
+  /// Prevents new faults from beginning. Active faults end as scheduled.
   package mutating func stopInjectingFaults() {
     faults.stoppedUntil = .never
     faults.dropWaiting { _ in true }
   }
 
-  /// When the last fault ended; nil while one is active. Faults outside of a healed core are permanent, and do not count.
+  /// The time at which the last fault ended; nil while one is active. Permanent faults outside a healed core are
+  /// ignored.
   package var healedAt: Instant? {
     if case .core(let moment) = plan.healing { return moment }
     guard faults.active.isEmpty else { return nil }

@@ -4,14 +4,15 @@ import FaultlinePrimitives
 import FaultlineStorage
 import FaultlineTelemetry
 
-/// Gives one input to one process, and carries out the effects.
+/// Delivers inputs to processes and executes the resulting effects.
 extension Simulation {
-  /// Gives an input to a process, or keeps it while the process is paused or busy. `mark` stands for it in the digest.
+  /// Delivers an input to a process, or queues it while the process is paused or busy. `fingerprint` represents the
+  /// input in the digest.
   @inlinable
-  mutating func give(_ input: Input<P>, to index: Int, _ context: TraceContext?, mark: UInt64) {
+  mutating func dispatch(_ input: Input<P>, to index: Int, _ context: TraceContext?, fingerprint: UInt64) {
     switch processes[index].state {
     case .down: break
-    case .up: take(input, by: index, context, mark: mark)
+    case .up: take(input, by: index, context, fingerprint: fingerprint)
     case .paused:
       processes[index].backlog.append(.input(input, context))
       credit(.inputsDelayed, on: index)
@@ -20,17 +21,17 @@ extension Simulation {
   }
 
   @inlinable
-  mutating func take(_ input: Input<P>, by index: Int, _ context: TraceContext?, mark: UInt64) {
+  mutating func take(_ input: Input<P>, by index: Int, _ context: TraceContext?, fingerprint: UInt64) {
     switch input {
     case .writeCompleted(let token): finishSync(token, of: index, succeeded: true)
     case .writeFailed(let token): finishSync(token, of: index, succeeded: false)
     default: break
     }
-    step(input, index, context, mark: mark)
+    step(input, index, context, fingerprint: fingerprint)
   }
 
   @inlinable
-  mutating func step(_ input: Input<P>, _ index: Int, _ incoming: TraceContext?, mark: UInt64) {
+  mutating func step(_ input: Input<P>, _ index: Int, _ incoming: TraceContext?, fingerprint: UInt64) {
     let reading = clocks[index].reading(at: now)
     let isTraced = telemetry.isOn && (incoming != nil || telemetry.hasOpenSpans(index))
     stepContext.begin(
@@ -40,58 +41,58 @@ extension Simulation {
       stepContext.measures = telemetry.measures
       stepContext.isTraced = isTraced
     }
-    let showsChange = processes[index].step(
+    let statusChanged = processes[index].step(
       input, context: &stepContext, effects: &effects, checker: &checker, index: index, at: now)
     draws[index] = stepContext.draws
     if !faults.unreadClocks.isEmpty {
       faults.noteStep(on: processes[index].endpoint.host, readsWall: stepContext.readsWall)
     }
     if plan.digests {
-      processes[index].digest.fold(UInt64(bitPattern: reading.nanoseconds), mark)
-      processes[index].digest.fold(UInt64(bitPattern: stepContext.shownWall.nanoseconds), stepContext.drawn)
+      processes[index].digest.fold(UInt64(bitPattern: reading.nanoseconds), fingerprint)
+      processes[index].digest.fold(UInt64(bitPattern: stepContext.wallReading.nanoseconds), stepContext.drawn)
     }
     if telemetry.isOn, !effects.telemetry.isEmpty {
       telemetry.take(effects.telemetry, of: index, incoming, at: now)
     }
     if recorder.keepsTrace { recorder.touch(index) }
-    if !effects.items.isEmpty { carryOutEffects(of: index) }
+    if !effects.items.isEmpty { executeEffects(of: index) }
     if telemetry.isOn, isTraced || !effects.telemetry.isEmpty {
       telemetry.endStep()
       effects.telemetry.removeAll(keepingCapacity: true)
     }
-    if showsChange { statusChanges &+= 1 }
-    if showsChange, faults.someWait { resolveWaitingFaults() }
-    if hasSystem { followSystem(of: index) }
+    if statusChanged { statusChanges &+= 1 }
+    if statusChanged, faults.hasWaitingFaults { resolveWaitingFaults() }
+    if hasSystem { handleSystemNotifications(of: index) }
   }
 
   @inlinable
-  mutating func carryOutEffects(of index: Int) {
+  mutating func executeEffects(of index: Int) {
     let incarnation = processes[index].incarnation
     while let effect = effects.items.popFirst() {
-      carryOut(consume effect, of: index)
+      execute(consume effect, of: index)
       // A process that has exited has no further effects.
       if processes[index].incarnation != incarnation { effects.items.removeAll() }
     }
   }
 
   @inlinable
-  mutating func carryOut(_ effect: consuming Effect<P>, of index: Int) {
+  mutating func execute(_ effect: consuming Effect<P>, of index: Int) {
     if recorder.isOn { record(effect, of: index) }
     switch effect {
     case .send(let message, let to, let after, let span):
-      let mark = plan.digests ? message.mark : 0
-      foldEffect(index, 1 | to.word << 8, mark)
+      let fingerprint = plan.digests ? message.fingerprint : 0
+      foldEffect(index, 1 | to.word << 8, fingerprint)
       let context = telemetry.isOn ? span.flatMap { telemetry.context(of: $0, in: index) } : nil
-      send(message, from: index, to: to, after: after, mark: mark, context)
+      send(message, from: index, to: to, after: after, fingerprint: fingerprint, context)
     case .setTimer(let timer, let after):
       foldEffect(index, 2 | UInt64(timer.rawValue) << 8, UInt64(bitPattern: after.count))
-      precondition(after >= .zero, "a timer is set for later")
+      precondition(after >= .zero, "a timer's delay must not be negative")
       setTimer(timer, of: index, after: after)
     case .cancelTimer(let timer):
       foldEffect(index, 3, UInt64(timer.rawValue))
       cancelTimer(timer, of: index)
     case .append(let record, let file):
-      foldEffect(index, 4 | UInt64(file.rawValue) << 8, plan.digests ? record.mark : 0)
+      foldEffect(index, 4 | UInt64(file.rawValue) << 8, plan.digests ? record.fingerprint : 0)
       processes[index].disk.journal.pending.append(.append(consume record, file))
       occupyDisk(of: index)
     case .truncate(let file, let keeping):
@@ -103,7 +104,7 @@ extension Simulation {
       processes[index].disk.journal.pending.append(.discard(file, before: position))
       occupyDisk(of: index)
     case .replace(let file, let record):
-      foldEffect(index, 6 | UInt64(file.rawValue) << 8, plan.digests ? record.mark : 0)
+      foldEffect(index, 6 | UInt64(file.rawValue) << 8, plan.digests ? record.fingerprint : 0)
       processes[index].disk.journal.pending.append(.replace(file, record))
       occupyDisk(of: index)
     case .sync(let token, let directory):
@@ -149,19 +150,19 @@ extension Simulation {
 
   @inlinable
   mutating func setTimer(_ timer: TimerID, of index: Int, at time: Instant) {
-    let place = index &* StepLimits.timers &+ Int(timer.rawValue)
-    if slowProcesses > 0 { forgetWaiting(timer, of: index) }
-    if let handle = timers[place], queue.rearm(handle, at: time) != nil { return }
-    timers[place] = queue.push(.timer(Int32(truncatingIfNeeded: index), timer), at: time)
+    let slot = index &* StepLimits.timers &+ Int(timer.rawValue)
+    if slowProcesses > 0 { removeFromBacklog(timer, of: index) }
+    if let handle = timers[slot], queue.rearm(handle, at: time) != nil { return }
+    timers[slot] = queue.push(.timer(Int32(truncatingIfNeeded: index), timer), at: time)
   }
 
   @inlinable
   mutating func cancelTimer(_ timer: TimerID, of index: Int) {
-    let place = index &* StepLimits.timers &+ Int(timer.rawValue)
-    if let handle = timers[place] { queue.cancel(handle) }
-    timers[place] = nil
+    let slot = index &* StepLimits.timers &+ Int(timer.rawValue)
+    if let handle = timers[slot] { queue.cancel(handle) }
+    timers[slot] = nil
     if !frozenTimers.isEmpty { cancelFrozenTimer(timer, of: index) }
-    if slowProcesses > 0 { forgetWaiting(timer, of: index) }
+    if slowProcesses > 0 { removeFromBacklog(timer, of: index) }
   }
 
   @inlinable
@@ -172,23 +173,23 @@ extension Simulation {
       processes[index].backlog.append(.timer(timer))
       credit(.inputsDelayed, on: index)
     case .slow: enqueue(.timer(timer), by: index)
-    case .up, .down: step(.timerFired(timer), index, nil, mark: 3 | UInt64(timer.rawValue) << 8)
+    case .up, .down: step(.timerFired(timer), index, nil, fingerprint: 3 | UInt64(timer.rawValue) << 8)
     }
   }
 }
 
 extension ProgramInput {
-  /// The kind and content of this input, for the process's digest. Hot paths compute the same number themselves.
-  @usableFromInline var mark: UInt64 {
+  /// A hash of the input's kind and content, for the process's digest. Hot paths compute the same value inline.
+  @usableFromInline var fingerprint: UInt64 {
     switch self {
     case .started(let recovered): return 1 | recovered.restarts << 8
-    case .message(let message, let from): return 2 | from.word << 8 &+ message.mark
+    case .message(let message, let from): return 2 | from.word << 8 &+ message.fingerprint
     case .timerFired(let timer): return 3 | UInt64(timer.rawValue) << 8
     case .writeCompleted(let token): return 4 | token.rawValue << 8
     case .writeFailed(let token): return 5 | token.rawValue << 8
     case .connectionClosed(let peer): return 6 | peer.word << 8
-    case .undelivered(let message, let to): return 11 | to.word << 8 &+ message.mark
-    case .request(let number, let request): return Self.mark(of: request, number.rawValue)
+    case .undelivered(let message, let to): return 11 | to.word << 8 &+ message.fingerprint
+    case .request(let number, let request): return Self.fingerprint(of: request, number.rawValue)
     case .workDone(let work): return 8 | work.rawValue << 8
     case .resources(let reading):
       var digest = Digest()
@@ -203,7 +204,7 @@ extension ProgramInput {
   }
 
   @inlinable
-  static func mark(of request: Request, _ number: UInt64) -> UInt64 {
+  static func fingerprint(of request: Request, _ number: UInt64) -> UInt64 {
     var digest = Digest()
     request.fold(into: &digest)
     return 7 | number << 8 &+ digest.words.low
@@ -212,7 +213,7 @@ extension ProgramInput {
 
 extension WireMessage {
   @inlinable
-  var mark: UInt64 {
+  var fingerprint: UInt64 {
     var digest = Digest()
     digest.fold(UInt64(kind))
     fold(into: &digest)
@@ -222,7 +223,7 @@ extension WireMessage {
 
 extension StoredRecord {
   @inlinable
-  var mark: UInt64 {
+  var fingerprint: UInt64 {
     var digest = Digest()
     fold(into: &digest)
     return digest.words.low

@@ -2,7 +2,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// Records events as they happen, if the plan asks for it.
+/// Records the event log and trace, if the plan enables them.
 extension Simulation {
   /// Returns and removes the log entries since the last call.
   package mutating func takeLog() -> [LogEntry] {
@@ -12,12 +12,12 @@ extension Simulation {
 
   package func eventTrace() -> EventTrace { recorder.completeTrace(endingAt: now) }
 
-  /// Frees the trace, and records no more of it.
+  /// Frees the trace and stops recording it.
   package mutating func dropTrace() { recorder.dropTrace() }
 
   @usableFromInline mutating func recordBegin(of event: Event<P>) {
     if recorder.keepsLog {
-      let (kind, text) = words(for: event)
+      let (kind, text) = describe(event: event)
       log(kind, event.process, text, isEffect: false)
     }
     guard recorder.keepsTrace else { return }
@@ -26,12 +26,16 @@ extension Simulation {
     // The message that the process handles in this event.
     var message: UInt32 = 0
     switch event {
-    case .delivery(let delivery): (entry.kind, message) = (.message, delivery.traced)
+    case .delivery(let delivery):
+        entry.kind = .message
+        message = delivery.traced
     case .timer(_, let timer):
-      (entry.kind, entry.detail) = (.timer, UInt32(timer.rawValue))
+      entry.kind = .timer
+      entry.detail = UInt32(timer.rawValue)
       entry.cause = recorder.processes[process].timers[Int(timer.rawValue)]
     case .sync(_, let incarnation, let token, _):
-      (entry.kind, entry.detail) = (.sync, UInt32(truncatingIfNeeded: token.rawValue))
+      entry.kind = .sync
+      entry.detail = UInt32(truncatingIfNeeded: token.rawValue)
       // A later incarnation may have a sync with the same token, and a sync on a stalled disk has not ended.
       if processes[process].incarnation == incarnation, !disks[process].stalls {
         entry.cause = recorder.processes[process].syncs.removeValue(forKey: token) ?? 0
@@ -39,7 +43,7 @@ extension Simulation {
     case .start: entry.kind = .start
     case .input(_, let incarnation, let input, _):
       entry.kind = Self.kind(of: input)
-      // If the process was paused or slowed again meanwhile, the message goes on waiting.
+      // If the process was paused or slowed again in the meantime, the message stays queued.
       if case .message(_, let from) = input, processes[process].incarnation == incarnation,
         processes[process].state == .up
       {
@@ -50,7 +54,10 @@ extension Simulation {
     case .faultBegins, .faultEnds, .faultPhaseEnds, .heal: entry.kind = .fault
     case .work, .outOfMemory, .restart: entry.kind = .resources
     }
-    if message > 0 { (entry.detail, entry.cause) = (message, recorder.trace.messages[Int(message) - 1].sentIn) }
+    if message > 0 {
+        entry.detail = message
+        entry.cause = recorder.trace.messages[Int(message) - 1].sentIn
+    }
     recorder.begin(entry)
     if case .delivery = event {
       let state = processes.withUnsafeBufferPointer { $0[process].state }
@@ -68,7 +75,7 @@ extension Simulation {
     }
   }
 
-  /// Adds the digests to the log entries of the event, and records what has changed in the visible state.
+  /// Finishes recording an event: adds the digests to its log entries and records changes in visible state.
   @usableFromInline mutating func recordEnd() {
     if recorder.keepsLog {
       for index in processes.indices where plan.telemetry.logsCalls {
@@ -90,7 +97,7 @@ extension Simulation {
   }
 
   @usableFromInline mutating func record(_ effect: Effect<P>, of index: Int) {
-    if recorder.keepsLog, let (kind, text) = words(for: effect, of: index) {
+    if recorder.keepsLog, let (kind, text) = describe(effect: effect, of: index) {
       log(kind, index, "\(plan.names[index]) \(text)")
     }
     guard recorder.keepsTrace else { return }
@@ -106,7 +113,7 @@ extension Simulation {
     of message: P.Message, from index: Int, to target: Int, _ ordinal: UInt64
   ) {
     if recorder.keepsLog {
-      log(.message, index, "\(plan.names[index]) → \(plan.names[target]) \(words(message, ordinal))")
+      log(.message, index, "\(plan.names[index]) → \(plan.names[target]) \(describe(message, ordinal))")
     }
     guard recorder.keepsTrace else { return }
     let sent = EventTrace.Message(sentIn: recorder.event, from: Int32(index), to: Int32(target), kind: message.kind)
@@ -114,9 +121,9 @@ extension Simulation {
     faults.lastCredited = -1
   }
 
-  /// - Parameter fault: the fault that caused the loss; -1 for none.
+  /// Records the loss of the current message. `fault` is the fault that caused it, or -1 for none.
   @usableFromInline mutating func recordLoss(_ reason: DropReason, by fault: Int32) {
-    if recorder.keepsLog { log(.message, nil, "it is lost: \(reason.name)") }
+    if recorder.keepsLog { log(.message, nil, "message lost: \(reason.name)") }
     guard recorder.keepsTrace else { return }
     recorder.lose(reason)
     recorder.attribute(to: fault)

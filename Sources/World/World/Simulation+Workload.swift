@@ -2,12 +2,12 @@ import FaultlineKernel
 import FaultlineNode
 import FaultlinePrimitives
 
-/// Client requests: when they are made, by which process, and how they end.
+/// Schedules client requests, assigns them to processes and records their outcomes.
 extension Simulation {
   mutating func scheduleWorkload() {
     guard let workload = plan.workload?.value else { return }
-    for (place, time) in workload.finalReads.enumerated() {
-      queue.push(.arrival(RequestID.firstFinal + UInt64(place)), at: time)
+    for (position, time) in workload.finalReads.enumerated() {
+      queue.push(.arrival(RequestID.firstFinal + UInt64(position)), at: time)
     }
     switch workload.pacing {
     case .rate: scheduleArrival(0, after: workload.start, Boxed(workload))
@@ -40,19 +40,20 @@ extension Simulation {
     guard let workload = plan.workload else { return }
     if number < RequestID.firstFinal {
       operations.arrivals = number &+ 1
-      if workload.value.goesOn(from: number + 1) { scheduleArrival(number + 1, after: now, workload) }
+      if workload.value.shouldContinue(from: number + 1) { scheduleArrival(number + 1, after: now, workload) }
     }
     guard workload.value.makes(number) else { return }
     let targets = workload.value.targets
     let live = targets.count - down.count(where: targets.contains)
     guard live > 0 else { return }
     var target = targets.lowerBound + Int(choices.choose(.arrivalTarget, Entities(number), 0, below: UInt64(live)))
-    // Each target that is down, up to the chosen one, moves the choice up by one.
+    // Map the index among live targets to a process index by skipping the targets that are down.
     for index in down where index >= targets.lowerBound && index <= target { target += 1 }
     invoke(number, at: target, workload)
   }
 
-  /// A client makes its next request. Its number combines those of the turn and of the client, and is unique.
+  /// Issues a closed-loop client's next request. The unique request number is derived from the iteration and the
+  /// client.
   @inlinable
   mutating func takeTurn(_ index: Int) {
     guard let workload = plan.workload, now < workload.value.stop, processes[index].state != .down else { return }
@@ -60,7 +61,7 @@ extension Simulation {
     let number = operations.turns[client] * UInt64(workload.value.targets.count) + UInt64(client)
     operations.turns[client] += 1
     guard workload.value.makes(number) else {
-      if case .think(let pause, _) = workload.value.pacing, workload.value.goesOn(from: number) {
+      if case .think(let pause, _) = workload.value.pacing, workload.value.shouldContinue(from: number) {
         scheduleTurn(of: index, after: pause)
       }
       return
@@ -74,15 +75,15 @@ extension Simulation {
     operations.invoke(number, by: index, at: now)
     if telemetry.isOn { telemetry.invoke(number, request.name, by: index, at: now) }
     if recorder.keepsTrace { recorder.beginOperation(number) }
-    let mark = plan.digests ? ProgramInput<P.Message, P.Record, P.Request>.mark(of: request, number) : 0
-    give(.request(RequestID(number), consume request), to: index, nil, mark: mark)
+    let fingerprint = plan.digests ? ProgramInput<P.Message, P.Record, P.Request>.fingerprint(of: request, number) : 0
+    dispatch(.request(RequestID(number), consume request), to: index, nil, fingerprint: fingerprint)
   }
 
-  /// A client begins an operation that it has chosen itself. With the number of a generated operation that the client has just
-  /// received, it replaces that operation.
+  /// Invokes a client-generated operation. If `number` belongs to a pending workload-generated operation, that
+  /// operation is replaced.
   @usableFromInline mutating func begin(_ operation: Operation, _ number: UInt64, by index: Int) {
     let earlier = operations.chosen.updateValue(operation, forKey: number)
-    precondition(earlier == nil, "each operation has a number of its own")
+    precondition(earlier == nil, "operation numbers must be unique")
     foldEffect(index, 15, number)
     guard !operations.open.contains(where: { $0.number == number }) else { return }
     operations.invoke(number, by: index, at: now)
@@ -92,8 +93,8 @@ extension Simulation {
 
   @inlinable
   mutating func finish(_ request: RequestID, _ response: P.Response, of index: Int) {
-    operations.answer(request.rawValue, response, at: now)
-    if telemetry.isOn { telemetry.answer(request.rawValue, response.kind, of: index, at: now) }
+    operations.complete(request.rawValue, response, at: now)
+    if telemetry.isOn { telemetry.complete(request.rawValue, response.kind, of: index, at: now) }
     if plan.digests {
       var digest = Digest()
       response.fold(into: &digest)

@@ -6,24 +6,24 @@ import FaultlineTelemetry
 
 /// A simulated cluster: programs, hosts, network, faults, workload and checker on one virtual clock.
 ///
-/// It is a plain value, and a copy of it is a fork (`fork()`). Copies share no mutable state, and reach the same digest
-/// if both continue without changes from outside.
+/// A simulation is a value type, so copying it forks it (`fork()`). Copies share no mutable state and reach the
+/// same digest unless one is modified externally.
 @usableFromInline package struct Simulation<P: Program, J: Checker>: Sendable where J.Watched == P {
   @usableFromInline package internal(set) var plan: SimulationPlan<P>
   @usableFromInline package internal(set) var now = Instant.zero
   @usableFromInline package internal(set) var events: UInt64 = 0
   @usableFromInline package internal(set) var checker: J
   @usableFromInline var processes: ContiguousArray<Process<P>>
-  /// The pending timers by process and timer. They are stored outside of `processes`, like the draws, because reading
-  /// an inline array in an element of an array copies the whole element.
+  /// The pending timers, indexed by process and timer. Like `draws`, they are stored outside `processes`, because
+  /// reading an inline array inside an array element copies the whole element.
   @usableFromInline var timers: ContiguousArray<EventHandle?>
-  /// By process. Kept across crashes.
+  /// The random choice counters of each process, which persist across crashes.
   @usableFromInline var draws: ContiguousArray<DrawCounters>
-  /// By host.
+  /// The clocks of each host.
   @usableFromInline var clocks: ContiguousArray<HostClock>
   @usableFromInline var frozenTimers: ContiguousArray<FrozenTimer> = []
   @usableFromInline var resources: ContiguousArray<HostResources>
-  /// The disk profiles under all active faults, by host.
+  /// The disk profile of each host, with all active faults applied.
   @usableFromInline var disks: ContiguousArray<DiskProfile>
   @usableFromInline var queue = EventQueue<Event<P>>()
   @usableFromInline var scheduler: Scheduler
@@ -31,9 +31,9 @@ import FaultlineTelemetry
   /// The random choices of the workload. They depend on the plan's seed only, even after `reseed`.
   @usableFromInline let requestChoices: Choices
   @usableFromInline var links = LinkTable()
-  /// Messages that wait on held links, in the order in which they were held.
+  /// The messages buffered on held links, in the order in which they were held.
   @usableFromInline var heldDeliveries: ContiguousArray<HeldDelivery<P.Message>> = []
-  /// Syncs that ended while their disk stalled.
+  /// The syncs whose completion is blocked by a stalled disk.
   @usableFromInline var stalledSyncs:
     ContiguousArray<(process: Int32, incarnation: UInt32, token: WriteToken, outcome: SyncOutcome)> = []
   @usableFromInline var counts = MessageCounts()
@@ -44,29 +44,29 @@ import FaultlineTelemetry
   @usableFromInline var operations = OperationHistory<P>()
   @usableFromInline var telemetry: TelemetryRecorder
   @usableFromInline var recorder: TraceRecorder
-  /// The indices of the processes that are down, in ascending order. Each request asks for them, and must not read all processes.
+  /// The sorted indices of the processes that are down, cached so that each request need not scan all processes.
   @usableFromInline var down: ContiguousArray<Int>
-  /// The number of processes that a fault makes slow.
+  /// The number of processes currently slowed by a fault.
   @usableFromInline var slowProcesses = 0
   @usableFromInline var nextSample: Instant
   @usableFromInline var rolling = Digest()
   /// The number of events since virtual time last advanced.
-  @usableFromInline var sinceTimeMoved: UInt64 = 0
-  /// These two are reused in every step.
+  @usableFromInline var eventsAtCurrentTime: UInt64 = 0
+  /// The effect buffer, which is reused for every step, as is `stepContext`.
   @usableFromInline var effects = Effects<P>()
   @usableFromInline var stepContext: StepContext
   package internal(set) var companion: (any Companion)?
-  /// These are read for each event, which must not copy the companion.
+  /// Cached companion state, so that the per-event checks do not copy the companion.
   @usableFromInline var hasCompanion = false, companionIsViolated = false
-  /// Whether the programs are real ones.
+  /// Whether the simulation runs real programs on an `OperatingSystem`.
   @usableFromInline let hasSystem: Bool
   /// The event at which the companion runs next.
   var companionEvent: EventHandle?
   @usableFromInline var admitted = AdmittedLinks()
-  /// The number of steps that have changed the status of their process.
+  /// The number of steps that changed their process's status.
   @usableFromInline var statusChanges: UInt64 = 0
   package internal(set) var output = ProcessOutput()
-  /// The nodes that have not joined the cluster yet, or have been retired.
+  /// The nodes that have not joined the cluster yet or were retired.
   var absent: [NodeID] = []
   package internal(set) var readyAt = Instant.zero
 
@@ -84,7 +84,7 @@ import FaultlineTelemetry
     processes = ContiguousArray(
       plan.programs.enumerated().map { Process(endpoint: Endpoint(NodeID(UInt32($0.offset))), program: $0.element) }
     )
-    for (index, files) in plan.disksHold.enumerated() { processes[index].disk = ProcessDisk(holding: files) }
+    for (index, files) in plan.initialFiles.enumerated() { processes[index].disk = ProcessDisk(holding: files) }
     down = ContiguousArray(plan.programs.indices)
     timers = ContiguousArray(repeating: nil, count: processes.count * StepLimits.timers)
     draws = ContiguousArray(repeating: DrawCounters(), count: processes.count)
@@ -103,7 +103,7 @@ import FaultlineTelemetry
   @inlinable
   package func fork() -> Simulation { self }
 
-  /// Makes all further random choices from another seed, except those of the workload.
+  /// Switches all future random choices, except the workload's, to a new seed.
   package mutating func reseed(_ seed: UInt64) {
     choices = Choices(seed: seed, fixed: plan.choices.map(\.fixed))
     stepContext.choices = choices
@@ -127,11 +127,11 @@ import FaultlineTelemetry
 
   @usableFromInline package func isUp(_ index: Int) -> Bool { processes[index].state != .down }
 
-  /// Changes the state of a process that may be down before or after.
+  /// Sets a process's state and keeps the `down` list consistent.
   mutating func setState(of index: Int, to state: ProcessState) {
-    let place = down.indices.partitioningIndex { down[$0] >= index }
-    if !isUp(index) { down.remove(at: place) }
-    if state == .down { down.insert(index, at: place) }
+    let position = down.indices.partitioningIndex { down[$0] >= index }
+    if !isUp(index) { down.remove(at: position) }
+    if state == .down { down.insert(index, at: position) }
     processes[index].state = state
   }
 }
@@ -143,35 +143,34 @@ import FaultlineTelemetry
   case violation
   /// The maximum number of events was reached.
   case budget
-  /// Virtual time no longer advances: too many events have happened at one moment.
+  /// Virtual time stopped advancing: too many events occurred at the same instant.
   case stall
 }
 
 extension Simulation {
-  /// The maximum number of events at one moment.
+  /// The maximum number of events at one instant before the run counts as stalled.
   @inlinable
   package var stallLimit: UInt64 { max(1_000_000, 10_000 * UInt64(processes.count)) }
 
-  /// Runs until `time`, including the events at that moment, or until a violation, a stall or the maximum number of
-  /// events (`budget`) stops the run earlier.
+  /// Runs all events up to and including `time`. Stops early on a violation, on a stall, or after `budget` events.
   @inlinable
   package mutating func run(until time: Instant, budget: UInt64 = .max) -> StopReason {
-    var left = budget
+    var remaining = budget
     let stallLimit = stallLimit
-    while left > 0 {
+    while remaining > 0 {
       guard case (let moment, let sequence, let event)? = scheduler.next(from: &queue, notAfter: time) else {
         if nextSample <= time { sample(upTo: time) }
         now = max(now, time)
         return .reached
       }
-      left &-= 1
+      remaining &-= 1
       if moment > now {
         if nextSample < moment { sample(upTo: moment - Nanoseconds(1)) }
         now = moment
-        sinceTimeMoved = 0
+        eventsAtCurrentTime = 0
       }
-      sinceTimeMoved &+= 1
-      if sinceTimeMoved > stallLimit { return .stall }
+      eventsAtCurrentTime &+= 1
+      if eventsAtCurrentTime > stallLimit { return .stall }
       events &+= 1
       if isLarge { prefetch() }
       if recorder.isOn { recordBegin(of: event) }
@@ -186,7 +185,7 @@ extension Simulation {
   mutating func perform(_ event: consuming Event<P>, sequence: UInt64) {
     switch event {
     case .delivery(let delivery):
-      foldEvent(sequence, 0, UInt64(delivery.from) << 32 | UInt64(delivery.to), delivery.mark)
+      foldEvent(sequence, 0, UInt64(delivery.from) << 32 | UInt64(delivery.to), delivery.fingerprint)
       deliver(delivery)
     case .timer(let process, let timer):
       foldEvent(sequence, 1, UInt64(process), UInt64(timer.rawValue))
@@ -201,7 +200,7 @@ extension Simulation {
     case .input(let process, let incarnation, let input, let context):
       foldEvent(sequence, 4, UInt64(process), UInt64(incarnation))
       guard processes[Int(process)].incarnation == incarnation else { return }
-      give(input, to: Int(process), context, mark: plan.digests ? input.mark : 0)
+      dispatch(input, to: Int(process), context, fingerprint: plan.digests ? input.fingerprint : 0)
     case .arrival(let number):
       foldEvent(sequence, 5, number, 0)
       arrive(number)

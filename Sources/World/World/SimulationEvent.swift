@@ -6,44 +6,44 @@ import FaultlineTelemetry
 
 @usableFromInline typealias Event<P: Program> = SimulationEvent<P.Message, P.Record, P.Request>
 
-/// A future event. Numbers are indices of processes, unless stated otherwise.
+/// A scheduled event. Unlabeled integers are process indices unless stated otherwise.
 @usableFromInline
 enum SimulationEvent<Message: WireMessage, Record: StoredRecord, Request: RecordedOperation>: Sendable {
   case delivery(Delivery<Message>)
   case timer(Int32, TimerID)
-  /// A sync ends. `incarnation` is the incarnation that began it.
+  /// A sync completes. `incarnation` identifies the incarnation that started it.
   case sync(Int32, incarnation: UInt32, WriteToken, SyncOutcome)
   case start(Int32, incarnation: UInt32)
-  /// An input for one incarnation of a process, and for no other.
+  /// An input that is delivered only if the process is still in the given incarnation.
   case input(Int32, incarnation: UInt32, ProgramInput<Message, Record, Request>, TraceContext?)
-  /// The client operation with this number is due: the next one of a Poisson process, or one at a random moment.
+  /// The client operation with the given number arrives, from a Poisson process or at a scheduled time.
   case arrival(UInt64)
-  /// A client has finished its think time.
+  /// A client's think time elapsed.
   case turn(Int32, incarnation: UInt32)
   case ready(Int32, incarnation: UInt32)
-  /// The index of a fault, and how often it has begun before.
+  /// The fault with the given plan index begins. `occurrence` counts its earlier occurrences.
   case faultBegins(Int32, occurrence: UInt32)
-  /// The number of an occurrence of a fault.
+  /// The fault occurrence with the given number ends.
   case faultEnds(UInt32)
-  /// The number of an occurrence of a fault with several phases, one of which is over.
+  /// The current phase of the fault occurrence with the given number ends.
   case faultPhaseEnds(UInt32)
   case heal
   case work(Int32)
   case outOfMemory(Int32)
-  /// An order to restart a process arrives at its host.
+  /// A restart request arrives at a process's host.
   case restart(Int32)
-  /// Events of the companion are due.
+  /// The companion simulation has events to run.
   case companion
 }
 
 extension SimulationEvent: Schedulable {
-  /// Starts, faults and arrivals of operations have no lane, because they happen exactly when they are planned.
+  /// The event's scheduling lane; nil for starts, faults and operation arrivals, which run exactly on schedule.
   @inlinable
   var lane: Lane? {
     switch self {
     case .delivery(let delivery):
       Lane(from: UInt32(truncatingIfNeeded: delivery.from), to: UInt32(truncatingIfNeeded: delivery.to))
-    // A message that has waited for its process keeps its place among the messages of its link.
+    // A message from the backlog stays ordered with the other messages on its link.
     case .input(let process, _, .message(_, let from), _):
       Lane(from: from.host.rawValue, to: UInt32(truncatingIfNeeded: process))
     case .timer(let process, _), .sync(let process, _, _, _), .input(let process, _, _, _), .turn(let process, _),
@@ -55,34 +55,34 @@ extension SimulationEvent: Schedulable {
 }
 
 extension SimulationEvent {
-  /// The index of the process that takes part in it; nil if there is none.
+  /// The index of the process that handles the event; nil if there is none.
   var process: Int? {
     if case .start(let process, _) = self { Int(process) } else { lane.map { Int($0.to) } }
   }
 }
 
-/// A message that waits on a held link, with the incarnation of its sender. If it was in flight when the hold began, it
-/// stays ahead of messages that were sent later.
+/// A message buffered on a held link, with its sender's incarnation. If it was in flight when the hold began, it
+/// stays ahead of later messages.
 @usableFromInline typealias HeldDelivery<Message: Sendable> = (
   delivery: Delivery<Message>, wasInFlight: Bool, incarnation: UInt32
 )
 
 @usableFromInline struct Delivery<Message: Sendable>: Sendable {
   @usableFromInline var message: Message
-  /// Indices of processes.
+  /// The sender's process index. `to` is the receiver's.
   @usableFromInline var from: Int32
   @usableFromInline var to: Int32
   @usableFromInline var link: Int32
   @usableFromInline var connection: UInt32
   /// The message's digest.
-  @usableFromInline var mark: UInt64
+  @usableFromInline var fingerprint: UInt64
   @usableFromInline var context: TraceContext?
-  /// Its number in the `EventTrace`; 0 if none is recorded.
+  /// The message's number in the `EventTrace`; 0 if tracing is off.
   @usableFromInline var traced: UInt32
 
   @inlinable
   init(
-    message: Message, from: Int, to: Int, link: Int, connection: UInt32, mark: UInt64, context: TraceContext?,
+    message: Message, from: Int, to: Int, link: Int, connection: UInt32, fingerprint: UInt64, context: TraceContext?,
     traced: UInt32
   ) {
     self.message = message
@@ -90,7 +90,7 @@ extension SimulationEvent {
     self.to = Int32(truncatingIfNeeded: to)
     self.link = Int32(truncatingIfNeeded: link)
     self.connection = connection
-    self.mark = mark
+    self.fingerprint = fingerprint
     self.context = context
     self.traced = traced
   }

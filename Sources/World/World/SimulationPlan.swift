@@ -6,57 +6,60 @@ import FaultlineTelemetry
 /// Everything that determines a run. Two simulations with equal plans run identically.
 @usableFromInline package struct SimulationPlan<P: Program>: Sendable {
   @usableFromInline package var seed: UInt64
-  /// The program of each process before its first start, in order of endpoint.
+  /// The initial program state of each process, in endpoint order.
   @usableFromInline package var programs: [P]
   package var interface = ProgramInterface(of: P.self)
   package var system: (any OperatingSystem<P.Message>)?
-  /// nil if the cluster is ready, or nothing tells when it is.
+  /// The pending startup phase; nil once the cluster is ready, or if there is no readiness check.
   package var startUp: StartUp?
-  /// The nodes that are not there until an action starts them.
+  /// The nodes that stay out of the cluster until an action starts them.
   package var absent: [NodeID] = []
-  /// Other programs for the same processes, from variant 1 on. Each variant has one for every process.
+  /// The alternative programs, indexed by variant number minus one and then by process.
   @usableFromInline package var variants: [[P]] = []
   /// The number of nodes. Hosts with lower indices are nodes, the others are clients. Each host runs one process.
   @usableFromInline package var nodes: Int
-  /// The number of processes at the end that are neither nodes nor clients.
+  /// The number of trailing processes that are neither nodes nor clients.
   package var services = 0
-  /// Whether another simulation begins and ends the faults.
+  /// Whether this is a companion simulation, whose faults are driven by the main simulation.
   package var isCompanion = false
   @usableFromInline package var names: [String]
   @usableFromInline package var network: NetworkPlan
-  /// The kinds of messages that the network never duplicates.
-  @usableFromInline package var kindsWithoutCopies: [UInt8] = []
-  /// By host.
+  /// The message kinds that the network never duplicates.
+  @usableFromInline package var neverDuplicatedKinds: [UInt8] = []
+  /// The disk profile of each host.
   @usableFromInline package var disks: [DiskProfile]
-  /// The files that each process has at the beginning. Processes beyond the end of this array have none.
-  package var disksHold: [[(FileID, ContiguousArray<P.Record>)]] = []
+  /// The initial files of each process. Processes beyond the end of the array start with an empty disk.
+  package var initialFiles: [[(FileID, ContiguousArray<P.Record>)]] = []
   @usableFromInline package var diskBudget = DiskBudget.recoverable
-  /// Whether no disk may lose durable data. It is needed if the membership, and so the majority, changes.
+  /// Whether no disk may lose durable data. Required if membership changes, because the majority changes with it.
   package var sparesDisks = false
   @usableFromInline package var domains = FailureDomains()
   @usableFromInline package var healing = Healing.all
-  /// By host.
+  /// The clock profile of each host.
   @usableFromInline package var clocks: [ClockProfile]
-  /// The time from the beginning of the year 2000 to the date at which the run starts.
+  /// The run's start date, as an offset from 2000-01-01T00:00:00Z.
   package var clockStart = Nanoseconds.zero
   @usableFromInline package var resources = ResourceProfile()
   @usableFromInline package var faults: [PlannedFault]
   @usableFromInline package var choices: [NamedChoice] = []
   @usableFromInline package var workload: Boxed<Arrivals<P.Requests>>?
-  /// How long a process stays down after it exits, runs out of memory or is restarted by an order.
+  /// The delay before a process restarts after it exits, runs out of memory or receives a restart request.
   @usableFromInline package var restartAfter: Nanoseconds
-  /// Whether events of the same moment happen in random order.
+  /// Whether simultaneous events run in random order.
   @usableFromInline package var shufflesTies: Bool
-  /// How the next event is chosen among those that the network and the processes allow.
+  /// The strategy for choosing the next event among the eligible ones.
   @usableFromInline package var schedule = SchedulePlan.earliest
   @usableFromInline package var duration: Nanoseconds
   @usableFromInline package var telemetry: TelemetryPlan
   /// Whether a run ends when the first invariant is violated.
   @usableFromInline package var stopsAtViolation = true
   package var eventRecording = EventRecording.nothing
-  /// Whether digests are computed. A run without them proves nothing; this is for measuring their cost.
+  /// Whether digests are computed. Disable them only to measure their cost, because determinism cannot be verified
+  /// without them.
   @usableFromInline package var digests: Bool = true
 
+  /// Creates a plan.
+  ///
   /// - Precondition: one name, disk and clock for each program, at least one node, `duration` above zero and
   ///   `restartAfter` not negative.
   @usableFromInline package init(
@@ -87,16 +90,16 @@ import FaultlineTelemetry
 }
 
 extension SimulationPlan {
-  /// A process's program before it starts. Variant 0 is the one with which it begins the run.
+  /// Returns a process's initial program state for a variant. Every process begins the run with variant 0.
   @usableFromInline func program(of index: Int, variant: Int) -> P {
     variant == 0 ? programs[index] : variants[variant - 1][index]
   }
 }
 
-/// What a simulation knows about its program besides the steps. It follows from the program's type, except if one type
-/// hosts different programs.
+/// A program's static metadata. It is derived from the program's type, unless one type hosts several different
+/// programs.
 package struct ProgramInterface: Sendable {
-  /// The names of the kinds of messages, by number. There are at most `StepLimits.kinds`.
+  /// The names of the message kinds, indexed by kind; at most `StepLimits.kinds`.
   package var messageKinds: [String]
   package var tags: [Tag]
   package var layout: DiskLayout
@@ -104,25 +107,29 @@ package struct ProgramInterface: Sendable {
 
   package init<P: Program>(of _: P.Type) {
     messageKinds = P.Message.kinds.map { "\($0)" }
-    (tags, layout, lengths) = (P.tags, P.layout, P.lengths)
+    tags = P.tags
+    layout = P.layout
+    lengths = P.lengths
   }
 }
 
-/// What is recorded about a run in addition to its history. It never changes the run's digest.
+/// Specifies what a run records in addition to its history. These settings never affect the digest.
 @usableFromInline package struct TelemetryPlan: Hashable, Sendable {
   @usableFromInline package var spans: Bool
-  /// The time between two samples of every metric; nil for no metrics.
+  /// The metrics sampling interval; nil disables metrics.
   @usableFromInline package var sampling: Nanoseconds?
   package var settings = TelemetrySettings()
-  /// Enters the IDs of spans, so that different scenarios with the same seed can be sent to one back end.
+  /// A salt for span IDs, so that different scenarios with the same seed can be exported to one backend.
   package var identity: UInt64 = 0
-  /// Whether the event log has the system calls of real processes.
+  /// Whether the event log includes the system calls of real processes.
   package var logsCalls = false
-  /// If the crash points of real programs are listed: the number of partial states that each one gets.
+  /// The number of partial disk states to list per crash point of a real program; nil if crash points are not
+  /// listed.
   package var crashStates: Int?
-  /// If what real programs do is listed for a search: the behaviors that it knows. Such functions are left out.
+  /// The behaviors of real programs that a search already knows, so that covered functions are omitted; nil if
+  /// behaviors are not collected.
   package var knownBehaviors: Set<UInt64>?
-  /// Whether the packets between real programs are kept.
+  /// Whether packets between real programs are captured.
   package var capturesPackets = false
 
   @usableFromInline package static let off = TelemetryPlan(spans: false, sampling: nil)
@@ -133,43 +140,44 @@ package struct ProgramInterface: Sendable {
   }
 }
 
-/// The requests that the processes receive, and when.
+/// The request source and arrival schedule of a workload.
 @usableFromInline package struct Arrivals<Source: RequestSource>: Sendable {
   @usableFromInline package enum Pacing: Hashable, Sendable {
     /// A Poisson process in thousandths of a request per second. Each request goes to a random live target.
     case rate(milliPerSecond: UInt64)
-    /// Each target has `inFlight` requests in flight, and waits for this time after each outcome.
+    /// A closed loop: each target keeps `inFlight` requests outstanding and waits for the think time after each
+    /// outcome.
     case think(Nanoseconds, inFlight: Int)
-    /// This number of requests in total, each at a random moment and to a random live target.
+    /// A fixed number of requests, each sent at a random time to a random live target.
     case scattered(count: UInt64)
   }
 
   @usableFromInline package var source: Source
   @usableFromInline package var pacing: Pacing
-  /// Requests arrive within start..<stop.
+  /// The start of the arrival window, `start..<stop`.
   @usableFromInline package var start: Instant
   @usableFromInline package var stop: Instant
   /// The indices of the processes that receive requests.
   @usableFromInline package var targets: Range<Int>
-  /// The ascending numbers of the requests that are made; nil for all. Leaving some out changes no others.
+  /// The sorted numbers of the requests to issue; nil for all. Omitting a request does not change the others.
   @usableFromInline package var only: [UInt64]?
-  /// When the requests with the numbers from `RequestID.firstFinal` on arrive.
+  /// The arrival times of the final reads, which are numbered from `RequestID.firstFinal`.
   package var finalReads: [Instant] = []
-  /// Makes a `rate` vary; nil if it is constant.
+  /// A time-varying multiplier for `rate` pacing; nil for a constant rate.
   @usableFromInline package var curve: RateCurve?
 
   @inlinable
   package func makes(_ number: UInt64) -> Bool {
     guard let only else { return true }
-    let place = only.indices.partitioningIndex { only[$0] >= number }
-    return place < only.count && only[place] == number
+    let position = only.indices.partitioningIndex { only[$0] >= number }
+    return position < only.count && only[position] == number
   }
 
-  /// Whether any request from `number` on may still be made.
+  /// Whether any request numbered `number` or higher may still be issued.
   @inlinable
-  package func goesOn(from number: UInt64) -> Bool { only.map { ($0.last ?? 0) >= number && !$0.isEmpty } ?? true }
+  package func shouldContinue(from number: UInt64) -> Bool { only.map { ($0.last ?? 0) >= number && !$0.isEmpty } ?? true }
 
-  /// - Precondition: `start < stop`, at least one target, a rate above zero.
+  /// Creates an arrival schedule. Requires `start < stop`, at least one target, and a positive rate.
   @usableFromInline package init(source: Source, pacing: Pacing, start: Instant, stop: Instant, targets: Range<Int>)
   {
     precondition(start < stop && !targets.isEmpty)
@@ -182,20 +190,20 @@ package struct ProgramInterface: Sendable {
   }
 }
 
-/// The order of events. Messages and processes may be late, but never early.
+/// The event scheduling strategy. Events may be delayed, but never run early.
 @usableFromInline package enum SchedulePlan: Hashable, Sendable {
-  /// Every event happens at its time.
+  /// Every event runs at its scheduled time.
   case earliest
   /// Among the events within `window` of the oldest pending one, the one with the highest random priority comes next.
   /// `depth` − 1 times in a run, the link or process that would be next gets the lowest priority.
   case priorities(depth: Int, window: Nanoseconds, of: PriorityHolder)
-  /// Every event happens at its time, except for at most `bound` delays of the given duration.
+  /// Every event runs at its scheduled time, except for at most `bound` delays of the given duration.
   case delays(bound: Int, by: Nanoseconds)
 
   @usableFromInline package enum PriorityHolder: String, Sendable, CaseIterable {
-    /// Each link, and each process for its own events.
+    /// Each link has its own priority, as do each process's local events.
     case links
-    /// Each process, together with all links to it.
+    /// Each process shares one priority with all of its inbound links.
     case processes
   }
 

@@ -2,12 +2,12 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// What is recorded of each event, for people to read. It never influences the run.
+/// Selects which human-readable event records a run keeps. Recording never affects the run.
 package enum EventRecording: Sendable {
   case nothing
-  /// A log in words. `Simulation.takeLog` returns it piece by piece, so that it needs little memory.
+  /// A text log, which `Simulation.takeLog` drains incrementally to limit memory usage.
   case log
-  /// An `EventTrace`, from which pages are drawn.
+  /// An `EventTrace`, from which HTML reports are rendered.
   case trace
   case logAndTrace
 
@@ -17,42 +17,42 @@ package enum EventRecording: Sendable {
 
 /// Records the events of a run as a log, as an `EventTrace`, or as both.
 @usableFromInline struct TraceRecorder: Sendable {
-  fileprivate struct Shown {
+  fileprivate struct TrackedDetail {
     let name: StaticText
-    /// The index of the name in the trace. It differs between several details with the same name.
-    let place: UInt16
-    /// nil if it was not shown yet.
+    /// The index into the trace's `names`. Details that share a name get distinct indices.
+    let nameIndex: UInt16
+    /// The last recorded value; nil if none was recorded yet.
     var value: Detail?
   }
 
-  struct Traced {
+  struct TracedProcess {
     /// The event that set each timer.
     var timers = [UInt32](repeating: 0, count: StepLimits.timers)
     /// The event that began each open sync.
     var syncs: [WriteToken: UInt32] = [:]
-    /// The messages that wait because the process is paused or slow.
+    /// The messages that are queued because the process is paused or slow.
     fileprivate var waiting: [UInt32] = []
     fileprivate var condition: ProcessState?
     fileprivate var clockErrors: (wall: Int64, monotonic: Int64) = (0, 0)
     fileprivate var unsynced = 0
-    fileprivate var details: [Shown] = []
+    fileprivate var details: [TrackedDetail] = []
   }
 
   @usableFromInline private(set) var isOn: Bool
   @usableFromInline private(set) var keepsTrace: Bool
   let keepsLog: Bool
-  /// The log entries that were not taken yet.
+  /// The log entries that `Simulation.takeLog` has not returned yet.
   var log: [LogEntry] = []
   private(set) var trace = EventTrace()
   /// The message that is being sent or delivered; 0 for none.
   @usableFromInline private(set) var currentMessage: UInt32 = 0
-  /// The processes that had an input in the current event, or were ended by it. A fault may change any of them.
+  /// The processes that received an input or terminated in the current event; all processes for a fault event.
   private var touched: [Int] = []
-  var processes: [Traced] = []
-  /// The indices of the operations without an answer, by number.
+  var processes: [TracedProcess] = []
+  /// The trace indices of the pending operations, keyed by operation number.
   private var open: [UInt64: Int] = [:]
-  /// The indices of the names in the trace.
-  private var places: [String: UInt16] = [:]
+  /// The index of each name in the trace's `names`.
+  private var nameIndices: [String: UInt16] = [:]
 
   var event: UInt32 { UInt32(truncatingIfNeeded: trace.events.count) }
 
@@ -64,8 +64,8 @@ package enum EventRecording: Sendable {
     trace.processes = plan.names
     trace.nodes = plan.nodes
     trace.kinds = plan.interface.messageKinds
-    processes = plan.names.map { _ in Traced() }
-    for (place, name) in trace.names.enumerated() { places[name] = UInt16(place) }
+    processes = plan.names.map { _ in TracedProcess() }
+    for (position, name) in trace.names.enumerated() { nameIndices[name] = UInt16(position) }
   }
 
   mutating func dropTrace() {
@@ -93,23 +93,23 @@ package enum EventRecording: Sendable {
 
   // MARK: Messages
 
-  mutating func send(_ message: EventTrace.Message, _ words: String) {
+  mutating func send(_ message: EventTrace.Message, _ text: String) {
     trace.messages.append(message)
-    trace.texts.append(words, to: &trace.words, longest: 2_000)
+    trace.texts.append(text, to: &trace.summaries, maxLength: 2_000)
     currentMessage = UInt32(truncatingIfNeeded: trace.messages.count)
   }
 
-  /// The network duplicates the current message. Returns the copy's number.
-  @usableFromInline mutating func duplicate(_ words: String) -> UInt32 {
+  /// Records a duplicate of the current message and returns the duplicate's number.
+  @usableFromInline mutating func duplicate(_ text: String) -> UInt32 {
     let original = currentMessage
     defer { currentMessage = original }
     var copy = trace.messages[Int(original) - 1]
     copy.isCopy = true
-    send(copy, words)
+    send(copy, text)
     return currentMessage
   }
 
-  /// A message arrives. `lose`, `hold` or `handleWaiting` may still correct this within the same event.
+  /// Records a message's arrival. `lose`, `hold` or `handleWaiting` may revise the outcome within the same event.
   mutating func arrive(_ message: UInt32, at process: Int, waits: Bool) {
     currentMessage = message
     end(waits ? .waited : .delivered, in: event)
@@ -119,44 +119,46 @@ package enum EventRecording: Sendable {
   mutating func lose(_ reason: DropReason) { if currentMessage > 0 { end(.lost(reason), in: event) } }
 
   private mutating func end(_ outcome: EventTrace.Message.Outcome, in event: UInt32) {
-    let place = Int(currentMessage) - 1
-    // It has just arrived at a paused or slow process, and is now lost or held back.
-    if trace.messages[place].outcome == .waited { _ = processes[Int(trace.messages[place].to)].waiting.popLast() }
-    trace.messages[place].outcome = outcome
-    trace.messages[place].endIn = event
+    let position = Int(currentMessage) - 1
+    // The message was just queued at a paused or slow process, but is now lost or held.
+    if trace.messages[position].outcome == .waited { _ = processes[Int(trace.messages[position].to)].waiting.popLast() }
+    trace.messages[position].outcome = outcome
+    trace.messages[position].endIn = event
   }
 
   @usableFromInline mutating func hold(by fault: Int32) {
     guard currentMessage > 0 else { return }
-    end(.underWay, in: 0)
+    end(.inFlight, in: 0)
     trace.messages[Int(currentMessage) - 1].isHeld = true
     attribute(to: fault)
   }
 
-  /// - Parameter fault: -1 for none.
+  /// Attributes the current message's outcome to a fault. Does nothing if `fault` is -1.
   @usableFromInline mutating func attribute(to fault: Int32) {
     if currentMessage > 0, fault >= 0 { trace.messages[Int(currentMessage) - 1].fault = fault }
   }
 
-  /// Removes the first message from `sender` that waits for `process`, which now handles it; 0 if there is none.
+  /// Dequeues the first message from `sender` that is queued at `process`. Returns its number, or 0 if there is
+  /// none.
   mutating func takeWaiting(of process: Int, from sender: Int) -> UInt32 {
-    let place = processes[process].waiting.firstIndex { trace.messages[Int($0) - 1].from == Int32(sender) }
-    return place.map { processes[process].waiting.remove(at: $0) } ?? 0
+    let position = processes[process].waiting.firstIndex { trace.messages[Int($0) - 1].from == Int32(sender) }
+    return position.map { processes[process].waiting.remove(at: $0) } ?? 0
   }
 
-  /// A slow process handles the first message from `sender` that waits for it.
+  /// Records that a slow process handles its first queued message from `sender`.
   mutating func handleWaiting(from sender: Int, by process: Int) {
     let message = takeWaiting(of: process, from: sender)
     guard message > 0 else { return }
-    let place = Int(message) - 1
+    let position = Int(message) - 1
     let last = trace.events.count - 1
-    if trace.messages[place].endIn == event {
-      trace.messages[place].outcome = .delivered
+    if trace.messages[position].endIn == event {
+      trace.messages[position].outcome = .delivered
     } else if trace.events[last].kind == .other
       || trace.events[last].kind == .request && trace.events[last].detail == 0
     {
       trace.events[last].kind = .request
-      (trace.events[last].detail, trace.events[last].cause) = (message, trace.messages[place].sentIn)
+      trace.events[last].detail = message
+      trace.events[last].cause = trace.messages[position].sentIn
     }
   }
 
@@ -166,7 +168,7 @@ package enum EventRecording: Sendable {
     touch(process)
   }
 
-  /// A real message has never arrived, and it is not known when it was lost.
+  /// Marks a real message that never arrived as lost at its send time, because the actual time of loss is unknown.
   mutating func loseWhenSent(_ message: UInt32, _ reason: DropReason) {
     currentMessage = message
     end(.lost(reason), in: trace.messages[Int(message) - 1].sentIn)
@@ -176,58 +178,58 @@ package enum EventRecording: Sendable {
 
   @usableFromInline mutating func beginOperation(_ number: UInt64) {
     open[number] = trace.operations.count
-    trace.operations.append(EventTrace.Operation(number: number, askedIn: event))
+    trace.operations.append(EventTrace.Operation(number: number, invokedIn: event))
   }
 
   mutating func endOperation(_ number: UInt64) {
-    if let place = open.removeValue(forKey: number) { trace.operations[place].answeredIn = event }
+    if let position = open.removeValue(forKey: number) { trace.operations[position].completedIn = event }
   }
 
   // MARK: Visible state
 
-  /// Records what a process shows differently than before: how far its clocks are ahead of virtual time in ns, the
-  /// number of writes that are not synced yet, and the details of the program.
+  /// Records changes in a process's visible state: its condition, its clocks' offsets from virtual time in
+  /// nanoseconds, its number of unsynced writes, and the program's details.
   mutating func show(
     _ process: Int, _ condition: ProcessState, clockErrors errors: (wall: Int64, monotonic: Int64),
     unsynced writes: Int, _ details: [(name: StaticText, value: Detail)]
   ) {
     if processes[process].unsynced != writes {
       processes[process].unsynced = writes
-      let words = writes == 0 ? "" : "\(HumanFormat.count(UInt64(writes), "write")) not synced yet"
-      change(of: process, places["disk"]!, .text(words))
+      let text = writes == 0 ? "" : "\(HumanFormat.count(UInt64(writes), "write")) not synced yet"
+      change(of: process, nameIndices["disk"]!, .text(text))
     }
     if processes[process].condition != condition {
       processes[process].condition = condition
-      change(of: process, places["condition"]!, "\(condition)")
+      change(of: process, nameIndices["condition"]!, "\(condition)")
     }
     // Changes below one millisecond are not recorded, because drift alone changes the error with every event.
     let last = processes[process].clockErrors
     if max(abs(errors.wall - last.wall), abs(errors.monotonic - last.monotonic)) >= 1_000_000 {
       processes[process].clockErrors = errors
-      let timers = Self.words(errors.monotonic)
-      let words = [Self.words(errors.wall), timers.isEmpty ? "" : "its timers' \(timers)"]
-      change(of: process, places["clock"]!, .text(words.filter { !$0.isEmpty }.joined(separator: ", ")))
+      let timers = Self.describe(errors.monotonic)
+      let text = [Self.describe(errors.wall), timers.isEmpty ? "" : "monotonic \(timers)"]
+      change(of: process, nameIndices["clock"]!, .text(text.filter { !$0.isEmpty }.joined(separator: ", ")))
     }
     if !processes[process].details.elementsEqual(details, by: { $0.name == $1.name }) { rename(process, details) }
     for (index, detail) in details.enumerated() where processes[process].details[index].value != detail.value {
       processes[process].details[index].value = detail.value
-      change(of: process, processes[process].details[index].place, detail.value)
+      change(of: process, processes[process].details[index].nameIndex, detail.value)
     }
   }
 
-  private static func words(_ clockError: Int64) -> String {
+  private static func describe(_ clockError: Int64) -> String {
     guard clockError.magnitude >= 1_000_000 else { return "" }
     return "\(HumanFormat.duration(abs(clockError))) \(clockError < 0 ? "behind" : "ahead")"
   }
 
-  /// The process shows other details than before.
+  /// Updates the tracked details after the list of a process's detail names changed.
   private mutating func rename(_ process: Int, _ details: [(name: StaticText, value: Detail)]) {
     let before = processes[process].details
     let now = details.enumerated().map { index, detail in
-      let name = place(of: detail.name, details[...index].count { $0.name == detail.name })
-      return Shown(name: detail.name, place: name, value: before.first { $0.place == name }?.value)
+      let name = nameIndex(of: detail.name, details[...index].count { $0.name == detail.name })
+      return TrackedDetail(name: detail.name, nameIndex: name, value: before.first { $0.nameIndex == name }?.value)
     }
-    for old in before where !now.contains(where: { $0.place == old.place }) { change(of: process, old.place, "") }
+    for old in before where !now.contains(where: { $0.nameIndex == old.nameIndex }) { change(of: process, old.nameIndex, "") }
     processes[process].details = now
   }
 
@@ -236,13 +238,13 @@ package enum EventRecording: Sendable {
     trace.texts.append(value, to: &trace.values)
   }
 
-  /// The index of the name of the first, second or further detail with this name.
-  private mutating func place(of name: StaticText, _ ordinal: Int) -> UInt16 {
+  /// Returns the name index for the `ordinal`-th detail called `name`, adding the name if necessary.
+  private mutating func nameIndex(of name: StaticText, _ ordinal: Int) -> UInt16 {
     let text = ordinal == 1 ? name.description : "\(name) \(ordinal)"
-    if let place = places[text] { return place }
-    places[text] = UInt16(trace.names.count)
+    if let position = nameIndices[text] { return position }
+    nameIndices[text] = UInt16(trace.names.count)
     trace.names.append(text)
-    return places[text]!
+    return nameIndices[text]!
   }
 
   /// The trace so far, with the end of the run and the syncs that are still open.

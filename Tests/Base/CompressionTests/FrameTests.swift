@@ -40,7 +40,7 @@ struct FrameTests {
     for bit in 0..<(frame.count * 8) {
       var other = frame
       other[bit / 8] ^= 1 << UInt8(bit % 8)
-      #expect(throws: Frame.Fault.self, "bit \(bit)") { try Frame.unwrap(other, as: "TEST", limit: 1 << 20) }
+      #expect(throws: Frame.FormatError.self, "bit \(bit)") { try Frame.unwrap(other, as: "TEST", limit: 1 << 20) }
     }
   }
 
@@ -48,24 +48,24 @@ struct FrameTests {
   func length() {
     let frame = Frame.wrap(Self.contents[2], as: "TEST", level: 0)
     for count in 0..<frame.count {
-      #expect(throws: Frame.Fault.self) { try Frame.unwrap(Array(frame[..<count]), as: "TEST", limit: 1 << 20) }
+      #expect(throws: Frame.FormatError.self) { try Frame.unwrap(Array(frame[..<count]), as: "TEST", limit: 1 << 20) }
     }
-    #expect(throws: Frame.Fault.length(expected: 21, found: 22)) {
+    #expect(throws: Frame.FormatError.length(expected: 21, found: 22)) {
       try Frame.unwrap(frame + [0], as: "TEST", limit: 1 << 20)
     }
-    #expect(throws: Frame.Fault.foreign) { try Frame.unwrap(frame, as: "FILE", limit: 1 << 20) }
+    #expect(throws: Frame.FormatError.wrongMagic) { try Frame.unwrap(frame, as: "FILE", limit: 1 << 20) }
   }
 
   @Test("A frame that would decompress beyond its stated size or the limit is rejected")
   func bomb() {
     let frame = Frame.wrap(Self.contents[3], as: "TEST", level: 9)
-    #expect(throws: Frame.Fault.tooLarge(100_000, limit: 99_999)) {
+    #expect(throws: Frame.FormatError.tooLarge(100_000, limit: 99_999)) {
       try Frame.unwrap(frame, as: "TEST", limit: 99_999)
     }
     // The same compressed bytes with a header that states a smaller size.
     let small = Frame.wrap([UInt8](repeating: 65, count: 99_000), as: "TEST", level: 9)
     var liar = Array(small[..<Frame.headerSize])
     liar += frame[Frame.headerSize...]
-    #expect(throws: Frame.Fault.self) { try Frame.unwrap(liar, as: "TEST", limit: 1 << 20) }
+    #expect(throws: Frame.FormatError.self) { try Frame.unwrap(liar, as: "TEST", limit: 1 << 20) }
   }
 }

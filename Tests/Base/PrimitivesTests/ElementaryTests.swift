@@ -11,27 +11,27 @@ struct ElementaryTests {
     for exponent in Self.exponents {
       let value = pow(10, exponent)
       let expected = log(value)
-      #expect(abs(Elementary.logarithm(value) - expected) <= 2e-15 * max(1, abs(expected)))
+      #expect(abs(PortableMath.logarithm(value) - expected) <= 2e-15 * max(1, abs(expected)))
     }
-    #expect(Elementary.logarithm(1) == 0)
+    #expect(PortableMath.logarithm(1) == 0)
   }
 
   @Test("The exponential function matches the standard library's to thirteen digits")
   func exponential() {
     for value in stride(from: -690.0, through: 690, by: 0.813) {
       let expected = exp(value)
-      #expect(abs(Elementary.exponential(value) - expected) <= 2e-13 * expected)
+      #expect(abs(PortableMath.exponential(value) - expected) <= 2e-13 * expected)
     }
-    #expect(Elementary.exponential(0) == 1)
-    #expect(Elementary.exponential(-1_000) == 0)
-    #expect(Elementary.exponential(1_000) == .infinity)
+    #expect(PortableMath.exponential(0) == 1)
+    #expect(PortableMath.exponential(-1_000) == 0)
+    #expect(PortableMath.exponential(1_000) == .infinity)
   }
 
   @Test("A unit fraction is strictly between zero and one")
   func unit() {
-    #expect(Elementary.unit(0) > 0)
-    #expect(Elementary.unit(.max) < 1)
-    #expect(abs(Elementary.unit(1 << 63) - 0.5) < 1e-15)
+    #expect(PortableMath.unit(0) > 0)
+    #expect(PortableMath.unit(.max) < 1)
+    #expect(abs(PortableMath.unit(1 << 63) - 0.5) < 1e-15)
   }
 
   @Test("The normal distribution matches the error function, and its quantile is the inverse")

@@ -18,13 +18,13 @@ struct HashTableTests {
     for step in 0..<3_000 as Range<UInt64> {
       // Multiples of a power of two share their low bits, and so their home slot.
       let hash = random(below: 60) &* stride &+ (random(below: 4) == 0 ? 15 : 0)
-      switch (table.place(of: hash), random(below: 3)) {
-      case (let place?, 0):
-        table.remove(at: place)
+      switch (table.slot(of: hash), random(below: 3)) {
+      case (let slot?, 0):
+        table.remove(at: slot)
         model[hash] = nil
-      case (let place?, _):
-        #expect(table.hash(at: place) == hash && table[place] == model[hash])
-        table[place] = step
+      case (let slot?, _):
+        #expect(table.hash(at: slot) == hash && table[slot] == model[hash])
+        table[slot] = step
         model[hash] = step
       case (nil, _):
         #expect(model[hash] == nil)
@@ -33,6 +33,6 @@ struct HashTableTests {
       }
       #expect(table.count == model.count)
     }
-    for (hash, value) in model { #expect(table.place(of: hash).map { table[$0] } == value) }
+    for (hash, value) in model { #expect(table.slot(of: hash).map { table[$0] } == value) }
   }
 }

@@ -28,7 +28,7 @@ struct OutboxTests {
       guard step % 37 == 0 else { continue }
       #expect(Array(outbox) == model && outbox.withElements { Array($0) } == model)
       var lent: [[Int]] = []
-      outbox.lendEach { lent.append($0) }
+      outbox.forEachBorrowed { lent.append($0) }
       #expect(lent == model)
     }
     outbox.removeAll()
@@ -61,7 +61,7 @@ struct OutboxTests {
     var copy = Outbox(effects)
     let outbox = copy
     var lent: [Effect] = []
-    outbox.lendEach { effect in
+    outbox.forEachBorrowed { effect in
       copy.removeAll()
       copy.append(.words(["other"]))
       if case .send(let numbers, let to, let after) = effect {
@@ -83,8 +83,8 @@ struct OutboxTests {
         for _ in 0..<3 { _ = outbox.popFirst() }
         #expect(outbox.count == 3 && copy.count == 6)
         var kept: [Witness] = []
-        outbox.lendEach { kept.append($0) }
-        copy.lendEach { _ in }
+        outbox.forEachBorrowed { kept.append($0) }
+        copy.forEachBorrowed { _ in }
         outbox.removeAll()
         #expect(kept.count == 3)
       }

@@ -29,8 +29,8 @@ struct BranchTests {
     let own = try run.perform()
     var points: [BranchPoint] = []
     try run.branch(
-      at: moments.map { .zero + $0 }, seeds: seeds, like: own.fingerprint, jobs: 2, goesOn: { true },
-      tell: { points.append($0) })
+      at: moments.map { .zero + $0 }, seeds: seeds, like: own.fingerprint, jobs: 2, shouldContinue: { true },
+      onPoint: { points.append($0) })
     return points
   }
 
@@ -62,7 +62,7 @@ struct BranchTests {
     var points: [BranchPoint] = []
     try run.branch(
       at: [.zero + .seconds(1)], seeds: 1...2, like: nil, jobs: 2,
-      goesOn: { looks.add(1, ordering: .relaxed).newValue < 20 }, tell: { points.append($0) })
+      shouldContinue: { looks.add(1, ordering: .relaxed).newValue < 20 }, onPoint: { points.append($0) })
     #expect(points.isEmpty)
   }
 

@@ -36,7 +36,7 @@ struct CollectionTests {
         seed: seed
       ).findings[0].outcome
     }
-    #expect(sessions ? outcomes.allSatisfy { $0 == .held } : outcomes.contains(.violated), "\(outcomes)")
+    #expect(sessions ? outcomes.allSatisfy { $0 == .passed } : outcomes.contains(.violated), "\(outcomes)")
   }
 
   @Test("A leader's local read that misses an added element violates linearizability")
@@ -53,7 +53,7 @@ struct CollectionTests {
   @Test("Checking a run's history file gives the same result as the run", arguments: ["append", "add"])
   func histories(operation: String) throws {
     let result = try Self.run("\(operation): 50%, get: 50%", "", faults: Self.crashes, seed: 1)
-    #expect(result.findings[0].outcome == .held, "\(result.findings)")
+    #expect(result.findings[0].outcome == .passed, "\(result.findings)")
     let model = operation == "add" ? Linearizability.Model.set : .kv
     let history = try HistoryLines.lines(result.recording).withUnsafeBufferPointer { bytes throws(HistoryError) in
       try History(HistoryReader(bytes, file: "history.jsonl"), .store(model))

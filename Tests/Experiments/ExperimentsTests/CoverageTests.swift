@@ -22,7 +22,7 @@ struct CoverageTests {
     // States 1, 4, 5 and 6 were reached by one run each; runs reached states eleven times in all.
     #expect(coverage.singletons == 4)
     #expect(coverage.unseenMass == 4.0 / 11)
-    #expect(coverage.expectedOfNextRun == 4.0 / 5)
+    #expect(coverage.expectedNewStates == 4.0 / 5)
     #expect(coverage.outlook == .growing)
   }
 
@@ -129,7 +129,7 @@ struct RunScheduleTests {
         let result = try Run(scenario, seed: seed, telemetry: .off).perform()
         #expect(result.violations.isEmpty, "\(path) \(schedule) seed \(seed): \(result.violations)")
         let checked = result.findings.filter { ["linearizable", "safety"].contains($0.name) }
-        #expect(checked.allSatisfy { $0.outcome == .held }, "\(path) \(schedule) seed \(seed)")
+        #expect(checked.allSatisfy { $0.outcome == .passed }, "\(path) \(schedule) seed \(seed)")
       }
     }
   }

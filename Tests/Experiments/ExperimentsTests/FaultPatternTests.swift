@@ -23,7 +23,7 @@ struct FaultPatternTests {
     let point = HuntPoint(try ScenarioReader.read(text: text, file: "a.yaml"), settings: "")
     let corpus = Corpus([point], seed: seed, isGuided: false)
     let kinds = stride(from: 1, to: 16, by: 2).map { number in
-      Set(point.scenario(of: corpus.order(number).trial).faults.flatMap(\.actions).map(\.kind))
+      Set(point.scenario(of: corpus.job(number).trial).faults.flatMap(\.actions).map(\.kind))
     }
     let expected: [Set<String>] = [
       ["pause"], ["damage", "crash"], ["power"], ["partition"], ["partition", "power"], ["latency"], ["pause"],
@@ -54,7 +54,7 @@ struct FaultPatternTests {
       """
     }
     let json = #"{"point": 0, "rules": 0, "faults": [\#(faults.joined(separator: ", "))]}"#
-    let run = point.scenario(of: try JSONDecoder().decode(Trial.self, from: Data(json.utf8)))
+    let run = point.scenario(of: try JSONDecoder().decode(HuntTrial.self, from: Data(json.utf8)))
     let bounds = run.expectations.compactMap { if case .recovers(let bound, _) = $0 { bound } else { nil } }
     #expect(bounds == [.seconds(5)])
   }
@@ -71,7 +71,7 @@ struct FaultPatternTests {
       """
     let point = HuntPoint(try ScenarioReader.read(text: text, file: "a.yaml"), settings: "")
     let corpus = Corpus([point], seed: 1, isGuided: false)
-    return (1...100).map { point.scenario(of: corpus.order($0).trial) }
+    return (1...100).map { point.scenario(of: corpus.job($0).trial) }
   }
 
   @Test("Real clients sometimes give up early, and such a run does not judge the recovery")
@@ -89,6 +89,6 @@ struct FaultPatternTests {
 
   @Test("Each run keeps its final reads, which wait for the system to settle")
   func finalReads() throws {
-    for run in try runs(expecting: "[linearizable]") { #expect(run.workload?.usualFinalReads == .afterSettling) }
+    for run in try runs(expecting: "[linearizable]") { #expect(run.workload?.finalReadPolicy == .afterSettling) }
   }
 }

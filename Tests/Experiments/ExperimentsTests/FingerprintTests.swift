@@ -4,7 +4,7 @@ import Testing
 @Suite("Failure fingerprints")
 struct FingerprintTests {
   private func fingerprint(_ detail: String, role: String = "follower") -> FailureFingerprint {
-    FailureFingerprint(promise: "log-matching", role: role, detail: detail)
+    FailureFingerprint(check: "log-matching", role: role, detail: detail)
   }
 
   @Test("A fingerprint ignores node names, numbers and times")

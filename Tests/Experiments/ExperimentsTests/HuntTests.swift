@@ -35,17 +35,17 @@ struct HuntRunTests {
     let scenario = try ScenarioReader.read(
       path: "\(Shelf.root)/scenarios/raft/leader-crash.yaml", settings: settings)
     let corpus = Corpus([HuntPoint(scenario, settings: "")], seed: 1, isGuided: false)
-    return (1...100).map { corpus.order($0).run(budget: 1).scenario }
+    return (1...100).map { corpus.job($0).run(budget: 1).scenario }
   }
 
   @Test(
     "Each run can be written as a scenario, so that a finding can be shrunk and replayed", arguments: Shelf.paths)
   func valid(path: String) throws {
     let point = HuntPoint(try ScenarioReader.read(path: "\(Shelf.root)/scenarios/\(path)"), settings: "")
-    #expect(point.lacksWorkload == (point.calm.validated == nil))
+    #expect(point.lacksWorkload == (point.baseline.validated == nil))
     guard !point.lacksWorkload else { return }
     let corpus = Corpus([point], seed: 1, isGuided: false)
-    #expect((1...3).filter { corpus.order($0).run(budget: 1).scenario.validated == nil } == [])
+    #expect((1...3).filter { corpus.job($0).run(budget: 1).scenario.validated == nil } == [])
   }
 
   @Test("Clocks run as fast and as slow as the scenario allows, and no more")
@@ -114,9 +114,9 @@ struct HuntShareTests {
   }
 
   /// A lesson as the file of a hunt has it.
-  private func lesson(point: Int = 0, _ fields: String = #""sites": []"#) throws -> Lesson {
+  private func lesson(point: Int = 0, _ fields: String = #""sites": []"#) throws -> RunFeedback {
     let text = #"{"point": \#(point), "cost": 1000, "hadFault": true, "behaviors": [], \#(fields)}"#
-    return try JSONDecoder().decode(Lesson.self, from: Data(text.utf8))
+    return try JSONDecoder().decode(RunFeedback.self, from: Data(text.utf8))
   }
 
   @Test("A point at which a tenth of the runs has failed gets about a tenth of the time of another one")
@@ -126,7 +126,7 @@ struct HuntShareTests {
       corpus.learn(try lesson(point: 0), verdict: number.isMultiple(of: 10) ? .violation : .pass)
       corpus.learn(try lesson(point: 1), verdict: .pass)
     }
-    #expect((50...150).contains((10..<1_010).count { corpus.order($0).trial.point == 0 }))
+    #expect((50...150).contains((10..<1_010).count { corpus.job($0).trial.point == 0 }))
   }
 
   @Test("Fewer runs are aimed at sites when many have been, also if new sites remain")
@@ -139,7 +139,7 @@ struct HuntShareTests {
     let kept = #"{"point": 0, "rules": 0, "world": 77, "faults": []}"#
     corpus.learn(try lesson(#""sites": [\#(sites.joined(separator: ", "))], "kept": \#(kept)"#), verdict: .pass)
     func aimedRuns() throws -> Int {
-      let trials = try (10..<510).map { try JSONEncoder().encode(corpus.order($0).trial) }
+      let trials = try (10..<510).map { try JSONEncoder().encode(corpus.job($0).trial) }
       return trials.count { String(decoding: $0, as: UTF8.self).contains(/"world":77\b/) }
     }
     let early = try aimedRuns()

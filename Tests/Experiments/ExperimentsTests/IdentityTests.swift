@@ -22,7 +22,7 @@ struct AuthenticatedLinkTests {
     static var measures: [Scenario.Measure] { IdentitySettings.measures }
 
     let settings: IdentitySettings
-    let overlooked: Refusal.Rule
+    let overlooked: VerificationError.Rule
     var hosts: [String] { settings.hosts }
     var obstacle: String? { nil }
 
@@ -32,11 +32,11 @@ struct AuthenticatedLinkTests {
       settings.companion(scenario, seed: seed, telemetry, logs: logs, verifier: self)
     }
 
-    func brokenRule(
+    func violatedRule(
       of svid: SymbolicSVID, expecting subject: UInt32, roots: [Root], _ statement: RevocationStatement?,
       _ mode: RevocationMode, at now: UnixTime
-    ) -> Refusal.Rule? {
-      let rule = SymbolicVerifier().brokenRule(of: svid, expecting: subject, roots: roots, statement, mode, at: now)
+    ) -> VerificationError.Rule? {
+      let rule = SymbolicVerifier().violatedRule(of: svid, expecting: subject, roots: roots, statement, mode, at: now)
       return rule == overlooked ? nil : rule
     }
   }
@@ -44,11 +44,11 @@ struct AuthenticatedLinkTests {
   @Test(
     "A verifier that overlooks a rule fails a scenario",
     arguments: [
-      (Refusal.Rule.expired, "authority-cut-off"), (.notYetValid, "skew-at-expiry"),
+      (VerificationError.Rule.expired, "authority-cut-off"), (.notYetValid, "skew-at-expiry"),
       (.signature, "foreign-authority"),
       (.unexpectedID, "stolen-key-elsewhere"), (.revoked, "revoked-leader"), (.revocationUnknown, "stolen-key"),
     ])
-  func careless(rule: Refusal.Rule, name: String) throws {
+  func careless(rule: VerificationError.Rule, name: String) throws {
     var scenario = try Shelf.read("identity/\(name).yaml")
     scenario.identity = .init(
       Careless(settings: try #require(scenario.identity?.settings as? IdentitySettings), overlooked: rule))
@@ -62,10 +62,10 @@ struct AuthenticatedLinkTests {
   @Test(
     "The general hunts find a verifier that goes on trusting a retired root, a revoked SVID or an outdated statement",
     arguments: [
-      (Refusal.Rule.unknownIssuer, "crl"), (.unknownIssuer, "stapled"), (.revoked, "crl"), (.revoked, "ocsp"),
+      (VerificationError.Rule.unknownIssuer, "crl"), (.unknownIssuer, "stapled"), (.revoked, "crl"), (.revoked, "ocsp"),
       (.revocationUnknown, "crl"), (.revocationUnknown, "stapled"),
     ])
-  func withdrawn(rule: Refusal.Rule, hunt: String) throws {
+  func withdrawn(rule: VerificationError.Rule, hunt: String) throws {
     var scenario = try Shelf.read("hunt-identity/\(hunt).yaml")
     scenario.identity = .init(
       Careless(settings: try #require(scenario.identity?.settings as? IdentitySettings), overlooked: rule))
@@ -153,7 +153,7 @@ struct AuthenticatedLinkTests {
     let error = #expect(throws: (any Error).self) {
       try Shelf.read("identity/rotation.yaml", ("faults", "[{at: 1s, \(fault)}]"))
     }
-    #expect(error.map { "\($0)" }?.contains("cannot act on 'spire1'") == true)
+    #expect(error.map { "\($0)" }?.contains("cannot target 'spire1'") == true)
   }
 
   @Test(

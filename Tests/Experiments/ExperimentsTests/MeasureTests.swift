@@ -63,7 +63,7 @@ struct MeasureTests {
   }
 
   @Test("Writes accepted after a data loss do not count as lost")
-  func goesOn() throws {
+  func shouldContinue() throws {
     let result = try Self.run(
       workload: "{clients: 2, rate: 50/s, mix: {put: 100%}, start: 1s, stop: 18s}",
       faults: "[{at: 3s, for: 6s, disk: {nodes: all, lost: 100%}}, {at: 5s, for: 1s, power: all}]",
@@ -96,7 +96,7 @@ struct MeasureTests {
 
   @Test(
     "`converges` gives a node that has exited its time again, but no more",
-    arguments: [("3s", Finding.Outcome.held), ("1ms", .violated)])
+    arguments: [("3s", Finding.Outcome.passed), ("1ms", .violated)])
   func learnsAgain(bound: String, outcome: Finding.Outcome) throws {
     let result = try Self.run(
       workload: "{clients: 2, rate: 10/s, mix: {put: 100%}, start: 1s, stop: 16s}",
@@ -119,9 +119,9 @@ struct MeasureTests {
     "`linearizable` needs a read after a fault that can lose data",
     arguments: [
       ("{at: 5s, for: 1s, power: all}", 4, Finding.Outcome.inconclusive),
-      ("{at: 5s, for: 1s, power: all}", 9, .held),
-      ("{at: 5s, crash: n1}", 9, .held), ("{at: 5s, for: 9s, crash: all}", 9, .inconclusive),
-      ("{at: 5s, for: 1s, pause: n1}", 4, .held),
+      ("{at: 5s, for: 1s, power: all}", 9, .passed),
+      ("{at: 5s, crash: n1}", 9, .passed), ("{at: 5s, for: 9s, crash: all}", 9, .inconclusive),
+      ("{at: 5s, for: 1s, pause: n1}", 4, .passed),
     ])
   func unread(fault: String, stop: Int, outcome: Finding.Outcome) throws {
     let result = try Self.run(
@@ -154,6 +154,6 @@ struct MeasureTests {
       workload: "{clients: 2, rate: 50/s, mix: {put: 100%}, start: 1s}",
       faults: "[{at: 5s, for: 10s, crash: n3}, \(fault)]")
     #expect(result.verdict == .inconclusive)
-    #expect(result.recording.faults.map(\.provesNothing) == [false, true])
+    #expect(result.recording.faults.map(\.wasIneffective) == [false, true])
   }
 }

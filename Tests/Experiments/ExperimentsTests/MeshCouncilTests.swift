@@ -10,7 +10,7 @@ import Testing
 struct MeshCouncilTests {
   /// Five nodes in a ring; by default the first three form the council.
   static func mesh(
-    _ faults: String, council: String = "[n1, n2, n3]", seed: UInt64 = 1, until seconds: Int64
+    _ faults: String, coordinators: String = "[n1, n2, n3]", seed: UInt64 = 1, until seconds: Int64
   ) throws -> Simulation<Mesh, MeshChecker> {
     let plan = try scenario(
       """
@@ -21,7 +21,7 @@ struct MeshCouncilTests {
         nodes: 5
         program: mesh
         restart_after: 2s
-        mesh: {topology: ring, requests: 20/s, healing: {council: \(council), interval: 2s}}
+        mesh: {topology: ring, requests: 20/s, healing: {council: \(coordinators), interval: 2s}}
       network: {transport: datagram, latency: 1ms..5ms}
       faults: \(faults)
       expect: [safety, {measure: false_alarms, at_most: 1000}]
@@ -32,7 +32,7 @@ struct MeshCouncilTests {
     return simulation
   }
 
-  static func standings(_ simulation: Simulation<Mesh, MeshChecker>, of node: Int) -> [Registry.Standing] {
+  static func standings(_ simulation: Simulation<Mesh, MeshChecker>, of node: Int) -> [Registry.ServiceState] {
     (0..<5).filter { simulation.isUp($0) }.map { simulation.program($0).registry[NodeID(UInt32(node))] }
   }
 
@@ -108,7 +108,7 @@ struct MeshCouncilTests {
   func cap() throws {
     let faults =
       "[{at: 20s, for: 150s, crash: n3}, {at: 60s, for: 110s, crash: n4}, {at: 100s, for: 70s, crash: n5}]"
-    let simulation = try Self.mesh(faults, council: "[n1]", until: 160)
+    let simulation = try Self.mesh(faults, coordinators: "[n1]", until: 160)
     #expect(simulation.program(0).registry.deviations.count == 2)
     #expect(simulation.program(0).registry.deviations == simulation.program(1).registry.deviations)
     #expect(simulation.checker.violations.isEmpty)
@@ -201,8 +201,8 @@ struct MeshCouncilTests {
     }
     // Every incident is over, and all nodes agree on that.
     for node in 0..<5 {
-      let lessons = simulation.program(node).healing.learning.lessons
-      #expect(lessons.open.elements.isEmpty && lessons.balance.value == 0)
+      let sharedExperience = simulation.program(node).healing.experienceReplica.sharedExperience
+      #expect(sharedExperience.open.elements.isEmpty && sharedExperience.balance.value == 0)
     }
     #expect(simulation.checker.lessonsMissing(Array(0..<5)) == 0 && simulation.checker.violations.isEmpty)
   }

@@ -42,7 +42,7 @@ struct MetamorphicTests {
   func both() throws {
     let doomed = try Self.seeds.map { try Self.found(Self.doomed.0, Self.doomed.1, $0).0 }
     #expect(doomed.contains { !$0.invariants.isEmpty || $0.outcomes.contains(.violated) })
-    #expect(try Self.seeds.allSatisfy { try Self.found("raft/nemesis.yaml", [], $0).0.outcomes == [.held, .held] })
+    #expect(try Self.seeds.allSatisfy { try Self.found("raft/nemesis.yaml", [], $0).0.outcomes == [.passed, .passed] })
   }
 
   @Test("Renaming the nodes does not change the safety results", arguments: 0..<3)

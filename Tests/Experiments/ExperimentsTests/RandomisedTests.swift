@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Randomized settings")
 struct RandomisedTests {
-  static let settings = RaftSettings(randomises: true)
+  static let settings = RaftSettings(randomizes: true)
 
   @Test("The same seed chooses the same settings, and different seeds choose different ones")
   func bySeed() {
@@ -42,7 +42,7 @@ struct RandomisedTests {
 
   @Test("Some seeds keep no entries before a snapshot, and some take a snapshot after every entry")
   func snapshots() {
-    let settings = RaftSettings(randomises: true, drawsSnapshots: true)
+    let settings = RaftSettings(randomizes: true, randomizesSnapshots: true)
     #expect((1...100).contains { settings.rules(seed: $0).limits.trailing == 0 })
     #expect((1...100).contains { settings.snapshots(seed: $0)?.entries == 1 })
   }
@@ -54,7 +54,7 @@ struct RandomisedTests {
     let drawn = (1...200).map { Self.settings.rules(seed: $0, keepsLeaders: keepsLeaders) }
     #expect(Set(drawn.map { [$0.preVote, $0.checkQuorum, $0.leaderStickiness] }).count == (keepsLeaders ? 2 : 8))
     #expect(!keepsLeaders || drawn.allSatisfy(\.grantsLeases))
-    let plain = RaftSettings(rules: .paper, randomises: true)
+    let plain = RaftSettings(rules: .paper, randomizes: true)
     #expect((1...50).allSatisfy { !plain.rules(seed: $0).preVote && !plain.rules(seed: $0).checkQuorum })
   }
 

@@ -39,7 +39,7 @@ struct ServiceTests {
       """, nodes: 5,
       workload: "{clients: 4, rate: 40/s, mix: {put: 50%, get: 50%}, reads: stale, start: 1s, stop: 19s}",
       faults: "[{at: 5s, for: 10s, crash: [n1, n2, n3]}]")
-    #expect(result.findings.map(\.outcome) == [.violated, .violated, .held])
+    #expect(result.findings.map(\.outcome) == [.violated, .violated, .passed])
     #expect(try #require(Self.value(.unavailability, result)) > 10e9)
   }
 
@@ -48,7 +48,7 @@ struct ServiceTests {
     let result = try Self.run(
       "[{measure: unavailability, at_most: 1s}]", workload: "{clients: 1, rate: 1/s, mix: {put: 100%}, start: 2s}",
       duration: "60s")
-    #expect(result.findings.map(\.outcome) == [.held], "\(result.findings)")
+    #expect(result.findings.map(\.outcome) == [.passed], "\(result.findings)")
   }
 
   @Test("Operations in flight at the end of the run do not reduce availability")
@@ -56,7 +56,7 @@ struct ServiceTests {
     let result = try Self.run(
       "[{measure: availability, at_least: 100%}]", workload: "{clients: 10, rate: 1000/s, mix: {put: 100%}}",
       duration: "3s")
-    #expect(result.findings.map(\.outcome) == [.held], "\(result.findings)")
+    #expect(result.findings.map(\.outcome) == [.passed], "\(result.findings)")
     #expect(result.recording.history.contains { $0.fields.contains { $0.value == .text("run ended") } })
   }
 
@@ -129,7 +129,7 @@ struct ServiceTests {
     }
     let stopped = try run("stop")
     #expect(stopped.findings.map(\.outcome) == [.violated, .inconclusive, .inconclusive])
-    #expect(stopped.findings[1].detail.hasPrefix("not judged: "))
+    #expect(stopped.findings[1].detail.hasPrefix("not checked: "))
     let whole = try run("continue")
     #expect(whole.verdict == .violation)
     #expect(whole.end == .zero + .seconds(15))
@@ -143,7 +143,7 @@ struct ServiceTests {
       raft: "{heartbeat: 100ms, election_timeout: 1s..2s, pre_vote: false, begin: {leader: n1}}",
       workload: "{clients: 4, rate: 20/s, mix: {put: 50%, get: 50%}, start: 3s, stop: 28s}",
       faults: "[{at: 5s, for: 15s, partition: {groups: [[n1], [n3]]}}]", duration: "30s")
-    #expect(result.findings.map(\.outcome) == [.held], "\(result.findings)")
+    #expect(result.findings.map(\.outcome) == [.passed], "\(result.findings)")
   }
 
   @Test("Failover time runs from the loss of a working leader until the next leader serves")

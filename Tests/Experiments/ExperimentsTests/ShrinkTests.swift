@@ -34,7 +34,7 @@ struct ShrinkTests {
     return try #require(
       Shrinker(
         try scenario(text), seed: seed, jobs: jobs,
-        goesOn: {
+        shouldContinue: {
           left -= 1
           return left >= 0
         }))
@@ -110,7 +110,7 @@ struct ShrinkTests {
 
   @Test(
     "If a failure shows with no other seed, its faults are removed before any candidate is run with many seeds",
-    arguments: [("5s", "faults"), ("1ms", "the beginning")])
+    arguments: [("5s", "faults"), ("1ms", "start time")])
   func rare(bound: String, firstStage: String) throws {
     // With the seed 288, all three first election timeouts are close to their maximum.
     let text = """
@@ -124,8 +124,8 @@ struct ShrinkTests {
       """
     var stages: [String] = []
     let shrinker = Shrinker(
-      try scenario(text), seed: 288, jobs: 1, goesOn: { stages.isEmpty },
-      tell: { if ["faults", "the beginning"].contains($0.stage) { stages.append($0.stage) } })
+      try scenario(text), seed: 288, jobs: 1, shouldContinue: { stages.isEmpty },
+      onProgress: { if ["faults", "start time"].contains($0.stage) { stages.append($0.stage) } })
     var stopped = try #require(shrinker)
     stopped.shrink()
     #expect(stages == [firstStage])
@@ -172,8 +172,8 @@ struct ShrinkTests {
   func endedAmongOperations() throws {
     var hasListed = false
     let shrinker = Shrinker(
-      try scenario(Self.text), seed: 3, jobs: 1, goesOn: { !hasListed },
-      tell: { hasListed = hasListed || $0.stage == "operations by number" })
+      try scenario(Self.text), seed: 3, jobs: 1, shouldContinue: { !hasListed },
+      onProgress: { hasListed = hasListed || $0.stage == "operations by number" })
     var stopped = try #require(shrinker)
     stopped.shrink()
     #expect(hasListed)
@@ -182,7 +182,7 @@ struct ShrinkTests {
 
   @Test("A run that passes cannot be shrunk")
   func passing() throws {
-    #expect(Shrinker(try Shelf.read("raft/leader-crash.yaml"), seed: 7, jobs: 1, goesOn: { true }) == nil)
+    #expect(Shrinker(try Shelf.read("raft/leader-crash.yaml"), seed: 7, jobs: 1, shouldContinue: { true }) == nil)
   }
 
   @Test(

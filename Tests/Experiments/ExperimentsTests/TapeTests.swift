@@ -31,8 +31,8 @@ struct TapeTests {
   @Test("A repeated run matches the tape; a different run is stopped where it diverges")
   func following() throws {
     let tape = try Self.run().tape(version: "v")
-    func follow(_ seed: UInt64) throws -> TapeFollower {
-      var follower = TapeFollower(tape)
+    func follow(_ seed: UInt64) throws -> TapeVerifier {
+      var follower = TapeVerifier(tape)
       let scenario = try Shelf.read("raft/leader-crash.yaml")
       var stopped = false
       do throws(Run.Interrupted) {
@@ -71,11 +71,11 @@ struct TapeTests {
     ("empty", { _ in [] }, "t:1:1: the file is empty; expected a tape"),
     (
       "cut off", { Array($0.dropLast()) },
-      "t:1:1: the tape has no end: it was cut off; expected a last line with \"end\":true"
+      "t:1:1: the tape is truncated; expected a last line with \"end\":true"
     ),
     (
       "no header", { Array($0.dropFirst()) },
-      "t:1:1: the tape is damaged here; expected its first line, with tape, version, scenario, seed and fingerprint"
+      "t:1:1: the tape is corrupt; expected a header line with tape, version, scenario, seed and fingerprint"
     ),
     (
       "another format",
@@ -84,17 +84,17 @@ struct TapeTests {
     ),
     (
       "rubbish", { [$0[0], "\u{0}\u{1}"] + $0.dropFirst() },
-      "t:2:1: the tape is damaged here; expected a JSON object"
+      "t:2:1: the tape is corrupt; expected a JSON object"
     ),
     (
       "a digest cut short", { [$0[0], "{\"events\":5,\"at_ns\":1,\"digest\":\"ab\"}"] + $0.dropFirst() },
-      "t:2:1: the tape is damaged here; expected events, at_ns and a digest of 32 hexadecimal digits"
+      "t:2:1: the tape is corrupt; expected events, at_ns and a digest of 32 hexadecimal digits"
     ),
     (
       "out of order", { [$0[0], $0[2], $0[1]] + $0.dropFirst(3) },
-      "t:3:1: the tape is damaged here; expected checkpoints in ascending order"
+      "t:3:1: the tape is corrupt; expected checkpoints in ascending order"
     ),
-    ("more behind its end", { $0 + [$0[1]] }, "t:15:1: the tape is damaged here; expected nothing behind its end"),
+    ("more behind its end", { $0 + [$0[1]] }, "t:15:1: the tape is corrupt; expected no data after the end line"),
   ]
 
   @Test("A damaged tape is rejected with the line number", arguments: damages.indices)
@@ -106,7 +106,7 @@ struct TapeTests {
     let complaint = #expect(throws: ScenarioError.self) { try TapeFile.read(bytes, file: "t") }
     let found = complaint?.description ?? ""
     if damage.name == "more behind its end" {
-      #expect(found.hasSuffix("expected nothing behind its end"))
+      #expect(found.hasSuffix("expected no data after the end line"))
     } else {
       #expect(found == damage.complaint)
     }

@@ -34,7 +34,7 @@ struct TraceTests {
     for message in trace.messages {
       if message.isCopy { copies += 1 } else { sent += 1 }
       switch message.outcome {
-      case .underWay: break
+      case .inFlight: break
       case .delivered, .waited: delivered += 1
       case .lost(let reason): dropped[reason.rawValue] += 1
       }
@@ -76,9 +76,9 @@ struct TraceTests {
     let scenario = try Shelf.read(path)
     let (trace, _) = try #require(Run(scenario, telemetry: .off).trace())
     let moment = Nanoseconds.milliseconds(milliseconds)
-    let scene = trace.scene(at: moment.count)
+    let visibleState = trace.visibleState(at: moment.count)
     let inspection = try Run(scenario).inspect(at: .time(.zero + moment))
-    for (shown, process) in zip(scene, inspection.processes) {
+    for (shown, process) in zip(visibleState, inspection.processes) {
       #expect(shown["condition"] ?? "down" == process.state, "\(process.name)")
       for detail in process.details
       where ["role", "term", "commit", "log", "changes", "counter", "mode", "registry"].contains(detail.name) {
@@ -103,8 +103,8 @@ struct TraceTests {
 @Suite("Text columns of a trace")
 struct TraceTextsTests {
   private static func roundTrip(_ texts: [String]) -> [String] {
-    var table = TraceTexts()
-    var column = TraceTexts.Column()
+    var table = TraceStrings()
+    var column = TraceStrings.Column()
     for text in texts { table.append(text, to: &column) }
     return texts.indices.map { table.text(column, row: $0) }
   }
@@ -123,16 +123,16 @@ struct TraceTextsTests {
 
   @Test("Texts that differ only in their numbers share a template")
   func templates() {
-    var table = TraceTexts()
-    var column = TraceTexts.Column()
+    var table = TraceStrings()
+    var column = TraceStrings.Column()
     for number in 0..<1_000 { table.append("term \(number), vote n\(number % 5)", to: &column) }
     #expect(table.templates.count == 1)
   }
 
   @Test("Hashes are cut to twelve digits; a cut text says how many bytes are missing")
   func shortened() {
-    var table = TraceTexts()
-    var column = TraceTexts.Column()
+    var table = TraceStrings()
+    var column = TraceStrings.Column()
     table.append(Detail.hash(0x00f4_bf2c_1a9d_3e7b), to: &column)
     #expect(table.text(column, row: 0) == "00f4bf2c1a9d…")
     let long = String(repeating: "k7 ", count: 200)

@@ -30,7 +30,7 @@ struct VerdictTests {
     #expect(kept.verdict == .pass)
     let missed = try Self.run(Self.text("[safety, {measure: operations_ok, at_most: 100}]"))
     #expect(missed.verdict == .violation)
-    #expect(missed.findings.map(\.outcome) == [.held, .violated])
+    #expect(missed.findings.map(\.outcome) == [.passed, .violated])
     #expect(missed.findings[1].detail.contains("expected at most 100"))
   }
 
@@ -70,7 +70,7 @@ struct VerdictTests {
       "[safety, {converges: {within: 15s}}, {measure: lost_changes, at_most: 0}]",
       faults: "[{at: 4s, for: 1s, wipe: n2}]")
     let result = try Self.run(text)
-    #expect(result.findings.map(\.outcome) == [.held, .violated, .violated])
+    #expect(result.findings.map(\.outcome) == [.passed, .violated, .violated])
     #expect(result.findings[1].detail.contains("lost"))
   }
 
@@ -79,7 +79,7 @@ struct VerdictTests {
     let faults = "[{at: 3s, for: 4s, disk: {nodes: all, lost: 100%}}, {at: 6s, for: 1s, power: all}]"
     let result = try Self.run(Self.text("[safety]", faults: faults))
     #expect(result.verdict == .inconclusive && result.recording.faults[0].hadEffect)
-    #expect(result.recording.faults[0].provesNothing && !result.recording.faults[1].provesNothing)
+    #expect(result.recording.faults[0].wasIneffective && !result.recording.faults[1].wasIneffective)
   }
 
   @Test("The gauges of a crashed process fall to 0")
@@ -159,7 +159,7 @@ struct VerdictTests {
   func neverSilent() throws {
     let workload = "{clients: 8, rate: 800/s, mix: {put: 100%}, start: 1s, stop: 9s}"
     let text = Self.text("[{measure: unavailability.max, at_most: 100ms}]", workload: workload)
-    #expect(try Self.run(text).findings.map(\.outcome) == [.held])
+    #expect(try Self.run(text).findings.map(\.outcome) == [.passed])
     // Gaps below 100 ms are not measured, so a smaller bound is inconclusive.
     let shorter = Self.text("[{measure: unavailability.max, at_most: 99ms}]", workload: workload)
     #expect(try Self.run(shorter).findings.map(\.outcome) == [.inconclusive])

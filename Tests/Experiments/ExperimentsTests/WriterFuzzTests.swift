@@ -31,7 +31,7 @@ struct WriterFuzzTests {
   @Test("A scenario reads back the same, whatever its strings and comments contain")
   func yaml() throws {
     for text in strings(150) {
-      let string = Spelling.quoted("x" + text)
+      let string = CanonicalYAML.quoted("x" + text)
       let scenario = try ScenarioReader.read(
         text: """
           {faultline: 1, privileges: {read: /project}, name: a, description: \(string), duration: 1s, expect: [safety],
@@ -51,10 +51,10 @@ struct WriterFuzzTests {
   func terminal() {
     for text in strings(2_000) {
       var wrapped = TerminalText(style: .plain, width: 20)
-      wrapped.line([Piece(text)])
-      for harmless in [text.harmless, wrapped.text] {
-        let printed = WorkflowCommands.escaped(inText: harmless).unicodeScalars
-        #expect(printed.filter { $0 != "\\" }.elementsEqual(harmless.unicodeScalars.filter { $0 != "\\" }))
+      wrapped.line([StyledText(text)])
+      for sanitized in [text.sanitized, wrapped.text] {
+        let printed = WorkflowCommands.escaped(inText: sanitized).unicodeScalars
+        #expect(printed.filter { $0 != "\\" }.elementsEqual(sanitized.unicodeScalars.filter { $0 != "\\" }))
         for line in Array(printed).split(separator: "\n") {
           #expect(line.allSatisfy { $0 == "\t" || $0.properties.generalCategory != .control })
           #expect(!line.drop { $0.properties.isWhitespace }.starts(with: "::".unicodeScalars))
@@ -95,7 +95,7 @@ struct WriterFuzzTests {
       let failure = JUnitXML.Case(
         seed: 1, verdict: .violation, fingerprint: text, sentence: text, replay: text, wallNS: 0)
       xml.suite(scenario: text, settings: text, file: text, cases: [failure])
-      xml.suite(doubts: [text])
+      xml.suite(inconclusiveReasons: [text])
       let document = try XMLDocument(xmlString: xml.text)
       #expect(try document.nodes(forXPath: "//*").count == 7 && !xml.text.contains("[[ATTACHMENT|"))
       guard isPrintable else { continue }

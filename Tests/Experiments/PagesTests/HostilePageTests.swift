@@ -43,10 +43,10 @@ struct HostilePageTests {
   @Test("Text from a run's directory cannot insert tags or attributes into its page or drawings")
   func run() throws {
     let record = try Self.record(Self.poison)
-    #expect(record.lacking.count == 1, "\(record.lacking)")
+    #expect(record.omissions.count == 1, "\(record.omissions)")
     let page = String(decoding: RunPage(record) { $0 }.bytes, as: UTF8.self)
     #expect(page.components(separatedBy: "&lt;img src=x").count > 20)
-    for text in [page, LanesDrawing(record).svg(alone: true)] {
+    for text in [page, LanesDrawing(record).svg(standalone: true)] {
       #expect(!text.contains("<img") && text.contains("&quot;&gt;&lt;img"))
     }
   }

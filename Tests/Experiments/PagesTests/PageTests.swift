@@ -26,7 +26,7 @@ struct PageTests {
 
   private static func branch(_ shares: [Double]) -> BranchPage {
     BranchPage(
-      RunSummary(seed: 1, verdict: .violation), futures: 100,
+      RunSummary(seed: 1, verdict: .violation), seedCount: 100,
       points: shares.enumerated().map { place, share in
         BranchPoint(
           at: Instant(nanoseconds: Int64(place) * 1_000_000_000), events: 1, runs: 100, failures: Int(share * 100),
@@ -39,11 +39,11 @@ struct PageTests {
     arguments: [
       (
         [0.0, 0.1, 0.5, 0.95, 1.0],
-        "Up to 1\u{A0}s at most 1 of 10 futures fail; from 3\u{A0}s on at least 9 of 10 do."
+        "Up to 1\u{A0}s at most 1 of 10 branches fail; from 3\u{A0}s on at least 9 of 10 fail."
       ),
-      ([0.0, 0.0], "Up to 1\u{A0}s at most 1 of 10 futures fail."),
-      ([1.0, 0.95], "From 0\u{A0}s on at least 9 of 10 do."),
-      ([0.5, 0.4], "No moment decides"),
+      ([0.0, 0.0], "Up to 1\u{A0}s at most 1 of 10 branches fail."),
+      ([1.0, 0.95], "From 0\u{A0}s on at least 9 of 10 fail."),
+      ([0.5, 0.4], "No branch point is decisive"),
     ])
   func branchPage(shares: [Double], says: String) {
     #expect(Self.text(Self.branch(shares).bytes).contains(says))
@@ -51,15 +51,15 @@ struct PageTests {
 
   @Test("The page of mutants has a curve for each detected mutant and a band for every mutant")
   func detectionPage() {
-    func defect(_ id: String, mean: Double?, atMost: Double?) -> DetectionPage.Defect {
-      DetectionPage.Defect(
+    func defect(_ id: String, mean: Double?, atMost: Double?) -> DetectionReport.Defect {
+      DetectionReport.Defect(
         id: id, sentence: "A <defect>.", kind: "safety", scenario: mean == nil ? "" : "hunt", checker: "judge",
         mean: mean, atLeast: mean.map { $0 / 2 } ?? 100, atMost: atMost)
     }
     let defects = [
       defect("D1", mean: 1, atMost: 1.4), defect("D2", mean: 40, atMost: 90), defect("D3", mean: nil, atMost: nil),
     ]
-    let page = Self.text(DetectionPage(headline: "2 of 3 found.", seeds: 300, defects: defects).bytes)
+    let page = Self.text(DetectionReport(headline: "2 of 3 found.", seeds: 300, defects: defects).bytes)
     #expect(page.components(separatedBy: "class=\"curve\"").count == 3)
     #expect(page.components(separatedBy: "class=\"band\"").count == 4)
     #expect(page.contains("40 (20 to 90)") && page.contains("more than 100") && page.contains("A &lt;defect&gt;."))

@@ -40,18 +40,18 @@ struct RunStoryTests {
     let (story, record) = try Self.story([
       Self.incident("link_loss", at: 15, end: 20), Self.incident("link_loss", at: 25, end: 45),
     ])
-    #expect(story.headline == "s missed thrash: 2, expected at most 0.")
+    #expect(story.headline == "s failed: thrash violated: 2, expected at most 0.")
     #expect(story.moment == 20_000_000_000 && story.subject == "n1")
-    let why = story.why.joined(separator: " ")
+    let explanations = story.explanations.joined(separator: " ")
     #expect(
-      why.contains("n1 diagnosed link loss of n2 2 times (at 15\u{A0}s, 25\u{A0}s), did reroute, and once took it"))
-    #expect(why.contains("Acting then: “link {loss: 70%}” (n1, n2) since 10\u{A0}s until 40\u{A0}s."))
+      explanations.contains("n1 diagnosed link loss of n2 2 times (at 15\u{A0}s, 25\u{A0}s), applied reroute, and once closed it"))
+    #expect(explanations.contains("Active faults: “link {loss: 70%}” (n1, n2) since 10\u{A0}s until 40\u{A0}s."))
     #expect(
-      story.course.map(\.text) == [
+      story.keyEvents.map(\.text) == [
         "↯ link {loss: 70%}", "n1 diagnoses link loss of n2 (loss 70 %, above 5 %)", "n1: reroute of n2, done",
-        "n1: link loss of n2 is closed (loss 1 %, below 4 %), though “link n1→n2 at 10s” still acts",
+        "n1: link loss of n2 is closed (loss 1 %, below 4 %), though “link n1→n2 at 10s” is still active",
       ])
-    #expect(record.lacking.count == 3, "the run, its history and its scenario")
+    #expect(record.omissions.count == 3, "the run, its history and its scenario")
   }
 
   @Test("Overlapping faults of one kind are merged, and those on the affected node come first")
@@ -64,21 +64,21 @@ struct RunStoryTests {
       """
     let (story, _) = try Self.story([Self.incident("link_loss", at: 15, end: 16)], ledger: ledger)
     #expect(
-      story.why.last?.replacing("\u{A0}", with: " ")
-        == "Acting then: “pause n1” since 10 s until 17 s; “pause n2” since 8 s until 16 s.")
+      story.explanations.last?.replacing("\u{A0}", with: " ")
+        == "Active faults: “pause n1” since 10 s until 17 s; “pause n2” since 8 s until 16 s.")
   }
 
   @Test("Closing a `node_down` incident while the fault lasts does not count as too early")
   func dead() throws {
     let (story, _) = try Self.story([Self.incident("node_down", at: 15, end: 20)])
-    #expect(!story.course.contains { $0.text.contains("still acts") })
+    #expect(!story.keyEvents.contains { $0.text.contains("is still active") })
     #expect(story.moment == 40_000_000_000, "when the last fault ended")
   }
 
   @Test("The explanation says if no fault was injected")
   func plain() throws {
     let (story, _) = try Self.story([Self.incident("link_loss", at: 15, end: 20)], ledger: "{\"faults\":[]}")
-    #expect(story.why.contains { $0.contains("No fault was injected in this run.") })
+    #expect(story.explanations.contains { $0.contains("No fault was injected in this run.") })
     #expect(story.focus.lowerBound >= 0 && story.focus.upperBound <= 60_000_000_001)
   }
 }

@@ -33,13 +33,13 @@ struct CoverageTextTests {
                   2       75      25  \(bar(37))╸
                   4      100      25  \(bar(50))
 
-          The unseen mass is 1.3 % (Good–Turing), and the next run is expected to reach 1 new state. More of
-          the same is worth it.
+          The unseen mass is 1.3 % (Good–Turing), and the next run is expected to reach 1 new state. More
+          seeds are worthwhile.
 
                          of runs        times  first seed
           election_won     100 %        1,234  1
           split_vote      25.0 %            1  3
-          never met: sync_lost
+          never reached: sync_lost
 
         """)
   }

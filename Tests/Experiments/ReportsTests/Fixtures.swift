@@ -49,9 +49,9 @@ enum Fixture {
     summary.operations.fail = 22
     summary.operations.info = 100
     summary.expectations = [
-      .init(name: "safety", outcome: .held, detail: "no invariant was violated in 241,120 events"),
-      .init(name: "recovers within 2s", outcome: .held, detail: "1.24 s after the last heal"),
-      .init(name: "leader_changes at most 3", outcome: .held, detail: "2"),
+      .init(name: "safety", outcome: .passed, detail: "no invariant was violated in 241,120 events"),
+      .init(name: "recovers within 2s", outcome: .passed, detail: "1.24 s after the last heal"),
+      .init(name: "leader_changes at most 3", outcome: .passed, detail: "2"),
     ]
     var nemesis = FaultRecord(id: 4, name: "pause random every 3s..6s", timed: false)
     nemesis.occurrences = [21, 26].map {

@@ -27,10 +27,10 @@ struct IncidentTests {
       .replacing("\u{A0}", with: " ")
     #expect(
       shown.contains(
-        "✚ n1 at 5.00 s link loss of n2 (loss 18.8 %, above 10.0 %) — reroute failed, reroute goes on, closed after 4.50 s"
+        "✚ n1 at 5.00 s link loss of n2 (loss 18.8 %, above 10.0 %) — reroute failed, reroute in progress, closed after 4.50 s"
       ))
     #expect(
-      shown.contains("✚ n2 at 5.00 s link loss, which no fault explains — reroute failed, reroute goes on, open"))
+      shown.contains("✚ n2 at 5.00 s link loss, which no fault explains — reroute failed, reroute in progress, open"))
   }
 
   @Test("The first twelve incidents are shown, and the others are counted")

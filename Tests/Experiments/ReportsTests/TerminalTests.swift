@@ -45,7 +45,7 @@ struct TerminalTests {
 
   @Test("Plain text has no escape codes, and colored text has only color codes", arguments: [40, 80])
   func escapes(width: Int) {
-    for (plain, coloured) in zip(pages(.plain, width), pages(.colour, width)) {
+    for (plain, coloured) in zip(pages(.plain, width), pages(.color, width)) {
       #expect(!plain.utf8.contains(0x1B))
       #expect(!plain.unicodeScalars.contains { "\u{9B}\u{202E}\t\r".unicodeScalars.contains($0) })
       #expect(bare(coloured) == plain)
@@ -65,7 +65,7 @@ struct TerminalTests {
     #expect(
       SummaryText.text(Fixture.summary(), style: .plain, width: 80) == """
 
-          ✓ leader-crash held all 3 expectations. Seed 7.
+          ✓ leader-crash passed (3 checks). Seed 7.
             The leader loses power for two seconds; the others elect a new one.
 
           ✓ safety                    no invariant was violated in 241,120 events
@@ -98,17 +98,17 @@ struct TerminalTests {
 
   @Test("The first sentence states the verdict and its reason")
   func sentences() {
-    #expect(Fixture.summary().sentence == "held all 3\u{A0}expectations")
+    #expect(Fixture.summary().sentence == "passed (3\u{A0}checks)")
     #expect(
       Fixture.violation().sentence
-        == "broke election-safety at 12.437\u{A0}s on n3: n1 and n3 both lead term 5, and only one of them may")
+        == "failed: election-safety violated at 12.437\u{A0}s on n3: n1 and n3 both lead term 5, and only one of them may")
 
     var missed = Fixture.summary()
     missed.verdict = .violation
     missed.expectations[1].outcome = .violated
     missed.expectations[1].detail = "2.40 s after the last heal."
     missed.expectations[2].outcome = .violated
-    #expect(missed.sentence == "missed recovers within 2s: 2.40 s after the last heal (and 1 more)")
+    #expect(missed.sentence == "failed: recovers within 2s violated: 2.40 s after the last heal (and 1 more)")
 
     var idle = Fixture.summary()
     idle.verdict = .inconclusive
@@ -121,7 +121,7 @@ struct TerminalTests {
     unread.faults[0].withoutTarget = 0
     unread.faults[0].effects[FaultRecord.Effect.clocksChanged.rawValue] = 1
     #expect(unread.sentence.hasSuffix("had no effect: no program read the clock that it changed"))
-    #expect(unread.faults[0].inWords == "no effect, 1\u{A0}clock changed and read by no program")
+    #expect(unread.faults[0].inWords == "no effect, 1\u{A0}clock changed but never read")
 
     var spared = idle
     spared.faults[0] = FaultRecord(id: 3, name: "wipe n1 at 10s", timed: true)
@@ -147,7 +147,7 @@ struct TerminalTests {
     let page = SummaryText.sweepText(Fixture.sweep(), style: .plain, width: 80, listed: 2)
     #expect(page.contains("✗ leader-crash failed in 4 of 200 runs."))
     #expect(page.contains("195 passed · 1 inconclusive · 4 failed"))
-    #expect(page.contains("✗ leader-crash, seed 17 broke election-safety"))
+    #expect(page.contains("✗ leader-crash, seed 17 failed: election-safety violated"))
     #expect(page.hasSuffix("\n  ✗ leader-crash failed in 4 of 200 runs.\n"), "what failed stands last")
     #expect(page.contains("    faultline run scenarios/raft/leader-crash.yaml --seed 77\n"))
     #expect(!page.contains("seed 137"))
@@ -167,27 +167,27 @@ struct TerminalTests {
 
   @Test("With several scenarios the last line counts failed scenarios, not failed runs")
   func severalScenarios() {
-    func last(_ verdicts: [Verdict], doubts: [String] = []) -> Substring {
-      let text = SummaryText.sweepText(scenarios(verdicts), doubts: doubts, style: .plain, width: 80)
+    func last(_ verdicts: [Verdict], inconclusiveReasons: [String] = []) -> Substring {
+      let text = SummaryText.sweepText(scenarios(verdicts), inconclusiveReasons: inconclusiveReasons, style: .plain, width: 80)
       return text.split(separator: "\n").last!.drop { $0 == " " }
     }
     #expect(last([.pass, .violation, .pass]) == "✗ 1 of 3 scenarios failed.")
-    #expect(last([.violation, .inconclusive, .pass]) == "✗ 1 of 3 scenarios failed, and 1 proved nothing.")
-    #expect(last([.inconclusive, .pass]) == "? 1 of 2 scenarios proved nothing.")
+    #expect(last([.violation, .inconclusive, .pass]) == "✗ 1 of 3 scenarios failed, and 1 ended inconclusive.")
+    #expect(last([.inconclusive, .pass]) == "? 1 of 2 scenarios ended inconclusive.")
     #expect(last([.pass, .pass]) == "✓ All 2 scenarios passed.")
-    #expect(last([.pass, .pass], doubts: ["x"]).hasPrefix("? All 2 scenarios passed, but they prove too little"))
+    #expect(last([.pass, .pass], inconclusiveReasons: ["x"]).hasPrefix("? All 2 scenarios passed, but the result is inconclusive"))
   }
 
   @Test("A scenario that passed takes one line and is not listed among the failures")
   func brief() {
     let line = SummaryText.scenarioText([Fixture.summary()], style: .plain, width: 80)
-    #expect(line == "  ✓ leader-crash held all 3 expectations\n")
+    #expect(line == "  ✓ leader-crash passed (3 checks)\n")
     #expect(
       SummaryText.scenarioText(Fixture.sweep(), style: .plain, width: 80)
         == "  ✗ leader-crash failed in 4 of 200 runs\n")
     #expect(SummaryText.failuresText([Fixture.summary()], style: .plain, width: 80).isEmpty)
     let failure = SummaryText.failuresText(scenarios([.pass, .violation]), style: .plain, width: 80)
-    #expect(failure.contains("✗ leader-crash, seed 17 broke") && failure.contains("--seed 17\n"))
+    #expect(failure.contains("✗ leader-crash, seed 17 failed") && failure.contains("--seed 17\n"))
   }
 
   @Test(

@@ -39,7 +39,7 @@ struct ComparisonTests {
       let set = try Sets.make("\(directory)/a")
       let comparison = try Comparison.of(set, set)
       #expect(comparison.differences.allSatisfy { $0.change == .same && $0.wilcoxon == 1 && $0.mean.value == 0 })
-      #expect(comparison.verdicts.allSatisfy { $0.pairs == 40 && $0.broken == 0 && $0.mended == 0 })
+      #expect(comparison.verdicts.allSatisfy { $0.pairs == 40 && $0.newlyFailing == 0 && $0.newlyPassing == 0 })
     }
   }
 
@@ -80,7 +80,7 @@ struct ComparisonTests {
         try set.keep([(set: id, point: 1, run: row)])
       }
       let comparison = try Comparison.of(before, after)
-      #expect(comparison.verdicts.map(\.broken) == [0, 1])
+      #expect(comparison.verdicts.map(\.newlyFailing) == [0, 1])
       #expect(
         comparison.verdicts[1].example?.replay == "./faultline run storm.yaml --set 'cluster.nodes=5' --seed 5")
       let threshold = try #require(Threshold("failures=+0") { _ in nil })

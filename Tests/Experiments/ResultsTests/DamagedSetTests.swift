@@ -32,7 +32,7 @@ struct DamagedSetTests {
   @Test(
     "An invalid database is rejected with an error that names the problem",
     arguments: [
-      ("UPDATE sets SET first_seed = 'x'", "sets.first_seed holds 'x'; expected a whole number from 0"),
+      ("UPDATE sets SET first_seed = 'x'", "sets.first_seed holds 'x'; expected a non-negative integer"),
       (
         "UPDATE sets SET first_seed = -1 << 63, last_seed = ~(-1 << 63)",
         "sets.first_seed holds -9223372036854775808"
@@ -44,8 +44,8 @@ struct DamagedSetTests {
       ("UPDATE measures SET p50 = 1e300", "measures.p50"),
       ("UPDATE runs SET wall_ns = -5", "runs.wall_ns holds -5"),
       ("DELETE FROM points WHERE point = 0", "points are missing"),
-      ("DELETE FROM points WHERE point = 1", "a row of runs belongs to none of points"),
-      ("DELETE FROM runs WHERE seed = 3", "belongs to none of runs"),
+      ("DELETE FROM points WHERE point = 1", "a row of runs references a missing row of points"),
+      ("DELETE FROM runs WHERE seed = 3", "references a missing row of runs"),
       ("DROP TABLE marks", "there is no table marks"), ("ALTER TABLE runs DROP COLUMN events", "no such column"),
       ("UPDATE points SET command = './faultline run x; rm -r y'", "found the command ./faultline run x; rm -r y"),
     ])
@@ -109,7 +109,7 @@ struct DamagedSetTests {
       }
       try Self.read(directory)
       let summary = try results.summary()
-      #expect(summary.runs == 2 && summary.asked == 2 && summary.points[0].virtualNS == .max)
+      #expect(summary.runs == 2 && summary.requested == 2 && summary.points[0].virtualNS == .max)
       #expect(ResultsText.text(summary, style: .plain, width: 100).contains("2 passed"))
     }
   }

@@ -28,9 +28,9 @@ struct ResultSetTests {
           try Sets.make("\(directory)/\(name)", plan)
         }
       }
-      #expect(try ResultSet.open("\(directory)/a").summary().asked == 22)
+      #expect(try ResultSet.open("\(directory)/a").summary().requested == 22)
       let whole = try ResultSet.merge(["\(directory)/a", "\(directory)/b"], into: "\(directory)/whole").summary()
-      #expect(whole.asked == 32 && whole.runs == 32)
+      #expect(whole.requested == 32 && whole.runs == 32)
     }
   }
 
@@ -39,7 +39,7 @@ struct ResultSetTests {
     try Sets.within { (directory: String) throws -> Void in
       let summary = try Sets.make("\(directory)/a").summary()
       #expect(summary.points.map(\.settings) == ["cluster.nodes=3", "cluster.nodes=5"])
-      #expect(summary.runs == 80 && summary.asked == 80)
+      #expect(summary.runs == 80 && summary.requested == 80)
       #expect(summary.verdicts == [.violation: 10, .pass: 70])
       #expect(summary.exitCode == 1)
       #expect(summary.groups.count == 1)
@@ -82,7 +82,7 @@ struct ResultSetTests {
         error
           == .bad(
             path: "\(directory)/b",
-            "holds 'storm', seed 20 at cluster.nodes=5, which is in an earlier part too; expected parts that share no seed"
+            "contains 'storm', seed 20 at cluster.nodes=5, which is in an earlier shard too; expected shards that share no seed"
           ))
       #expect(try FileManager.default.contentsOfDirectory(atPath: "\(directory)/c").isEmpty)
     }
@@ -99,11 +99,11 @@ struct ResultSetTests {
       version.version = "2"
       build.build = "c"
       for (plan, words) in [
-        (content, "there it says duration: 5s, here duration: 6s"), (version, "version 1"),
+        (content, "found duration: 5s instead of duration: 6s"), (version, "version 1"),
         (build, "build b of version 1"),
       ] {
         let error = #expect(throws: ResultError.self) { try results.enter(plan) }
-        #expect(error?.description.contains("holds") == true && error?.description.contains(words) == true)
+        #expect(error?.description.contains("contains") == true && error?.description.contains(words) == true)
       }
       #expect(try results.summary().runs == 80)
       try Sets.make("\(directory)/b", version)
@@ -122,7 +122,7 @@ struct ResultSetTests {
       try results.keep([(set: id, point: 1, run: hung)])
       #expect(try results.finished(id, points: 2) == [[1, 2, 3], [9]])
       #expect(try results.summary().exitCode == 70)
-      #expect(try results.forgetUnfinished(id) == 1)
+      #expect(try results.deleteUnfinishedRuns(id) == 1)
       #expect(try results.finished(id, points: 2) == [[1, 2, 3], []])
     }
   }
@@ -137,7 +137,7 @@ struct ResultSetTests {
       }
       #expect(complaint("none").contains("there is no such directory"))
       try FileManager.default.createDirectory(atPath: "\(directory)/empty", withIntermediateDirectories: true)
-      #expect(complaint("empty").contains("holds no results.sqlite"))
+      #expect(complaint("empty").contains("contains no results.sqlite"))
       try FileManager.default.createDirectory(atPath: "\(directory)/text", withIntermediateDirectories: true)
       try Data(String(repeating: "no database ", count: 200).utf8)
         .write(to: URL(fileURLWithPath: "\(directory)/text/results.sqlite"))
@@ -155,7 +155,7 @@ struct ResultSetTests {
       var foreign = bytes
       foreign.replaceSubrange(68..<72, with: [0, 0, 0, 0])
       try foreign.write(to: file)
-      #expect(complaint("torn").contains("is a database of something else"))
+      #expect(complaint("torn").contains("is not a Faultline database"))
     }
   }
 

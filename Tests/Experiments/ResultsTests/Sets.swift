@@ -37,7 +37,7 @@ enum Sets {
       single("availability", 100 - Double(seed % 5) / 10, unit: "%"),
     ]
     summary.expectations = [
-      .init(name: "safety", outcome: seed % 7 == 0 ? .violated : .held, detail: "a \"detail\", with a comma")
+      .init(name: "safety", outcome: seed % 7 == 0 ? .violated : .passed, detail: "a \"detail\", with a comma")
     ]
     summary.marks = [MarkCount(name: "split vote", count: UInt64(seed % 2))]
     return RunRow(summary, fingerprint: seed % 7 == 0 ? "log-matching · follower" : nil, cpuNS: seed * 900)

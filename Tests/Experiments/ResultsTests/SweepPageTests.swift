@@ -57,7 +57,7 @@ struct SweepPageTests {
       }
       let page = Self.text(try SweepPage(results.summary(), results.distributions()).bytes)
       #expect(page.contains("grid failed in 16 of 160"))
-      #expect(page.contains("missed recovers: &lt;late&gt; &amp; slow") && !page.contains("<late>"))
+      #expect(page.contains("failed: recovers violated: &lt;late&gt; &amp; slow") && !page.contains("<late>"))
       #expect(page.contains("./faultline run grid.yaml --set &#39;a=1, b=[x, y]&#39; --seed 10"))
       #expect(page.contains("<th>b=[x, y]</th><th>b=[z]</th>"), "a value with a comma is one value")
       #expect(page.components(separatedBy: "class=\"cell\"").count == 9, "two maps of four")
@@ -84,9 +84,9 @@ struct SweepPageTests {
         }
       }
       let page = Self.text(ComparisonPage(try Comparison.of(sweeps[0], sweeps[1])).bytes)
-      #expect(page.contains("2\u{A0}seeds fail that did not; 1\u{A0}measure got worse and 1\u{A0}measure better"))
-      #expect(page.contains("Seed 4 missed recovers: &lt;it&gt;."))
-      let places = try ["worse</td>", "better</td>", "that chance may have made"].map {
+      #expect(page.contains("2\u{A0}seeds newly failing; 1\u{A0}measure significantly worse and 1\u{A0}measure significantly better"))
+      #expect(page.contains("Seed 4 failed: recovers violated: &lt;it&gt;."))
+      let places = try ["worse</td>", "better</td>", "without statistical significance"].map {
         try #require(page.range(of: $0)).lowerBound
       }
       #expect(places == places.sorted() && Self.drawsWell(page))

@@ -31,7 +31,7 @@ import Testing
 
   @Test func `all healing settings are read correctly`() throws {
     let healing = try #require(try mesh(Texts.healing).mesh.healing)
-    #expect(healing.council == [NodeID(0), NodeID(1), NodeID(4)])
+    #expect(healing.coordinators == [NodeID(0), NodeID(1), NodeID(4)])
     #expect(
       healing.rules.timing
         == (try Timing(electionTimeout: .milliseconds(900), .milliseconds(1_500), heartbeat: .milliseconds(100))))
@@ -42,13 +42,13 @@ import Testing
     (expected.limits.cpu, expected.limits.memory, expected.limits.queue) = (800_000, 705_000, 600_000)
     (expected.limits.loss, expected.limits.latency) = (10_001, 250_000_000)
     expected.remedies = [.release, .restart, .failover]
-    (expected.wellFor, expected.cooldown, expected.remedyTimeout) = (.seconds(5), .seconds(20), .seconds(10))
+    (expected.healthyPeriod, expected.cooldown, expected.remedyTimeout) = (.seconds(5), .seconds(20), .seconds(10))
     #expect(healing.loop == expected)
   }
 
   @Test func `healing that is on or an empty map has the default settings, and the default is off`() throws {
     let usual = try #require(try healing("on"))
-    #expect(usual.council == [0, 1, 2, 4, 5].map { NodeID($0) })
+    #expect(usual.coordinators == [0, 1, 2, 4, 5].map { NodeID($0) })
     #expect(
       usual.rules.timing == (try Timing(electionTimeout: .seconds(1), .seconds(2), heartbeat: .milliseconds(250))))
     var expected = LoopSettings.standard
@@ -61,7 +61,7 @@ import Testing
 
   @Test(arguments: [(1, [0]), (2, [0, 3]), (3, [0, 2, 4]), (7, [0, 1, 2, 3, 4, 5, 6])] as [(Int, [UInt32])])
   func `a council given by its size is spread evenly over the nodes`(_ count: Int, _ members: [UInt32]) throws {
-    #expect(try healing("{council: \(count)}")?.council == members.map { NodeID($0) })
+    #expect(try healing("{council: \(count)}")?.coordinators == members.map { NodeID($0) })
   }
 
   @Test func `a single interval applies to healthy nodes and limits the other intervals`() throws {
@@ -114,9 +114,9 @@ import Testing
 
   @Test func `removing a node from a mesh removes it from the council, and an empty council ends healing`() throws {
     let mesh = try mesh(Texts.healing).mesh
-    #expect(mesh.without(node: 1)?.healing?.council == [NodeID(0), NodeID(3)])
+    #expect(mesh.without(node: 1)?.healing?.coordinators == [NodeID(0), NodeID(3)])
     var alone = mesh
-    alone.healing?.council = [NodeID(1)]
-    #expect(alone.without(node: 1) == nil && alone.without(node: 0)?.healing?.council == [NodeID(0)])
+    alone.healing?.coordinators = [NodeID(1)]
+    #expect(alone.without(node: 1) == nil && alone.without(node: 0)?.healing?.coordinators == [NodeID(0)])
   }
 }

@@ -15,7 +15,7 @@ extension HostileInput {
     .init(
       "log entries without a term",
       begin("{term: 0, log: 5}"),
-      "4:35: cluster.raft.begin: entries have a term; expected a 'term' of at least 1"),
+      "4:35: cluster.raft.begin: found log entries with term 0; expected a 'term' of at least 1"),
     .init(
       "two initial leaders",
       begin("{leader: [n1, n2]}"),
@@ -27,7 +27,7 @@ extension HostileInput {
     .init(
       "a leader that nobody votes for",
       begin("{log: [1, 2, 2], leader: n1}"),
-      "4:60: cluster.raft.begin.leader: found 'n1'; expected a node whose log is as long as those of a majority: nobody else could vote for it"
+      "4:60: cluster.raft.begin.leader: found 'n1'; expected a node that can win the election, with a log at least as long as those of a majority"
     ),
     .init(
       "an initial leader with shuffled logs",
@@ -37,7 +37,7 @@ extension HostileInput {
     .init(
       "more entries than memory has room for",
       "faultline: 1\nname: a\nduration: 40s\ncluster: {nodes: 100, raft: {begin: {log: 1000000}}}\nexpect: [safety]\n",
-      "4:43: cluster.raft.begin.log: found '1000000'; expected at most 10000000 entries over all nodes"),
+      "4:43: cluster.raft.begin.log: found '1000000'; expected at most 10000000 entries across all nodes"),
     .init(
       "a candidate timeout of zero",
       cluster("{nodes: 3, raft: {candidate_timeout: 0ms..5ms}}"),
@@ -46,12 +46,12 @@ extension HostileInput {
       "lease reads without leader stickiness",
       "faultline: 1\nname: a\nduration: 40s\ncluster: {nodes: 3, raft: {leader_stickiness: false}}\n"
         + "workload: {clients: 1, rate: 1/s, reads: lease}\nexpect: [safety]\n",
-      "5:42: workload.reads: a lease rests on 'check_quorum' and 'leader_stickiness', of which one is off; expected another way to read, or both on"
+      "5:42: workload.reads: lease reads require 'check_quorum' and 'leader_stickiness', but one is off; expected both on, or another read mode"
     ),
     .init(
       "a number of heartbeats without a stable leader",
       section("measures: {election: {heartbeats: 3}}\n"),
-      "5:23: measures.election.heartbeats says how long a leader lasts; expected 'until: stable'"),
+      "5:23: measures.election.heartbeats only applies to stable leadership; expected 'until: stable'"),
     .init(
       "an unknown end of an election",
       section("measures: {election: {until: led}}\n"),
@@ -60,6 +60,6 @@ extension HostileInput {
       "elections among gossips",
       "faultline: 1\nname: a\nduration: 40s\ncluster: {nodes: 5, program: gossip}\n"
         + "measures: {election: {from: loss}}\nexpect: [{measure: messages_sent, at_most: 5}]\n",
-      "5:1: measures: the program 'gossip' has no measures that can be defined differently"),
+      "5:1: measures: the program 'gossip' has no configurable measures"),
   ]
 }

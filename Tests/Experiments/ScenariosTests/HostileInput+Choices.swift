@@ -10,10 +10,10 @@ extension HostileInput {
     ),
     .init(
       "a choice about nothing", section("choices: [{latency: 3ms}]\n"),
-      "5:11: choices: this choice is about nothing; expected one of message, node, fault or operation"),
+      "5:11: choices: this choice has no subject; expected one of message, node, fault or operation"),
     .init(
       "a choice that chooses nothing", section("choices: [{message: VoteReply, from: n1, to: n2}]\n"),
-      "5:11: choices: nothing is chosen here; expected latency, loss, drop, corruption, duplication, reordering or reorder_delay"
+      "5:11: choices: this choice has no value; expected latency, loss, drop, corruption, duplication, reordering or reorder_delay"
     ),
     .init(
       "a message of no kind", section("choices: [{message: Vote, from: n1, to: n2, drop: true}]\n"),
@@ -48,6 +48,6 @@ extension HostileInput {
     .init(
       "a choice made twice",
       section("choices: [{node: n1, sync: 1ms}, {node: n1, number: 0, sync: 2ms}]\n"),
-      "5:34: choices: this choice is made twice; expected it once"),
+      "5:34: choices: this choice appears twice; expected it once"),
   ]
 }

@@ -20,15 +20,15 @@ extension HostileInput {
     .init(
       "a node twice",
       cluster("{nodes: [a, b, a]}"),
-      "4:25: cluster.nodes: a second node is called 'a'; expected another name"),
+      "4:25: cluster.nodes: found the duplicate node name 'a'; expected another name"),
     .init(
       "a node called like a client",
       cluster("{nodes: [a, c12]}"),
-      "4:22: cluster.nodes: found 'c12'; expected another name: 'c' and a number is a client's"),
+      "4:22: cluster.nodes: found 'c12'; expected another name: 'c' followed by a number is reserved for clients"),
     .init(
       "a node called like a selector",
       cluster("{nodes: [a, leader]}"),
-      "4:22: cluster.nodes: found 'leader'; expected another name: this word selects hosts in faults"),
+      "4:22: cluster.nodes: found 'leader'; expected another name: this one is a reserved selector"),
     .init(
       "a node with an unknown key",
       cluster("{nodes: [{name: a, dsk: {}}]}"),
@@ -46,7 +46,7 @@ extension HostileInput {
     .init(
       "an external program that does not exist",
       cluster("{nodes: 3, program: {command: [./missing, -v]}}"),
-      "4:40: cluster.program.command: there is no program './missing'; expected an executable file"),
+      "4:40: cluster.program.command: cannot find the program './missing'; expected an executable file"),
     .init(
       "an unknown program",
       cluster("{nodes: 3, program: raft}"),
@@ -64,7 +64,7 @@ extension HostileInput {
     .init(
       "an election timeout upside down",
       cluster("{nodes: 3, raft: {election_timeout: 300ms..150ms}}"),
-      "4:46: cluster.raft.election_timeout: found '300ms..150ms'; expected a range whose lower end is below its upper end"
+      "4:46: cluster.raft.election_timeout: found '300ms..150ms'; expected a range whose lower bound is below its upper bound"
     ),
     .init(
       "an election timeout of one value",
@@ -81,7 +81,7 @@ extension HostileInput {
     .init(
       "a batch without a unit",
       cluster("{nodes: 3, raft: {batch_size: 64}}"),
-      "4:40: cluster.raft.batch_size: found '64'; expected a size such as 64kB or 1MiB; its units are B, kB, MB, GB, KiB, MiB and GiB"
+      "4:40: cluster.raft.batch_size: found '64'; expected a size such as 64kB or 1MiB; valid units are B, kB, MB, GB, KiB, MiB and GiB"
     ),
     .init(
       "a queue beyond all bounds",
@@ -143,7 +143,7 @@ extension HostileInput {
     .init(
       "a variant with the cluster's wire version",
       cluster("{nodes: 3, variants: {same: {raft: {wire_version: 4}}}}"),
-      "4:45: cluster.variants.same.raft says what 'cluster.raft' says; expected something different"),
+      "4:45: cluster.variants.same.raft is identical to 'cluster.raft'; expected different settings"),
     .init(
       "a clock error above half",
       cluster("{nodes: 3, raft: {clock_error: 50.0001%}}"),
@@ -151,7 +151,7 @@ extension HostileInput {
     .init(
       "a limit that each seed draws",
       cluster("{nodes: 3, raft: {randomise: true, in_flight: 5}}"),
-      "4:45: cluster.raft.in_flight is drawn for each seed where 'randomise' is true; expected one of the two"),
+      "4:45: cluster.raft.in_flight conflicts with 'randomise', which chooses it for each seed; expected only one of them"),
     .init(
       "a fanout as large as the cluster",
       cluster("{nodes: 3, program: gossip, gossip: {fanout: 3}}"),
@@ -175,7 +175,7 @@ extension HostileInput {
     .init(
       "a variant that changes nothing",
       cluster("{nodes: 3, variants: {same: {raft: {heartbeat: 50ms}}}}"),
-      "4:45: cluster.variants.same.raft says what 'cluster.raft' says; expected something different"),
+      "4:45: cluster.variants.same.raft is identical to 'cluster.raft'; expected different settings"),
     .init(
       "a variant with a store of its own",
       cluster("{nodes: 3, variants: {big: {raft: {sessions: 5}}}}"),
@@ -184,7 +184,7 @@ extension HostileInput {
     .init(
       "a variant called base",
       cluster("{nodes: 3, variants: {base: {raft: {batch: 1}}}}"),
-      "4:32: cluster.variants: found the name 'base'; expected a name of a to z, 0 to 9 and '-', not beginning with '-', of at most 32 characters, and not 'base', which is how every node begins"
+      "4:32: cluster.variants: found the name 'base'; expected a name of a to z, 0 to 9 and '-', not beginning with '-', of at most 32 characters, and not 'base', which is the initial variant"
     ),
     .init(
       "a variant whose heartbeat is too slow for the rest",
@@ -198,13 +198,13 @@ extension HostileInput {
     .init(
       "variants of what each seed draws",
       cluster("{nodes: 3, raft: {randomise: true}, variants: {a: {raft: {batch: 1}}}}"),
-      "4:61: cluster.variants.a.raft beside 'randomise', by which each seed draws all settings; expected one of the two"
+      "4:61: cluster.variants.a.raft conflicts with 'randomise', which chooses all settings; expected only one of them"
     ),
     .init(
       "a variant that breaks leases",
       "faultline: 1\nname: a\nduration: 4s\ncluster: {nodes: 3, variants: {a: {raft: {election_timeout: 140ms..300ms}}}}\n"
         + "workload: {rate: 1/s, mix: {get: 100%}, reads: lease}\nexpect: [safety]\n",
-      "4:10: cluster.variants: 'a' would break leases, by which 'workload.reads' reads; expected 'check_quorum' and 'leader_stickiness' on, and the shortest election timeout of all variants the same"
+      "4:10: cluster.variants: 'a' would make the lease reads in 'workload.reads' unsafe; expected 'check_quorum' and 'leader_stickiness' on, and the same minimum election timeout in all variants"
     ),
     .init(
       "zones as a list",
@@ -219,15 +219,15 @@ extension HostileInput {
     .init(
       "a zone of an unknown node",
       cluster("{nodes: 3, zones: {east: [n1, n4]}}"),
-      "4:40: cluster.zones.east: there is no node 'n4'; did you mean 'n1'?"),
+      "4:40: cluster.zones.east: unknown node 'n4'; did you mean 'n1'?"),
     .init(
       "a node in two zones",
       cluster("{nodes: 3, zones: {east: [n1, n2], west: [n3, n2]}}"),
-      "4:51: cluster.zones.west: 'n2' is in the zone 'east' too; expected it in one"),
+      "4:51: cluster.zones.west: 'n2' is also in the zone 'east'; expected it in only one"),
     .init(
       "a zone called like a selector",
       cluster("{nodes: 3, zones: {leader: n1}}"),
-      "4:29: cluster.zones: found the name 'leader'; expected another name: this word selects in faults"),
+      "4:29: cluster.zones: found the name 'leader'; expected another name: this one is a reserved selector"),
     .init(
       "a zone in capitals",
       cluster("{nodes: 3, zones: {East: n1}}"),
@@ -236,7 +236,7 @@ extension HostileInput {
     .init(
       "a rack in two zones",
       cluster("{nodes: 3, zones: {east: n1, west: n2}, racks: {a: [n1, n2]}}"),
-      "4:57: cluster.racks: the rack 'a' is in 'east' with a part of its nodes only; expected a rack to stand in one zone"
+      "4:57: cluster.racks: the rack 'a' is only partly in 'east'; expected all of its nodes in one zone"
     ),
     .init(
       "a restart after no time",
@@ -265,7 +265,7 @@ extension HostileInput {
     .init(
       "a clock of an unknown host",
       section("clocks: {hosts: [{nodes: n9, fast: 1%}]}\n"),
-      "5:26: clocks.hosts.nodes: there is no host 'n9'; did you mean 'n1'?"),
+      "5:26: clocks.hosts.nodes: unknown host 'n9'; did you mean 'n1'?"),
     .init(
       "a mistyped key in network",
       section("network:\n  latancy: 5ms\n"),
@@ -285,21 +285,21 @@ extension HostileInput {
     .init(
       "duplication on a stream",
       section("network: {duplication: 1%}\n"),
-      "5:11: network: duplication on a stream link, which keeps order and delivers once; expected 'transport: datagram' or duplication of 0%"
+      "5:11: network: duplication on a stream link, which never reorders or duplicates; expected 'transport: datagram' or duplication of 0%"
     ),
     .init(
       "reordering on a stream",
       section("network: {transport: stream, reordering: 1%}\n"),
-      "5:30: network: reordering on a stream link, which keeps order and delivers once; expected 'transport: datagram' or reordering of 0%"
+      "5:30: network: reordering on a stream link, which never reorders or duplicates; expected 'transport: datagram' or reordering of 0%"
     ),
     .init(
       "a queue without a bandwidth",
       section("network: {queue: 64kB}\n"),
-      "5:11: network.queue without a bandwidth; expected 'bandwidth' beside it"),
+      "5:11: network.queue without a bandwidth; expected 'bandwidth' as well"),
     .init(
       "a bandwidth in bits",
       section("network: {bandwidth: 10Mbit/s}\n"),
-      "5:22: network.bandwidth: found '10Mbit/s'; expected a bandwidth such as 10MB/s; its units are B/s, kB/s, MB/s and GB/s"
+      "5:22: network.bandwidth: found '10Mbit/s'; expected a bandwidth such as 10MB/s; valid units are B/s, kB/s, MB/s and GB/s"
     ),
     .init(
       "a uniform range upside down",
@@ -340,11 +340,11 @@ extension HostileInput {
     .init(
       "a link to an unknown host",
       section("network: {links: [{from: n1, to: [n2, n33], loss: 1%}]}\n"),
-      "5:39: network.links.to: there is no host 'n33'; did you mean 'n3'?"),
+      "5:39: network.links.to: unknown host 'n33'; did you mean 'n3'?"),
     .init(
       "a link from a client that is not there",
       section("network: {links: [{from: c1, to: n1, loss: 1%}]}\n"),
-      "5:26: network.links.from: there is no host 'c1'; did you mean 'n1'?"),
+      "5:26: network.links.from: unknown host 'c1'; did you mean 'n1'?"),
     .init(
       "a link that changes nothing",
       section("network: {links: [{from: n1, to: n2}]}\n"),
@@ -353,7 +353,7 @@ extension HostileInput {
     .init(
       "a host twice in a link",
       section("network: {links: [{from: [n1, n1], to: n2, loss: 1%}]}\n"),
-      "5:31: network.links.from: 'n1' is there twice; expected it once"),
+      "5:31: network.links.from: 'n1' is listed twice; expected it once"),
     .init(
       "an unknown codec",
       section("network: {codec: grpc}\n"),
@@ -361,7 +361,7 @@ extension HostileInput {
     .init(
       "a disk of an unknown node",
       section("disks: {hosts: [{nodes: m1, sync: 1ms}]}\n"),
-      "5:25: disks.hosts.nodes: there is no node 'm1'; did you mean 'n1'?"),
+      "5:25: disks.hosts.nodes: unknown node 'm1'; did you mean 'n1'?"),
     .init(
       "a disk failure of words",
       section("disks: {failure: often}\n"),
@@ -397,7 +397,7 @@ extension HostileInput {
     .init(
       "lists beside single values",
       section("workload: {rate: 5/s, mix: {put: 20%, append: 80%}}\n"),
-      "5:28: workload.mix: 'append' goes with 'get' alone; found it beside 'put'"),
+      "5:28: workload.mix: 'append' can be combined only with 'get'; found it with 'put'"),
     .init(
       "no keys",
       section("workload: {rate: 5/s, keys: 0}\n"),
@@ -417,6 +417,6 @@ extension HostileInput {
     .init(
       "a stop after the end",
       section("workload: {rate: 5/s, stop: 41s}\n"),
-      "5:29: workload.stop: found '41s'; expected a moment within the duration of 40s"),
+      "5:29: workload.stop: found '41s'; expected a time within the duration of 40s"),
   ]
 }

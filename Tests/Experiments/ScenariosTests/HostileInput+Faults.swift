@@ -21,20 +21,20 @@ extension HostileInput {
     .init(
       "a fault after the end",
       section("faults: [{at: 40s, for: 1s, crash: n1}]\n"),
-      "5:15: faults.at: found '40s'; expected a moment before the end of the run, at 40s"),
+      "5:15: faults.at: found '40s'; expected a time before the end of the run, at 40s"),
     .init(
       "a fault that lasts beyond the end",
       section("faults: [{at: 35s, for: 6s, crash: n1}]\n"),
-      "5:25: faults.for: the fault would end at 41s; expected its end within the duration of 40s"),
+      "5:25: faults.for: the fault would end at 41s; expected it to end within the duration of 40s"),
     .init(
       "a fault after healing",
       section("faults: [{at: 32s, crash: n1}]\n"),
-      "5:15: faults.at: found '32s'; expected a moment before heal_at, 32s, because a fault without 'for' lasts until then"
+      "5:15: faults.at: found '32s'; expected a time before heal_at, 32s, because a fault without 'for' lasts until then"
     ),
     .init(
       "a disk fault that changes nothing",
       section("faults: [{at: 3s, for: 1s, disk: {nodes: n1}}]\n"),
-      "5:34: faults.disk: nothing is different here; expected write, sync, failure, lost, misdirected, unsynced, full or stall"
+      "5:34: faults.disk: found no settings to change; expected write, sync, failure, lost, misdirected, unsynced, full or stall"
     ),
     .init(
       "a disk fault without a host",
@@ -48,7 +48,7 @@ extension HostileInput {
     .init(
       "damage that lasts",
       section("faults: [{at: 3s, for: 1s, damage: n1}]\n"),
-      "5:19: faults.for: damage is over at once; expected no 'for'"),
+      "5:19: faults.for: damage is instantaneous; expected no 'for'"),
     .init(
       "damage to no record",
       section("faults: [{at: 3s, damage: {nodes: n1, records: 0}}]\n"),
@@ -78,7 +78,7 @@ extension HostileInput {
     .init(
       "another transport for some messages",
       section("faults: [{at: 3s, for: 1s, link: {from: n1, to: n2, transport: datagram, kinds: PreVote}}]\n"),
-      "5:53: faults.link.transport is the whole link's; expected no 'transport' beside 'kinds'"),
+      "5:53: faults.link.transport applies to the whole link; expected either 'transport' or 'kinds'"),
     .init(
       "a branch of no weight",
       section("faults: [{every: 1s, between: 1s..5s, one_of: [{crash: n1, for: 1s, weight: 0}]}]\n"),
@@ -90,11 +90,11 @@ extension HostileInput {
     .init(
       "a clock that steps nowhere",
       section("faults: [{at: 3s, clock: {nodes: n1, step: -0s}}]\n"),
-      "5:44: faults.clock.step: found '-0s'; expected a duration that is not 0"),
+      "5:44: faults.clock.step: found '-0s'; expected a nonzero duration"),
     .init(
       "a step that lasts",
       section("faults: [{at: 3s, for: 1s, clock: {nodes: n1, step: 5s}}]\n"),
-      "5:19: faults.for: a step is over at once; expected no 'for'"),
+      "5:19: faults.for: a step is instantaneous; expected no 'for'"),
     .init(
       "a clock that does two things",
       section("faults: [{at: 3s, for: 1s, clock: {nodes: n1, fast: 1%, freeze: true}}]\n"),
@@ -102,7 +102,7 @@ extension HostileInput {
     .init(
       "a clock that does not freeze",
       section("faults: [{at: 3s, for: 1s, clock: {nodes: n1, freeze: false}}]\n"),
-      "5:55: faults.clock.freeze: found 'false'; expected true: a clock that does not freeze is no fault"),
+      "5:55: faults.clock.freeze: found 'false'; expected true, because 'freeze: false' has no effect"),
     .init(
       "slow processes without a measure",
       section("faults: [{at: 3s, for: 1s, slow: {nodes: n1}}]\n"),
@@ -118,11 +118,11 @@ extension HostileInput {
     .init(
       "a rack where there are none",
       zoned("{power: {rack: random}}"),
-      "5:27: faults.power.rack: the cluster has no racks; expected 'cluster.racks' to name some"),
+      "5:27: faults.power.rack: the cluster has no racks; expected at least one in 'cluster.racks'"),
     .init(
       "a partition of one zone",
       zoned("{partition: racks}"),
-      "5:19: faults.partition: the cluster has no racks; expected 'cluster.racks' to name several"),
+      "5:19: faults.partition: the cluster has no racks; expected several in 'cluster.racks'"),
     .init(
       "a rolling restart without a time between nodes",
       section("faults: [{at: 3s, rolling_restart: {nodes: all, each: 1s}}]\n"),
@@ -134,21 +134,21 @@ extension HostileInput {
     .init(
       "a rolling restart that is over before it is done",
       section("faults: [{at: 3s, for: 5s, rolling_restart: {nodes: all, each: 500ms, between: 501ms}}]\n"),
-      "5:45: faults.rolling_restart: up to 5 processes, down for 500ms and then up for 501ms, would not have their turns in 5s; expected the fault to last longer"
+      "5:45: faults.rolling_restart: up to 5 processes, down for 500ms and then up for 501ms, cannot finish restarting within 5s; expected the fault to last longer"
     ),
     .init(
       "a rolling restart of ten years each",
       section("faults: [{at: 3s, rolling_restart: {nodes: n1, each: 3650d, between: 3650d}}]\n"),
-      "5:36: faults.rolling_restart: a process, down for 3650d and then up for 3650d, would not have their turns in 29s; expected the fault to last longer"
+      "5:36: faults.rolling_restart: a process, down for 3650d and then up for 3650d, cannot finish restarting within 29s; expected the fault to last longer"
     ),
     .init(
       "a change to no variant",
       section("faults: [{at: 3s, reconfigure: {nodes: n1, variant: eager}}]\n"),
-      "5:44: faults.reconfigure.variant: the cluster has no variants; expected 'cluster.variants' to name some"),
+      "5:44: faults.reconfigure.variant: the cluster has no variants; expected at least one in 'cluster.variants'"),
     .init(
       "a change that lasts",
       varied("{for: 1s, reconfigure: {nodes: n1, variant: base}}"),
-      "5:19: faults.for: a reconfiguration is over at once; expected no 'for'"),
+      "5:19: faults.for: a reconfiguration is instantaneous; expected no 'for'"),
     .init(
       "a change to another variant",
       varied("{reconfigure: {nodes: n1, variant: eagre}}"),
@@ -160,12 +160,12 @@ extension HostileInput {
     .init(
       "a fault after the core has healed",
       section("heal: core\nfaults: [{at: 1s, crash: n1}, {at: 33s, for: 1s, crash: n1}]\n"),
-      "6:31: faults: with 'heal: core' nothing begins after heal_at, 32s, and this fault could; expected its beginning before"
+      "6:31: faults: with 'heal: core' no fault may start after heal_at, 32s, but this fault could; expected an earlier start"
     ),
     .init(
       "a nemesis that goes on after the core has healed",
       section("heal: core\nfaults: [{every: 1s, between: 1s..33s, one_of: [{restart: n1}]}]\n"),
-      "6:10: faults: with 'heal: core' nothing begins after heal_at, 32s, and this fault could; expected its beginning before"
+      "6:10: faults: with 'heal: core' no fault may start after heal_at, 32s, but this fault could; expected an earlier start"
     ),
     .init(
       "an unknown kind of healing",
@@ -174,7 +174,7 @@ extension HostileInput {
     .init(
       "a flap beside a crash",
       section("faults: [{at: 3s, crash: n1, flap: {up: 1s, down: 1s}}]\n"),
-      "5:30: faults.flap belongs to a partition; found it beside 'crash'"),
+      "5:30: faults.flap belongs to a partition; found it with 'crash'"),
     .init(
       "a flap that is always up",
       section("faults: [{at: 3s, partition: halves, flap: {up: 1s}}]\n"),
@@ -182,11 +182,11 @@ extension HostileInput {
     .init(
       "a flap in no time",
       section("faults: [{at: 3s, partition: halves, flap: {up: 1s, down: 0s..1s}}]\n"),
-      "5:59: faults.flap.down: the shortest turn is 0s; expected none below 1ms"),
+      "5:59: faults.flap.down: the shortest phase is 0s; expected at least 1ms"),
     .init(
       "a restart that lasts",
       section("faults: [{at: 3s, for: 1s, restart: n1}]\n"),
-      "5:19: faults.for: a restart is over at once; expected no 'for'"),
+      "5:19: faults.for: a restart is instantaneous; expected no 'for'"),
     .init(
       "an unknown node",
       section("faults: [{at: 3s, crash: n6}]\n"),
@@ -205,17 +205,17 @@ extension HostileInput {
     .init(
       "others without another side",
       section("faults: [{at: 3s, crash: others}]\n"),
-      "5:26: faults.crash: found 'others'; expected a host name or leader, follower, followers, candidate, random, majority, minority, some or all: 'others' needs another side to differ from"
+      "5:26: faults.crash: found 'others'; expected a host name or leader, follower, followers, candidate, random, majority, minority, some or all: 'others' is valid only in 'from' or 'to'"
     ),
     .init(
       "others from others",
       section("faults: [{at: 3s, partition: {from: others, to: others}}]\n"),
-      "5:49: faults.partition.to: found 'others'; expected hosts: 'others' is what the other side does not name, and both sides say so"
+      "5:49: faults.partition.to: found 'others'; expected another selector: 'from' and 'to' cannot both be 'others'"
     ),
     .init(
       "others than all",
       section("faults: [{at: 3s, partition: {from: others, to: all}}]\n"),
-      "5:49: faults.partition.to: found 'all'; expected other hosts: 'others' is what the other side does not name, and that is 'all'"
+      "5:49: faults.partition.to: found 'all'; expected another selector: 'others' is empty when the opposite side is 'all'"
     ),
     .init(
       "a shape with a typo",
@@ -225,7 +225,7 @@ extension HostileInput {
     .init(
       "a shape of two kinds",
       section("faults: [{at: 3s, partition: {isolate: n1, to: n2}}]\n"),
-      "5:44: faults.partition.to goes with 'from'; found it beside 'isolate'"),
+      "5:44: faults.partition.to requires 'from'; found it with 'isolate'"),
     .init(
       "one group",
       section("faults: [{at: 3s, partition: {groups: [[n1]]}}]\n"),
@@ -237,11 +237,11 @@ extension HostileInput {
     .init(
       "an empty group",
       section("faults: [{at: 3s, partition: {groups: [[n1], []]}}]\n"),
-      "5:46: faults.partition.groups: found an empty list; expected the name of a host or a list of names"),
+      "5:46: faults.partition.groups: found an empty list; expected a host name or a list of names"),
     .init(
       "hold beside a crash",
       section("faults: [{at: 3s, crash: n1, hold: true}]\n"),
-      "5:30: faults.hold belongs to a partition; found it beside 'crash'"),
+      "5:30: faults.hold belongs to a partition; found it with 'crash'"),
     .init(
       "hold that is neither true nor false",
       section("faults: [{at: 3s, partition: halves, hold: yes}]\n"),
@@ -254,7 +254,7 @@ extension HostileInput {
     .init(
       "an id twice",
       section("faults: [{id: 2, at: 3s, crash: n1}, {at: 4s, crash: n1}]\n"),
-      "5:38: faults: a second fault has the id 2; expected ids of their own (without one, it is the position in the list)"
+      "5:38: faults: a second fault has the id 2; expected unique ids (the default is the list position)"
     ),
     .init(
       "an id of zero",
@@ -271,7 +271,7 @@ extension HostileInput {
     .init(
       "a fault interval below a millisecond",
       section("faults: [{every: 1us, between: [1s, 2s], one_of: [{crash: n1, for: 1s}]}]\n"),
-      "5:18: faults.every: the shortest interval is 1us; expected none below 1ms"),
+      "5:18: faults.every: the shortest interval is 1us; expected at least 1ms"),
     .init(
       "a branch without a length",
       section("faults: [{every: 1s, between: [1s, 2s], one_of: [{crash: n1}]}]\n"),
@@ -283,7 +283,7 @@ extension HostileInput {
     .init(
       "a last branch beyond the end",
       section("faults: [{every: 1s, between: [1s, 39s], one_of: [{crash: n1, for: 2s}]}]\n"),
-      "5:31: faults.between: the last fault could end at 41s; expected its end within the duration of 40s"),
+      "5:31: faults.between: the last fault could end at 41s; expected it to end within the duration of 40s"),
     .init(
       "between upside down",
       section("faults: [{every: 1s, between: [3s, 2s], one_of: [{restart: n1}]}]\n"),
@@ -304,7 +304,7 @@ extension HostileInput {
     .init(
       "a checker of client operations without clients",
       expect("[linearizable]"),
-      "5:10: this is judged over client operations; expected a workload in the scenario"),
+      "5:10: this expectation checks client operations; expected a workload in the scenario"),
     .init(
       "a mistyped expectation",
       expect("[safty]"),
@@ -314,11 +314,11 @@ extension HostileInput {
     .init(
       "an expectation twice",
       expect("[safety, safety]"),
-      "5:18: this expectation is there twice; expected it once"),
+      "5:18: this expectation appears twice; expected it once"),
     .init(
       "recovery without a workload",
       expect("[{recovers: {within: 2s}}]"),
-      "5:11: this is judged over client operations; expected a workload in the scenario"),
+      "5:11: this expectation checks client operations; expected a workload in the scenario"),
     .init(
       "a measure without a bound",
       expect("[{measure: elections}]"),
@@ -344,7 +344,7 @@ extension HostileInput {
     .init(
       "a count for a duration",
       expect("[{measure: election_time, at_most: 5}]"),
-      "5:44: expect.at_most: found '5'; expected a duration with its unit: ns, us, ms, s, m, h or d"),
+      "5:44: expect.at_most: found '5'; expected a duration with a unit: ns, us, ms, s, m, h or d"),
     .init(
       "a measure that needs a workload",
       expect("[{measure: availability, at_least: 99%}]"),
@@ -358,11 +358,11 @@ extension HostileInput {
     .init(
       "a workload for gossip",
       "faultline: 1\nname: a\nduration: 4s\ncluster: {nodes: 3, program: gossip}\nworkload: {rate: 1/s}\nexpect: [safety]\n",
-      "5:1: the program 'gossip' has no clients, and so takes no workload; remove it"),
+      "5:1: the program 'gossip' has no clients, so it takes no workload; remove it"),
     .init(
       "a leader in gossip",
       "faultline: 1\nname: a\nduration: 4s\ncluster: {nodes: 3, program: gossip}\nfaults: [{at: 1s, crash: leader}]\nexpect: [safety]\n",
-      "5:26: faults.crash: found 'leader'; expected a host name or random, majority, minority, some or all: 'leader' is for other programs than 'gossip'"
+      "5:26: faults.crash: found 'leader'; expected a host name or random, majority, minority, some or all: 'leader' is not supported by 'gossip'"
     ),
     .init(
       "a ring of three",
@@ -375,6 +375,6 @@ extension HostileInput {
     .init(
       "carriage returns",
       "faultline: 1\r\nname: a\r\nduration: 4\r\n",
-      "3:11: duration: found '4'; expected a duration with its unit: ns, us, ms, s, m, h or d"),
+      "3:11: duration: found '4'; expected a duration with a unit: ns, us, ms, s, m, h or d"),
   ]
 }

@@ -43,31 +43,31 @@ extension HostileInput {
     .init(
       "two documents",
       "faultline: 1\n---\nfaultline: 1\n",
-      "2:1: a second document begins here; a scenario file holds one"),
+      "2:1: a second document begins here; expected a single document"),
     .init(
       "a directive",
       "%TAG ! tag:example.org,2000:\n---\nfaultline: 1\n",
-      "1:1: a line that begins with '%' is a YAML directive; scenarios have none"),
+      "1:1: a line that begins with '%' is a YAML directive, which is not supported"),
     .init(
       "an open bracket",
       "name: [a\n",
-      "2:1: this is not YAML: while parsing a flow sequence, did not find expected ',' or ']'"),
+      "2:1: invalid YAML: while parsing a flow sequence, did not find expected ',' or ']'"),
     .init(
       "an open quotation mark",
       "name: \"a\n",
-      "2:1: this is not YAML: while scanning a quoted scalar, found unexpected end of stream"),
+      "2:1: invalid YAML: while scanning a quoted scalar, found unexpected end of stream"),
     .init(
       "a tab as indentation",
       "cluster:\n\tnodes: 3\n",
-      "2:1: this is not YAML: while scanning for the next token, found character that cannot start any token"),
+      "2:1: invalid YAML: while scanning for the next token, found character that cannot start any token"),
     .init(
       "two values on a line",
       "name: a: b\n",
-      "1:8: this is not YAML: mapping values are not allowed in this context"),
+      "1:8: invalid YAML: mapping values are not allowed in this context"),
     .init(
       "an unknown escape",
       "name: \"\\q\"\n",
-      "1:8: this is not YAML: while parsing a quoted scalar, found unknown escape character"),
+      "1:8: invalid YAML: while parsing a quoted scalar, found unknown escape character"),
     .init(
       "lists a hundred thousand deep",
       "a: " + String(repeating: "[", count: 100_000),
@@ -79,31 +79,31 @@ extension HostileInput {
     .init(
       "a key twice",
       "faultline: 1\nname: a\nseed: 1\nname: b\n",
-      "4:1: key 'name' is there twice; expected it once"),
+      "4:1: key 'name' appears twice; expected it once"),
     .init(
       "a key twice in a flow map",
       "faultline: 1\ncluster: {nodes: 3, nodes: 4}\n",
-      "2:21: key 'nodes' is there twice; expected it once"),
+      "2:21: key 'nodes' appears twice; expected it once"),
     .init(
       "a key three times",
       "a: 1\na: 2\na: 3\n",
-      "2:1: key 'a' is there twice; expected it once"),
+      "2:1: key 'a' appears twice; expected it once"),
     .init(
       "a quoted key twice",
       "name: a\n\"name\": b\n",
-      "2:1: key 'name' is there twice; expected it once"),
+      "2:1: key 'name' appears twice; expected it once"),
     .init(
       "a list as a key",
       "[a, b]: c\n",
-      "1:1: found a list, a map or an alias as a key; expected a word"),
+      "1:1: found a list, a map or an alias as a key; expected a string"),
     .init(
       "an alias as a key",
       "a: &x 1\n*x : 2\n",
-      "2:1: found a list, a map or an alias as a key; expected a word"),
+      "2:1: found a list, a map or an alias as a key; expected a string"),
     .init(
       "a complex key",
       "? a\n: b\n",
-      "2:1: this is not YAML: did not find expected <document start>"),
+      "2:1: invalid YAML: did not find expected <document start>"),
     .init(
       "a merge key without a map",
       "base: &b 3\ncluster:\n  <<: *b\n",
@@ -111,27 +111,27 @@ extension HostileInput {
     .init(
       "a binary tag",
       "name: !!binary aGk=\n",
-      "1:7: the tag '!!binary' is not allowed; scenarios have no tags"),
+      "1:7: the tag '!!binary' is not allowed; scenarios do not support tags"),
     .init(
       "a tag of its own",
       "name: !name a\n",
-      "1:7: the tag '!name' is not allowed; scenarios have no tags"),
+      "1:7: the tag '!name' is not allowed; scenarios do not support tags"),
     .init(
       "an unknown alias",
       "name: *a\n",
-      "1:7: found alias '*a'; expected one of an anchor that is complete before it"),
+      "1:7: found alias '*a'; expected a previously defined anchor"),
     .init(
       "an anchor within itself",
       "name: &a [*a]\n",
-      "1:11: found alias '*a'; expected one of an anchor that is complete before it"),
+      "1:11: found alias '*a'; expected a previously defined anchor"),
     .init(
       "an alias bomb",
       bomb("b"),
-      "4:45: more than 1,000 alias expansions; a scenario has at most 1,000"),
+      "4:45: more than 1,000 alias expansions; expected at most 1,000"),
     .init(
       "an alias bomb in keys",
       bomb("[*k20, *k20]: 1\nb"),
-      "4:45: more than 1,000 alias expansions; a scenario has at most 1,000"),
+      "4:45: more than 1,000 alias expansions; expected at most 1,000"),
   ]
 
   /// Versions, names, durations, seeds.
@@ -192,7 +192,7 @@ extension HostileInput {
     .init(
       "a duration without a unit",
       "faultline: 1\nname: a\nduration: 40\n",
-      "3:11: duration: found '40'; expected a duration with its unit: ns, us, ms, s, m, h or d"),
+      "3:11: duration: found '40'; expected a duration with a unit: ns, us, ms, s, m, h or d"),
     .init(
       "a duration of zero",
       "faultline: 1\nname: a\nduration: 0s\n",
@@ -212,7 +212,7 @@ extension HostileInput {
     .init(
       "a duration with many zeros",
       "faultline: 1\nname: a\nduration: 1e999s\n",
-      "3:11: duration: found '1e999s'; expected a duration such as 10ms or 2s; its units are ns, us, ms, s, m, h and d"
+      "3:11: duration: found '1e999s'; expected a duration such as 10ms or 2s; valid units are ns, us, ms, s, m, h and d"
     ),
     .init(
       "a duration that is not a number",
@@ -221,15 +221,15 @@ extension HostileInput {
     .init(
       "a duration with a part of a nanosecond",
       "faultline: 1\nname: a\nduration: 1.5ns\n",
-      "3:11: duration: found '1.5ns'; expected a duration of whole nanoseconds"),
+      "3:11: duration: found '1.5ns'; expected a whole number of nanoseconds"),
     .init(
       "a duration in fortnights",
       "faultline: 1\nname: a\nduration: 2w\n",
-      "3:11: duration: found '2w'; expected a duration such as 10ms or 2s; its units are ns, us, ms, s, m, h and d"),
+      "3:11: duration: found '2w'; expected a duration such as 10ms or 2s; valid units are ns, us, ms, s, m, h and d"),
     .init(
       "a duration with rising units",
       "faultline: 1\nname: a\nduration: 1s1m\n",
-      "3:11: duration: found '1s1m'; expected a duration such as 10ms or 2s; its units are ns, us, ms, s, m, h and d"
+      "3:11: duration: found '1s1m'; expected a duration such as 10ms or 2s; valid units are ns, us, ms, s, m, h and d"
     ),
     .init(
       "a duration as a list",
@@ -250,7 +250,7 @@ extension HostileInput {
     .init(
       "healing after the end",
       section("heal_at: 41s\n"),
-      "5:10: heal_at: found '41s'; expected a moment within the duration of 40s"),
+      "5:10: heal_at: found '41s'; expected a time within the duration of 40s"),
     .init(
       "an unknown order of ties",
       section("ties: seedd\n"),
@@ -258,22 +258,22 @@ extension HostileInput {
     .init(
       "two keys twice",
       "cluster: {a: 1, b: 1, a: 2, b: 2}\n",
-      "1:23: key 'a' is there twice; expected it once"),
+      "1:23: key 'a' appears twice; expected it once"),
     .init(
       "two keys twice, the later letter first",
       "bb: 1\nbb: 2\nab: 1\nab: 2\n",
-      "4:1: key 'ab' is there twice; expected it once"),
+      "4:1: key 'ab' appears twice; expected it once"),
     .init(
       "a complex key as a value",
       "name: ? a\n",
-      "1:7: found '?', which begins a complex key; expected a word as a key"),
+      "1:7: found '?', which begins a complex key; expected a string as a key"),
     .init(
       "stars alone",
       "name: ***\n",
-      "1:7: found alias '***'; expected one of an anchor that is complete before it"),
+      "1:7: found alias '***'; expected a previously defined anchor"),
     .init(
       "a key without a value in a list",
       "- ? \n",
-      "1:3: found '?', which begins a complex key; expected a word as a key"),
+      "1:3: found '?', which begins a complex key; expected a string as a key"),
   ]
 }

@@ -37,11 +37,11 @@ extension HostileInput {
     .init(
       "a mesh of more links than pairs",
       cluster("{nodes: 3, program: mesh, mesh: {topology: {random: {degree: 3}}}}"),
-      "4:53: cluster.mesh.topology: a mean degree of 3 is not from 0 to 2"),
+      "4:53: cluster.mesh.topology: found a mean degree of 3; expected 0 to 2"),
     .init(
       "a link that is listed twice",
       cluster("{nodes: 3, program: mesh, mesh: {topology: {links: [[n1, n2], [n2, n1]]}}}"),
-      "4:72: cluster.mesh.topology.links: 'n2' and 'n1' are linked twice; expected it once"),
+      "4:72: cluster.mesh.topology.links: 'n2' and 'n1' are linked twice; expected each link only once"),
     .init(
       "a link of three nodes",
       cluster("{nodes: 3, program: mesh, mesh: {topology: {links: [[n1, n2, n3]]}}}"),
@@ -49,11 +49,11 @@ extension HostileInput {
     .init(
       "a probe that is waited for longer than the period lasts",
       cluster("{nodes: 3, program: mesh, mesh: {period: 1s, probe_timeout: 1s}}"),
-      "4:70: cluster.mesh: a probe is given up after 1s, in a period of 1s; expected the period to be longer"),
+      "4:70: cluster.mesh: found a probe timeout of 1s and a period of 1s; expected the period to be longer"),
     .init(
       "requests that wait longer than the run lasts",
       cluster("{nodes: 3, program: mesh, mesh: {requests: 5/s, timeout: 100h}}"),
-      "4:10: cluster.mesh: requests wait for 100h in a run of 40s; expected the run to be longer"),
+      "4:10: cluster.mesh: found a request timeout of 100h in a run of 40s; expected the run to be longer"),
     .init(
       "memory for requests that take nothing",
       mesh("memory: 1MiB"),
@@ -73,7 +73,7 @@ extension HostileInput {
     .init(
       "work without a unit",
       mesh("work: 5"),
-      "4:64: cluster.mesh.work: found '5'; expected a duration with its unit: ns, us, ms, s, m, h or d"),
+      "4:64: cluster.mesh.work: found '5'; expected a duration with a unit: ns, us, ms, s, m, h or d"),
     .init(
       "work that takes less than nothing",
       mesh("work: -1ms"),
@@ -81,7 +81,7 @@ extension HostileInput {
     .init(
       "memory that is no size",
       mesh("work: 1ms, memory: lots"),
-      "4:77: cluster.mesh.memory: found 'lots'; expected a size such as 64kB or 1MiB; its units are B, kB, MB, GB, KiB, MiB and GiB"
+      "4:77: cluster.mesh.memory: found 'lots'; expected a size such as 64kB or 1MiB; valid units are B, kB, MB, GB, KiB, MiB and GiB"
     ),
     .init(
       "memory above all there is",
@@ -106,31 +106,31 @@ extension HostileInput {
     .init(
       "a council of nobody",
       healing("{council: 0}"),
-      "4:77: cluster.mesh.healing.council: found '0'; expected a council of 1 to 3 nodes"),
+      "4:77: cluster.mesh.healing.council: found '0'; expected a coordinator group of 1 to 3 nodes"),
     .init(
       "a council of more nodes than there are",
       healing("{council: 4}"),
-      "4:77: cluster.mesh.healing.council: found '4'; expected a council of 1 to 3 nodes"),
+      "4:77: cluster.mesh.healing.council: found '4'; expected a coordinator group of 1 to 3 nodes"),
     .init(
       "a council of part of a node",
       healing("{council: 1.5}"),
-      "4:77: cluster.mesh.healing.council: there is no node '1.5'; expected n1, n2 or n3"),
+      "4:77: cluster.mesh.healing.council: unknown node '1.5'; expected n1, n2 or n3"),
     .init(
       "a council with an unknown node",
       healing("{council: [n1, n4]}"),
-      "4:82: cluster.mesh.healing.council: there is no node 'n4'; did you mean 'n1'?"),
+      "4:82: cluster.mesh.healing.council: unknown node 'n4'; did you mean 'n1'?"),
     .init(
       "a council with a node twice",
       healing("{council: [n1, n2, n1]}"),
-      "4:86: cluster.mesh.healing.council: 'n1' is there twice; expected it once"),
+      "4:86: cluster.mesh.healing.council: 'n1' is listed twice; expected it once"),
     .init(
       "an empty council",
       healing("{council: []}"),
-      "4:77: cluster.mesh.healing.council: found an empty list; expected the name of a node or a list of names"),
+      "4:77: cluster.mesh.healing.council: found an empty list; expected a node name or a list of names"),
     .init(
       "a council that elects for ever",
       healing("{election_timeout: 2s..1s}"),
-      "4:86: cluster.mesh.healing.election_timeout: found '2s..1s'; expected a range whose lower end is below its upper end"
+      "4:86: cluster.mesh.healing.election_timeout: found '2s..1s'; expected a range whose lower bound is below its upper bound"
     ),
     .init(
       "a council whose heartbeat is too slow",
@@ -144,7 +144,7 @@ extension HostileInput {
     .init(
       "a loop that turns once in two days",
       healing("{interval: 2d}"),
-      "4:78: cluster.mesh.healing.interval: found '2d'; expected a time from 1ms to 1d"),
+      "4:78: cluster.mesh.healing.interval: found '2d'; expected a duration from 1ms to 1d"),
     .init(
       "a loop with a mode that there is not",
       healing("{interval: {helthy: 1s}}"),
@@ -156,7 +156,7 @@ extension HostileInput {
     .init(
       "a loop that turns too often",
       healing("{interval: {critical: 1us}}"),
-      "4:89: cluster.mesh.healing.interval.critical: found '1us'; expected a time from 1ms to 1d"),
+      "4:89: cluster.mesh.healing.interval.critical: found '1us'; expected a duration from 1ms to 1d"),
     .init(
       "a threshold of 100%",
       healing("{thresholds: {cpu: 100%}}"),
@@ -190,12 +190,12 @@ extension HostileInput {
     .init(
       "remedies as a word",
       healing("{remedies: restart}"),
-      "4:78: cluster.mesh.healing.remedies: found 'restart'; expected a list of remedies, such as [restart, failover]"
+      "4:78: cluster.mesh.healing.remedies: found 'restart'; expected a list of remediation actions, such as [restart, failover]"
     ),
     .init(
       "a remedy that cools down for two days",
       healing("{cooldown: 2d}"),
-      "4:78: cluster.mesh.healing.cooldown: found '2d'; expected a time from 1ms to 1d"),
+      "4:78: cluster.mesh.healing.cooldown: found '2d'; expected a duration from 1ms to 1d"),
     .init(
       "no patience",
       healing("{remedy_timeout: 0s}"),
@@ -207,7 +207,7 @@ extension HostileInput {
     .init(
       "healing by nodes that say no hello",
       mesh("hello: none, healing: on"),
-      "4:71: cluster.mesh.healing: nodes without hellos see nothing of their links; expected a time for 'hello'"),
+      "4:71: cluster.mesh.healing: nodes cannot monitor their links without hellos; expected a duration for 'hello'"),
   ]
 
   /// Memory, and faults of processors and memory.
@@ -227,21 +227,21 @@ extension HostileInput {
     .init(
       "memory without a unit",
       section("resources: {memory: 512}\n"),
-      "5:21: resources.memory: found '512'; expected a size such as 64kB or 1MiB; its units are B, kB, MB, GB, KiB, MiB and GiB"
+      "5:21: resources.memory: found '512'; expected a size such as 64kB or 1MiB; valid units are B, kB, MB, GB, KiB, MiB and GiB"
     ),
     .init(
       "memory that an idle process fills",
       section("resources: {memory: 64MiB, idle: 64MiB}\n"),
-      "5:12: resources: a process that does nothing takes 64MiB; expected more memory than that"),
+      "5:12: resources: an idle process uses 64MiB; expected a higher memory limit"),
     .init(
       "a load on nodes that use no processor",
       section("faults: [{at: 3s, for: 1s, load: {nodes: n1, cpu: 50%}}]\n"),
-      "5:28: faults.load: nodes of 'raft-kv' use no processor here; expected program: mesh, with 'work' for its requests"
+      "5:28: faults.load: nodes of 'raft-kv' use no simulated CPU time in this scenario; expected program: mesh, with 'work' for its requests"
     ),
     .init(
       "a load on a mesh whose requests take nothing",
       cluster("{nodes: 3, program: mesh}\nfaults: [{at: 3s, load: {nodes: n1, cpu: 50%}}]"),
-      "5:19: faults.load: nodes of 'mesh' use no processor here; expected program: mesh, with 'work' for its requests"
+      "5:19: faults.load: nodes of 'mesh' use no simulated CPU time in this scenario; expected program: mesh, with 'work' for its requests"
     ),
     .init(
       "a load as a word",
@@ -279,12 +279,12 @@ extension HostileInput {
     .init(
       "a leak on nodes that use no memory",
       section("faults: [{at: 3s, for: 1s, leak: {nodes: n1, rate: 1MB/s}}]\n"),
-      "5:28: faults.leak: nodes of 'raft-kv' use no processor here; expected program: mesh, with 'work' for its requests"
+      "5:28: faults.leak: nodes of 'raft-kv' use no simulated CPU time in this scenario; expected program: mesh, with 'work' for its requests"
     ),
     .init(
       "a leak where nothing ends the process",
       working("faults: [{at: 3s, for: 1s, leak: {nodes: n1, rate: 1MB/s}}]"),
-      "5:28: faults.leak: nothing ends the process; expected a limit, as in resources: {memory: 512MiB}"),
+      "5:28: faults.leak: found no memory limit; expected one, as in resources: {memory: 512MiB}"),
     .init(
       "a leak without a rate",
       loaded("{leak: {nodes: n1}}"),
@@ -300,7 +300,7 @@ extension HostileInput {
     .init(
       "a leak of a size",
       loaded("{leak: {nodes: n1, rate: 1MiB}}"),
-      "5:52: faults.leak.rate: found '1MiB'; expected a bandwidth such as 10MB/s; its units are B/s, kB/s, MB/s and GB/s"
+      "5:52: faults.leak.rate: found '1MiB'; expected a bandwidth such as 10MB/s; valid units are B/s, kB/s, MB/s and GB/s"
     ),
     .init(
       "a load and a leak",
@@ -313,12 +313,12 @@ extension HostileInput {
     .init(
       "healing of raft-kv",
       expect("[{heals: {kinds: [crash], within: 2s}}]"),
-      "5:11: 'heals' is about the requests of a mesh; expected the program 'mesh' with 'requests', found 'raft-kv'"),
+      "5:11: 'heals' applies to mesh requests; expected the program 'mesh' with 'requests', found 'raft-kv'"),
     .init(
       "healing of a mesh without requests",
       "faultline: 1\nname: a\nduration: 40s\ncluster: {nodes: 3, program: mesh}\n"
         + "faults: [{at: 3s, for: 1s, crash: n1}]\nexpect: [{heals: {kinds: crash, within: 2s}}]\n",
-      "6:11: 'heals' is about the requests of a mesh; expected the program 'mesh' with 'requests', found 'mesh'"),
+      "6:11: 'heals' applies to mesh requests; expected the program 'mesh' with 'requests', found 'mesh'"),
     .init(
       "healing as a word",
       crashing("heals"),
@@ -339,11 +339,11 @@ extension HostileInput {
     .init(
       "healing of a kind twice",
       crashing("{heals: {kinds: [crash, crash], within: 2s}}"),
-      "6:34: expect.heals.kinds: 'crash' is there twice; expected it once"),
+      "6:34: expect.heals.kinds: 'crash' appears twice; expected it once"),
     .init(
       "healing of a kind that no fault is of",
       crashing("{heals: {kinds: [crash, pause], within: 2s}}"),
-      "6:9: 'heals': no fault of this scenario is of the kind 'pause'"),
+      "6:9: 'heals': the scenario has no fault of kind 'pause'"),
     .init(
       "healing without a time",
       crashing("{heals: {kinds: [crash]}}"),
@@ -359,7 +359,7 @@ extension HostileInput {
     .init(
       "healing twice",
       crashing("{heals: {kinds: crash, within: 2s}}, {heals: {kinds: crash, within: 2s}}"),
-      "6:47: this expectation is there twice; expected it once"),
+      "6:47: this expectation appears twice; expected it once"),
     .init(
       "a measure of healing that is no count",
       crashing("{measure: false_alarms, at_most: 5s}"),

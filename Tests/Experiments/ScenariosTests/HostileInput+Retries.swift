@@ -16,10 +16,10 @@ extension HostileInput {
       "5:40: workload.retry.initial: found '0s'; expected a duration above 0"),
     .init(
       "a first pause beyond the longest", retry("{initial: 2s, max: 1s}"),
-      "5:49: workload.retry: the first pause, 2s, is longer than the longest, 1s; expected 'initial' up to 'max'"),
+      "5:49: workload.retry: the initial delay, 2s, exceeds the maximum, 1s; expected 'initial' to be at most 'max'"),
     .init(
       "a longest pause below the usual first one", retry("{max: 1ms}"),
-      "5:36: workload.retry: the first pause, 25ms, is longer than the longest, 1ms; expected 'initial' up to 'max'"
+      "5:36: workload.retry: the initial delay, 25ms, exceeds the maximum, 1ms; expected 'initial' to be at most 'max'"
     ),
     .init(
       "pauses that shrink", retry("{factor: 0.5}"),
@@ -41,7 +41,7 @@ extension HostileInput {
       "5:33: workload.sessions: found '5'; expected true or false"),
     .init(
       "a connection for datagrams", section("network: {transport: datagram, setup: 1ms}\n"),
-      "5:32: network.setup: datagrams have no connection; expected 'transport: stream' beside it"),
+      "5:32: network.setup: datagrams have no connection; expected 'transport: stream' as well"),
     .init(
       "a pause of a nanosecond", retry("{initial: 1ns}"),
       "5:40: workload.retry.initial: found '1ns'; expected at least 1us"),
@@ -50,13 +50,13 @@ extension HostileInput {
       "5:40: workload.retry.timeout: found '1ns'; expected at least 1us"),
     .init(
       "a try that outlasts its operation", retry("{timeout: 2s}"),
-      "5:40: workload.retry.timeout: found '2s'; expected no more than the whole operation has, 1s"),
+      "5:40: workload.retry.timeout: found '2s'; expected at most the operation timeout, 1s"),
     .init(
       "a time to dial where nobody dials", section("network: {setup_timeout: 1s}\n"),
-      "5:11: network.setup_timeout: streams open by themselves; expected 'setup' or 'setup_failure' beside it"),
+      "5:11: network.setup_timeout: streams connect instantly by default; expected 'setup' or 'setup_failure' as well"),
     .init(
       "a pause after dialling where nobody dials in vain", section("network: {reconnect: {initial: 1s}}\n"),
-      "5:11: network.reconnect: streams open by themselves; expected 'setup' or 'setup_failure' beside it"),
+      "5:11: network.reconnect: streams connect instantly by default; expected 'setup' or 'setup_failure' as well"),
     .init(
       "attempts of a host", section("network: {setup: 1ms, reconnect: {attempts: 3}}\n"),
       "5:35: unknown key 'attempts' in network.reconnect; expected initial, factor, max or jitter"),
@@ -64,6 +64,6 @@ extension HostileInput {
       "a connection setting for one kind of message",
       section(
         "faults: [{at: 3s, for: 1s, link: {from: n1, to: n2, kinds: [AppendEntries], setup_failure: 100%}}]\n"),
-      "5:77: faults.link.setup_failure is the whole link's; expected no 'setup_failure' beside 'kinds'"),
+      "5:77: faults.link.setup_failure applies to the whole link; expected either 'setup_failure' or 'kinds'"),
   ]
 }

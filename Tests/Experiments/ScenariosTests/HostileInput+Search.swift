@@ -63,7 +63,7 @@ extension HostileInput {
     .init(
       "delays without a unit",
       schedule("{delays: {by: 10}}"),
-      "5:25: schedule.delays.by: found '10'; expected a duration with its unit: ns, us, ms, s, m, h or d"),
+      "5:25: schedule.delays.by: found '10'; expected a duration with a unit: ns, us, ms, s, m, h or d"),
     .init(
       "the settings of another strategy",
       schedule("{delays: {depth: 3}}"),
@@ -84,7 +84,7 @@ extension HostileInput {
     .init(
       "a rare event twice",
       expect("[{measure: elections, at_most: 5}, {sometimes: [sync_lost, split_vote, sync_lost]}]"),
-      "5:80: expect.sometimes: 'sync_lost' is there twice; expected it once"),
+      "5:80: expect.sometimes: 'sync_lost' appears twice; expected it once"),
     .init(
       "no rare event",
       expect("[{measure: elections, at_most: 5}, {sometimes: []}]"),
@@ -96,7 +96,7 @@ extension HostileInput {
     .init(
       "rare events alone",
       expect("[{sometimes: split_vote}]"),
-      "5:9: 'sometimes' judges many runs together and none by itself; expected something of each run too, such as safety"
+      "5:9: 'sometimes' is only checked across many runs; expected a per-run expectation too, such as safety"
     ),
     .init(
       "safety and rare events without a workload",
@@ -106,7 +106,7 @@ extension HostileInput {
     .init(
       "a rare event of another program",
       "faultline: 1\nname: a\nduration: 4s\ncluster: {nodes: 3, program: gossip}\nexpect: [safety, {sometimes: split_vote}]\n",
-      "5:30: no run of this scenario can meet 'split_vote'; expected process_crashed, process_exited, process_paused, "
+      "5:30: no run of this scenario can reach 'split_vote'; expected process_crashed, process_exited, process_paused, "
         + "input_delayed, message_lost, message_cut, message_held, message_duplicated, message_corrupted, "
         + "message_filtered, queue_full, sync_failed, sync_lost, sync_stalled, write_misdirected, torn_record, "
         + "damage_found, disk_wiped or clock_changed"),

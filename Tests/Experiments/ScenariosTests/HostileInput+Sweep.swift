@@ -37,25 +37,25 @@ extension HostileInput {
       "6:38: sweep.vary.cluster.nodes: found '3' twice; expected it once"),
     .init(
       "varied seeds", sweep("{vary: {seed: [1, 2]}}"),
-      "6:16: sweep.vary: 'seed' is the same at every point of a sweep"),
+      "6:16: sweep.vary: 'seed' cannot be varied in a sweep"),
     .init(
       "a sweep in a sweep", sweep("{vary: {sweep.seeds: [1..2]}}"),
-      "6:16: sweep.vary: 'sweep.seeds' is the same at every point of a sweep"),
+      "6:16: sweep.vary: 'sweep.seeds' cannot be varied in a sweep"),
     .init(
       "an alternative that is no value of its key", sweep("{vary: {cluster.nodes: [3, many]}}"),
-      "6:35: cluster.nodes: found 'many'; expected a number from 1 to 10000, or a list of names; so it is at the sweep's point cluster.nodes=many"
+      "6:35: cluster.nodes: found 'many'; expected a number from 1 to 10000, or a list of names; at sweep point cluster.nodes=many"
     ),
     .init(
       "a key that no scenario has", sweep("{vary: {cluster.raft.heartbeet: [40ms]}}"),
-      "6:29: unknown key 'heartbeet' in cluster.raft; did you mean 'heartbeat'?; so it is at the sweep's point cluster.raft.heartbeet=40ms"
+      "6:29: unknown key 'heartbeet' in cluster.raft; did you mean 'heartbeat'?; at sweep point cluster.raft.heartbeet=40ms"
     ),
     .init(
       "a path through a text", sweep("{vary: {duration.of: [40ms]}}"),
-      "6:25: 'of' is a key of nothing: there is '40s' instead of a map"),
+      "6:25: 'of' cannot be set: found '40s'; expected a map"),
     .init(
       "a combination that is no scenario",
       sweep("{vary: {cluster.raft.heartbeat: [10ms, 200ms], cluster.raft.election_timeout: [150ms..300ms]}}"),
-      "6:47: cluster.raft: the heartbeat, 200ms, is not shorter than the shortest election timeout, 150ms; expected a heartbeat below it; so it is at the sweep's point cluster.raft.heartbeat=200ms, cluster.raft.election_timeout=150ms..300ms"
+      "6:47: cluster.raft: the heartbeat, 200ms, is not shorter than the shortest election timeout, 150ms; expected a heartbeat below it; at sweep point cluster.raft.heartbeat=200ms, cluster.raft.election_timeout=150ms..300ms"
     ),
     .init(
       "a grid with too many points",

@@ -40,7 +40,7 @@ import Testing
     let more = #expect(throws: ScenarioError.self) {
       try ScenarioReader.read(text: text(1_001) + "expect: [safety]", file: "a")
     }
-    #expect(more?.message == "more than 1,000 alias expansions; a scenario has at most 1,000")
+    #expect(more?.message == "more than 1,000 alias expansions; expected at most 1,000")
   }
 }
 
@@ -79,7 +79,7 @@ import Testing
   @Test func `a file of more than one mebibyte is rejected`() throws {
     let bytes = [UInt8](repeating: UInt8(ascii: "#"), count: (1 << 20) + 1)
     #expect(
-      try complaint(about: bytes) == "1:1: the file has more than 1 MiB; a scenario has at most 1,048,576 bytes")
+      try complaint(about: bytes) == "1:1: the file is larger than 1 MiB; expected at most 1,048,576 bytes")
   }
 
   @Test(

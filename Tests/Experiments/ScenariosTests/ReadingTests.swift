@@ -203,7 +203,7 @@ import Testing
       let complaint = #expect(throws: ScenarioError.self) {
         _ = try ScenarioReader.read(text: text, file: "a.yaml")
       }
-      #expect(complaint?.message.hasPrefix("no run of this scenario can meet '\(event)'") == true)
+      #expect(complaint?.message.hasPrefix("no run of this scenario can reach '\(event)'") == true)
     }
   }
 
@@ -220,11 +220,11 @@ import Testing
     #expect(try raft("snapshots: off")?.snapshots == nil)
     let told = try raft("snapshots: {entries: 7, size: 3KiB, keep: 0, piece: 64B, in_flight: 1KiB, compression: 0}")
     #expect(told?.snapshots == SnapshotSettings(entries: 7, bytes: 3_072, level: 0))
-    #expect(told?.rules.limits.trailing == 0 && told?.rules.limits.snapshotPiece == 64)
-    #expect(told?.rules.limits.snapshotBytesInFlight == 1_024 && told?.drawsSnapshots == false)
+    #expect(told?.rules.limits.trailing == 0 && told?.rules.limits.snapshotChunkBytes == 64)
+    #expect(told?.rules.limits.snapshotBytesInFlight == 1_024 && told?.randomizesSnapshots == false)
     // If the seed draws the limits, it also draws the snapshot settings, unless they are given.
-    #expect(try raft("randomise: true")?.drawsSnapshots == true)
-    #expect(try raft("randomise: true, snapshots: {entries: 9}")?.drawsSnapshots == false)
+    #expect(try raft("randomise: true")?.randomizesSnapshots == true)
+    #expect(try raft("randomise: true, snapshots: {entries: 9}")?.randomizesSnapshots == false)
   }
 
   @Test func `a fault without a duration lasts until everything heals`() throws {
@@ -385,16 +385,16 @@ struct FaultKindReadingTests {
     ("sede", "1", "--set:1:1: unknown key 'sede' in the scenario; did you mean 'seed'?"),
     ("seed", "x", "--set:1:6: seed: found 'x'; expected a whole number from 0 to 18446744073709551615"),
     ("seed", "", "--set:1:6: seed: found nothing; expected a whole number from 0 to 18446744073709551615"),
-    ("seed.more", "1", "--set:1:6: 'more' is a key of nothing: there is '7' instead of a map"),
-    ("faults.2.at", "1s", "--set:1:8: '2' is no element of this list of 2; expected a number from 0"),
-    ("faults.-1.at", "1s", "--set:1:8: '-1' is no element of this list of 2; expected a number from 0"),
-    ("", "1", "--set:1:1: found ''; expected keys with dots between them, such as cluster.nodes"),
-    ("a..b", "1", "--set:1:3: found 'a..b'; expected keys with dots between them, such as cluster.nodes"),
-    ("seed", "[", "--set:1:7: this is not YAML: while parsing a flow node, did not find expected node content"),
-    ("seed", "*a", "--set:1:6: found alias '*a'; expected one of an anchor that is complete before it"),
+    ("seed.more", "1", "--set:1:6: 'more' cannot be set: found '7'; expected a map"),
+    ("faults.2.at", "1s", "--set:1:8: '2' is not an index into this list of 2; expected a number from 0"),
+    ("faults.-1.at", "1s", "--set:1:8: '-1' is not an index into this list of 2; expected a number from 0"),
+    ("", "1", "--set:1:1: found ''; expected dot-separated keys, such as cluster.nodes"),
+    ("a..b", "1", "--set:1:3: found 'a..b'; expected dot-separated keys, such as cluster.nodes"),
+    ("seed", "[", "--set:1:7: invalid YAML: while parsing a flow node, did not find expected node content"),
+    ("seed", "*a", "--set:1:6: found alias '*a'; expected a previously defined anchor"),
     (
       "network.latency", "{constant: 1}",
-      "--set:1:28: network.latency.constant: found '1'; expected a duration with its unit: ns, us, ms, s, m, h or d"
+      "--set:1:28: network.latency.constant: found '1'; expected a duration with a unit: ns, us, ms, s, m, h or d"
     ),
   ])
   func `a setting with an unknown key or an invalid value is rejected`(

@@ -14,7 +14,7 @@ struct RehearsalTests {
       """#
     let expression = RuleExpression(source, shortenedBy: 60)
     #expect(expression.selectors.map(\.text) == [#"a_total{x="[5m] } #",y!~'b'}"#, ":d:e", #"{__name__="f"}"#])
-    #expect(expression.windows == [.seconds(90)] && expression.memory == .seconds(91))
+    #expect(expression.windows == [.seconds(90)] && expression.lookback == .seconds(91))
     #expect(RuleExpression("f(a[15m:1m]) > 5", shortenedBy: 60).text == "f ( a [ 15000ms : 1000ms ] ) > 5")
   }
 

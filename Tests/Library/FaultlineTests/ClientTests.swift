@@ -128,7 +128,7 @@ struct ClientTests {
     cluster.set("workload", "{type: register, keys: 2, clients: 3, rate: 100/s, stop: 4s, final_reads: 4500ms}")
     cluster.set("expect", "[safety, linearizable]")
     let failure = await Self.failure(of: cluster)
-    #expect(nodes == 1 ? failure == nil : failure?.contains("missed linearizable") == true, "\(failure ?? "")")
+    #expect(nodes == 1 ? failure == nil : failure?.contains("linearizability violated") == true, "\(failure ?? "")")
   }
 
   @Test("A workload whose functions the client lacks is refused")

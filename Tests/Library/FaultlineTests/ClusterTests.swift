@@ -109,7 +109,7 @@ struct ClusterTests {
     cluster.always("nobody takes over") { !$0.contains { $0.term > 0 } }
     #expect(await Self.run(cluster) == nil)
     cluster.inject(.pause(.node(0)), at: .seconds(2), for: .seconds(3))
-    #expect(await Self.run(cluster)?.hasPrefix("“nobody takes over” was broken at 2.") == true)
+    #expect(await Self.run(cluster)?.hasPrefix("“nobody takes over” was violated at 2.") == true)
   }
 
   @Test("A rule that is never met until its deadline is broken")
@@ -117,7 +117,7 @@ struct ClusterTests {
     let cluster = Cluster(nodes: 3, make: Watchman.init)
     cluster.inject(.pause(.node(2)), at: .seconds(2), for: .seconds(1))
     cluster.eventually("two leaders", within: .seconds(2)) { $0.filter(\.leads).count == 2 }
-    #expect(await Self.run(cluster)?.hasPrefix("“two leaders” was broken at 5") == true)
+    #expect(await Self.run(cluster)?.hasPrefix("“two leaders” was violated at 5") == true)
   }
 
   @Test("The digest depends on the seed, and on nothing else")

@@ -56,6 +56,6 @@ struct LinearizabilityTests {
   func copies() async throws {
     let cluster = try await Self.run(isReplicated: true, seed: 1)
     let error = #expect(throws: ClusterError.self) { try cluster.checkLinearizability(Cell()) }
-    #expect(error?.description.contains("no order of the requests explains that request") == true)
+    #expect(error?.description.contains("no order of the requests explains why request") == true)
   }
 }

@@ -44,7 +44,7 @@ struct MistakeTests {
   @Test("A message that does not decode back to itself is shown")
   func decoding() async {
     let error = await Self.error { $0.broadcast(Clumsy.Message(number: 3, forgets: true)) }
-    #expect(error.contains("correct-node was broken") && error.contains("after encoding and decoding"))
+    #expect(error.contains("correct-node was violated") && error.contains("after encoding and decoding"))
   }
 
   @Test("A timer in the past, too many timers, and a node that does not exist are named")
@@ -55,7 +55,7 @@ struct MistakeTests {
       await Self.error { for number in 0..<17 { $0.setTimer("t\(number)", after: .seconds(1)) } }
         .contains("more than 16 different timers, the last one 't16'"))
     #expect(
-      await Self.error { $0.send(Clumsy.Message(), to: .node(2)) }.contains("to n3, and there are only 2 nodes"))
+      await Self.error { $0.send(Clumsy.Message(), to: .node(2)) }.contains("to n3, but there are only 2 nodes"))
   }
 }
 

@@ -83,7 +83,7 @@ struct FuzzTests {
     try fuzz("batches") { bytes in
       for (message, _) in try Batch(Frame.wrap(bytes, as: "FLBA", level: 0), limit: 1 << 20).items
       where [8, 10].contains(message.kind) {
-        host.give(.message(message, from: Endpoint(NodeID(7))))
+        host.submit(.message(message, from: Endpoint(NodeID(7))))
       }
     }
     try await settle()
@@ -108,6 +108,6 @@ struct FuzzTests {
   @Test("A small batch that expands beyond the limit is refused before it is decompressed")
   func bomb() {
     let bomb = Frame.wrap([UInt8](repeating: 0, count: 2 << 20), as: "FLBA", level: 9)
-    #expect(throws: Frame.Fault.tooLarge(2 << 20, limit: 1 << 20)) { try Batch(bomb, limit: 1 << 20) }
+    #expect(throws: Frame.FormatError.tooLarge(2 << 20, limit: 1 << 20)) { try Batch(bomb, limit: 1 << 20) }
   }
 }

@@ -54,7 +54,7 @@ struct HostContractTests {
 
   static func send(_ number: UInt64, to node: UInt32, after: UInt64? = nil) -> Effect<RaftKV> {
     .send(
-      .openSession(SessionRequest(wish: RequestID(number))), to: Endpoint(NodeID(node)),
+      .openSession(SessionRequest(requestID: RequestID(number))), to: Endpoint(NodeID(node)),
       after: after.map(WriteToken.init), under: nil)
   }
 
@@ -98,7 +98,7 @@ struct HostContractTests {
     ]
     #expect(
       try await run(script, on: host).texts == [
-        "started", "wish 3", "synced 1", "wish 1", "wish 2", "found [], [1] from 0",
+        "started", "request 3", "synced 1", "request 1", "request 2", "found [], [1] from 0",
       ])
   }
 

@@ -64,7 +64,7 @@ struct StorageTests {
     for restarts in 0..<UInt64(60) {
       let (disk, found) = try directory.open(segmentSize: 150)
       try #require(
-        found[log].terms == terms && found[log].first == first && !found[log].hasLost && found.restarts == restarts)
+        found[log].terms == terms && found[log].first == first && !found[log].hasDataLoss && found.restarts == restarts)
       try disk.commit(
         (0..<random(20)).map { _ in
           let position = max(0, first - 2 + random(terms.count + 5))
@@ -102,7 +102,7 @@ struct StorageTests {
       changed[place] ^= 1 << (place % 8)
       try changed.write(to: directory.file())
       let found = try read()
-      #expect(found.hasLost && found.terms == (place < bytes.count / 2 ? [] : [1]), "byte \(place)")
+      #expect(found.hasDataLoss && found.terms == (place < bytes.count / 2 ? [] : [1]), "byte \(place)")
     }
   }
 
@@ -111,7 +111,7 @@ struct StorageTests {
     var bytes = try write([[1]], size: 2_000)
     bytes[50] ^= 1
     try bytes.write(to: directory.file())
-    #expect(try read().hasLost)
+    #expect(try read().hasDataLoss)
   }
 
   @Test(
@@ -122,16 +122,16 @@ struct StorageTests {
     bytes.resetBytes(in: 1_536..<2_048)
     try bytes.write(to: directory.file())
     let found = try read()
-    #expect(found.terms == [1] && found.hasLost == (syncs.count == 3))
+    #expect(found.terms == [1] && found.hasDataLoss == (syncs.count == 3))
   }
 
   @Test("A missing segment is reported at every start until the program truncates the log", arguments: [0, 1])
   func gap(position: Int) throws {
     try write([[1, 2, 3]], segmentSize: 1)
     try FileManager.default.removeItem(at: directory.file("1-000000000000000\(position).wal"))
-    #expect(try read().hasLost && read().hasLost)
+    #expect(try read().hasDataLoss && read().hasDataLoss)
     try directory.open().0.commit([.truncate(log, keeping: position), .append(record(4), log)])
-    #expect(try read().terms == [1].prefix(position) + [4] && !read().hasLost)
+    #expect(try read().terms == [1].prefix(position) + [4] && !read().hasDataLoss)
   }
 
   @Test("A replaced record is read whole or reported as lost")
@@ -146,9 +146,9 @@ struct StorageTests {
       #expect(try read().prefix == [record])
     }
     try Data().write(to: directory.file("1.record"))
-    #expect(try read().hasLost)
+    #expect(try read().hasDataLoss)
     try FileManager.default.removeItem(at: directory.file("1.record"))
-    #expect(try read().hasLost)
+    #expect(try read().hasDataLoss)
   }
 
   @Test("A wiped directory is new until the program has stored something")

@@ -185,7 +185,7 @@ struct DurabilityCheckerTests {
     var stage = Stage()
     stage.append([entry(1)], to: 1, from: 0, term: 1)
     stage.complete(1)
-    stage.checker.observeForgetting(process: 1)
+    stage.checker.observeDataLoss(process: 1)
     stage.crash(1)
     stage.restart(1, finding: HardState(term: 1))
     #expect(stage.fired == [])

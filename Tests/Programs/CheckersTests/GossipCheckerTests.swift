@@ -42,11 +42,11 @@ struct GossipCheckerTests {
     }
 
     mutating func begin(_ node: Int, _ number: UInt64) {
-      step(node, .request(RequestID(number), RumourSource().request(number: number, choices: Choices(seed: 1))))
+      step(node, .request(RequestID(number), RumorSource().request(number: number, choices: Choices(seed: 1))))
     }
 
-    mutating func hear(_ node: Int, _ rumours: [UInt64]) {
-      step(node, .message(GossipMessage(rumours: rumours), from: Endpoint(NodeID(1))))
+    mutating func hear(_ node: Int, _ rumors: [UInt64]) {
+      step(node, .message(GossipMessage(rumors: rumors), from: Endpoint(NodeID(1))))
     }
 
     mutating func restart(_ node: Int, finding written: [Effect<Gossip>] = []) {
@@ -63,10 +63,10 @@ struct GossipCheckerTests {
     scene.begin(0, 1)
     scene.step(0, .writeCompleted(WriteToken(1)))
     if isTold { scene.hear(1, [1]) }
-    #expect(scene.checker.lostRumours == 0)
-    scene.checker.observeForgetting(process: 0)
+    #expect(scene.checker.lostRumors == 0)
+    scene.checker.observeDataLoss(process: 0)
     scene.restart(0)
-    #expect(scene.checker.lostRumours == (isTold ? 0 : 1) && scene.fired == [])
+    #expect(scene.checker.lostRumors == (isTold ? 0 : 1) && scene.fired == [])
   }
 
   @Test("A rumor that no client started violates nothing-invented", arguments: [1, 2])
@@ -123,13 +123,13 @@ struct GossipCheckerTests {
     scene.begin(0, 2)
     scene.hear(1, [4])
     let heard = scene.now
-    #expect(scene.checker.rumours.map(\.number) == [2, 4])
-    #expect(scene.checker.rumours[1].spread.begunAt == begun)
-    #expect(scene.checker.rumours[1].knownAt == [begun, heard])
-    #expect(scene.checker.rumours[1].spread.time(to: [0, 1]) == heard - begun)
-    #expect(scene.checker.rumours[0].spread.time(to: [0, 1]) == nil)
+    #expect(scene.checker.rumors.map(\.number) == [2, 4])
+    #expect(scene.checker.rumors[1].spread.begunAt == begun)
+    #expect(scene.checker.rumors[1].knownAt == [begun, heard])
+    #expect(scene.checker.rumors[1].spread.time(to: [0, 1]) == heard - begun)
+    #expect(scene.checker.rumors[0].spread.time(to: [0, 1]) == nil)
     scene.restart(1)
-    #expect(scene.checker.rumours[1].knownAt == [begun, nil])
+    #expect(scene.checker.rumors[1].knownAt == [begun, nil])
     #expect(scene.fired == [])
   }
 
@@ -137,18 +137,18 @@ struct GossipCheckerTests {
   func honest(_ seed: UInt64) {
     let settings = GossipSettings(nodes: 5, interval: .milliseconds(20), fanout: 2)
     var cluster = Cluster(
-      5, checker: GossipChecker(nodes: 5), seed: seed, workload: RumourSource(), clients: 0..<5
+      5, checker: GossipChecker(nodes: 5), seed: seed, workload: RumorSource(), clients: 0..<5
     ) { Gossip(id: NodeID(UInt32($0)), settings: settings) }
     cluster.run(steps: 5_000)
     #expect(cluster.checker.violations.first == nil)
-    #expect(cluster.checker.rumours.contains { $0.spread.time(to: Array(0..<5)) != nil })
+    #expect(cluster.checker.rumors.contains { $0.spread.time(to: Array(0..<5)) != nil })
   }
 
   @Test("The checker detects a disk that loses rumors")
   func disksLose() {
     let settings = GossipSettings(nodes: 5, interval: .milliseconds(20), fanout: 2)
     var cluster = Cluster(
-      5, checker: GossipChecker(nodes: 5), seed: 1, workload: RumourSource(), clients: 0..<5
+      5, checker: GossipChecker(nodes: 5), seed: 1, workload: RumorSource(), clients: 0..<5
     ) { Gossip(id: NodeID(UInt32($0)), settings: settings) }
     cluster.damage = { disk, _ in
       disk.durable[0] = []

@@ -9,10 +9,10 @@ import Testing
 struct MeshRegistryCheckerTests {
   typealias Scene = MeshCheckerTests.Scene
 
-  static func registry(_ decisions: [(UInt32, Registry.Standing)], version: UInt64) -> MeshMessage {
+  static func registry(_ decisions: [(UInt32, Registry.ServiceState)], version: UInt64) -> MeshMessage {
     var registry = Registry()
-    for (node, standing) in decisions {
-      registry.apply(Registry.Decision(NodeID(node), standing), version: version)
+    for (node, serviceState) in decisions {
+      registry.apply(Registry.Decision(NodeID(node), serviceState), version: version)
     }
     return .registry(registry)
   }
@@ -69,18 +69,18 @@ struct MeshRegistryCheckerTests {
   static func lesson(_ report: Report) -> MeshMessage {
     let replica = ReplicaID(NodeID(7))
     var clock = HybridClock()
-    var lessons = Lessons()
-    _ = lessons.learn(report, as: replica, at: { clock.tick(.zero, replica) })
-    return .lessons(LessonsParcel(.init(incarnation: 0, number: 1, receiver: nil, state: lessons)))
+    var sharedExperience = SharedExperience()
+    _ = sharedExperience.learn(report, as: replica, at: { clock.tick(.zero, replica) })
+    return .sharedExperience(ExperienceParcel(.init(incarnation: 0, number: 1, receiver: nil, state: sharedExperience)))
   }
 
   static func learners() throws -> Scene {
-    try Scene { $0.healing = HealingSettings(council: [NodeID(1)], rules: .standard, loop: .standard) }
+    try Scene { $0.healing = HealingSettings(coordinators: [NodeID(1)], rules: .standard, loop: .standard) }
   }
 
   @Test(
     "Nodes that know the same lessons but have different states violate lessons-agree", arguments: [true, false])
-  func lessons(succeeds: Bool) throws {
+  func sharedExperience(succeeds: Bool) throws {
     var scene = try Self.learners()
     Self.hear(0, Self.lesson(.checked(.runaway, .restart, success: true, took: .zero)), from: 1, &scene)
     Self.hear(2, Self.lesson(.checked(.runaway, .restart, success: succeeds, took: .zero)), from: 1, &scene)

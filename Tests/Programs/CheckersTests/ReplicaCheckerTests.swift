@@ -312,7 +312,7 @@ struct ReplicaCheckerTests {
     let expected = isAcknowledged && !isTold ? 1 : 0
     scene.checker.observeCrash(process: 0, at: scene.now)
     #expect(scene.checker.lostChanges == 0, "its disk still has it")
-    scene.checker.observeForgetting(process: 0)
+    scene.checker.observeDataLoss(process: 0)
     #expect(scene.checker.lostChanges == expected)
     scene.restart(0, finding: [])
     #expect(scene.checker.lostChanges == expected && scene.fired == [])

@@ -13,7 +13,7 @@ struct ClientTests {
   static func client() -> Bench<RaftKV> {
     var client = fresh()
     client.step(.request(RequestID(0), write))
-    client.hear(.sessionOpened(SessionAnswer(wish: RequestID(0), session: 2, leader: nil)), from: 0)
+    client.hear(.sessionOpened(SessionResponse(requestID: RequestID(0), session: 2, leader: nil)), from: 0)
     client.hear(.response(KVResponse(request: RequestID(0), attempt: 1, answer: .outcome(Self.done))), from: 0)
     return client
   }
@@ -183,12 +183,12 @@ struct ClientTests {
     var client = Self.fresh()
     let first = sends(client.step(.request(RequestID(1), Self.write))).map(\.message)
     #expect(first.count == 1)
-    guard case .openSession(let wish)? = first.first else {
+    guard case .openSession(let sessionRequest)? = first.first else {
       Issue.record("the client did not ask for a session")
       return
     }
     #expect(sends(client.step(.request(RequestID(2), Self.write))).isEmpty)
-    let opened = client.hear(.sessionOpened(SessionAnswer(wish: wish.wish, session: 9, leader: nil)), from: 2)
+    let opened = client.hear(.sessionOpened(SessionResponse(requestID: sessionRequest.requestID, session: 9, leader: nil)), from: 2)
     #expect(Self.asked(opened).map(\.server) == [2, 2])
     for case .request(let request) in sends(opened).map(\.message) { #expect(request.session == 9) }
   }
@@ -265,7 +265,7 @@ struct ClientTests {
   func undeliveredWish() {
     var client = Self.fresh()
     client.step(.request(RequestID(1), Self.write))
-    client.step(.undelivered(.openSession(SessionRequest(wish: RequestID(1))), to: Endpoint(NodeID(0))))
+    client.step(.undelivered(.openSession(SessionRequest(requestID: RequestID(1))), to: Endpoint(NodeID(0))))
     #expect(sends(client.step(.timerFired(TimerID(0)), after: .milliseconds(30))).map(\.to) == [1])
   }
 
@@ -333,7 +333,7 @@ struct ClientTests {
     let asked = Self.ask(&client, 2)
     let expired = KVResponse(request: RequestID(2), attempt: 1, answer: .expired)
     client.hear(.response(expired), from: asked[0].server)
-    let effects = client.hear(.sessionOpened(SessionAnswer(wish: RequestID(2), session: 9, leader: nil)), from: 1)
+    let effects = client.hear(.sessionOpened(SessionResponse(requestID: RequestID(2), session: 9, leader: nil)), from: 1)
     #expect(Self.asked(effects).map(\.attempt) == [2], "the second one is asked again")
     #expect(replies(client.step(.timerFired(TimerID(0)), after: .milliseconds(30))) == [KVOutcome(.unknown)])
   }
@@ -342,7 +342,7 @@ struct ClientTests {
   func copies() {
     var client = Self.with { $0.deliversOnce = false }
     client.step(.request(RequestID(0), Self.write))
-    client.hear(.sessionOpened(SessionAnswer(wish: RequestID(0), session: 2, leader: nil)), from: 0)
+    client.hear(.sessionOpened(SessionResponse(requestID: RequestID(0), session: 2, leader: nil)), from: 0)
     let expired = KVResponse(request: RequestID(0), attempt: 1, answer: .expired)
     #expect(replies(client.hear(.response(expired), from: 0)) == [KVOutcome(.unknown)])
   }
@@ -351,7 +351,7 @@ struct ClientTests {
   func expiredAtLast() {
     var client = Self.with { $0.attempts = 1 }
     client.step(.request(RequestID(0), Self.write))
-    client.hear(.sessionOpened(SessionAnswer(wish: RequestID(0), session: 2, leader: nil)), from: 0)
+    client.hear(.sessionOpened(SessionResponse(requestID: RequestID(0), session: 2, leader: nil)), from: 0)
     let expired = KVResponse(request: RequestID(0), attempt: 1, answer: .expired)
     #expect(replies(client.hear(.response(expired), from: 0)) == [KVOutcome(.refused)])
   }
@@ -364,13 +364,13 @@ struct ClientTests {
     client.step(.timerFired(TimerID(0)), after: .milliseconds(251))
     let second = sends(client.step(.timerFired(TimerID(0)), after: .milliseconds(30)))
     #expect(second.map(\.to) == [1])
-    let late = client.hear(.sessionOpened(SessionAnswer(wish: RequestID(1), session: 0, leader: nil)), from: 0)
+    let late = client.hear(.sessionOpened(SessionResponse(requestID: RequestID(1), session: 0, leader: nil)), from: 0)
     #expect(late.isEmpty)
     #expect(
-      client.step(.undelivered(.openSession(SessionRequest(wish: RequestID(1))), to: Endpoint(NodeID(0)))).isEmpty)
+      client.step(.undelivered(.openSession(SessionRequest(requestID: RequestID(1))), to: Endpoint(NodeID(0)))).isEmpty)
     // The second server refuses, and the first one's session arrives while the client pauses.
-    client.hear(.sessionOpened(SessionAnswer(wish: RequestID(1), session: 0, leader: nil)), from: 1)
-    let granted = client.hear(.sessionOpened(SessionAnswer(wish: RequestID(1), session: 5, leader: nil)), from: 0)
+    client.hear(.sessionOpened(SessionResponse(requestID: RequestID(1), session: 0, leader: nil)), from: 1)
+    let granted = client.hear(.sessionOpened(SessionResponse(requestID: RequestID(1), session: 5, leader: nil)), from: 0)
     #expect(Self.asked(granted).map(\.server) == [0])
   }
 

@@ -41,8 +41,8 @@ struct CodecTests {
     .readIndexReply(term: 3, ticket: 4, index: 5),
     .readIndexReply(term: 3, ticket: 4, index: nil),
     .installSnapshot(
-      InstallSnapshot(term: 6, round: 7, name: snapshot, offset: 1, piece: [8, 9])),
-    .installSnapshot(InstallSnapshot(term: 6, round: 7, name: snapshot, offset: 1, piece: [8, 10])),
+      InstallSnapshot(term: 6, round: 7, name: snapshot, offset: 1, chunk: [8, 9])),
+    .installSnapshot(InstallSnapshot(term: 6, round: 7, name: snapshot, offset: 1, chunk: [8, 10])),
     .snapshotReply(
       SnapshotReply(term: 6, round: 7, incarnation: 2, lost: .entries, lastIndex: 5, result: .holds(3))),
     .snapshotReply(
@@ -62,9 +62,9 @@ struct CodecTests {
     }
     + answers.map { .response(KVResponse(request: RequestID(9), attempt: 2, answer: $0)) }
     + [
-      .openSession(SessionRequest(wish: RequestID(3))),
-      .sessionOpened(SessionAnswer(wish: RequestID(3), session: 4, leader: nil)),
-      .sessionOpened(SessionAnswer(wish: RequestID(3), session: 0, leader: NodeID(1))),
+      .openSession(SessionRequest(requestID: RequestID(3))),
+      .sessionOpened(SessionResponse(requestID: RequestID(3), session: 4, leader: nil)),
+      .sessionOpened(SessionResponse(requestID: RequestID(3), session: 0, leader: NodeID(1))),
     ]
 
   static func encoded(_ message: some WireMessage) -> [UInt8] {
@@ -150,8 +150,8 @@ struct CodecTests {
   }
 
   @Test("A gossip message is unchanged after encoding and decoding", arguments: [[], [1], [1, 5, UInt64.max]])
-  func gossip(_ rumours: [UInt64]) throws {
-    let message = GossipMessage(rumours: rumours)
+  func gossip(_ rumors: [UInt64]) throws {
+    let message = GossipMessage(rumors: rumors)
     let bytes = Self.encoded(message)
     #expect(bytes.count == message.wireSize)
     #expect(try Self.decoded(bytes, as: GossipMessage.self) == message)

@@ -12,16 +12,16 @@ struct GossipTests {
   }
 
   static func begin(_ node: inout Bench<Gossip>, _ number: UInt64) -> [Effect<Gossip>] {
-    node.step(.request(RequestID(number), RumourSource().request(number: number, choices: Choices(seed: 1))))
+    node.step(.request(RequestID(number), RumorSource().request(number: number, choices: Choices(seed: 1))))
   }
 
   @Test("A node stores each new rumor once, and keeps its rumors sorted")
   func learns() {
     var node = Self.node()
     node.start()
-    node.hear(GossipMessage(rumours: [5, 2]), from: 1)
-    #expect(!node.hear(GossipMessage(rumours: [3]), from: 2).isEmpty)
-    #expect(node.hear(GossipMessage(rumours: [2, 3, 5]), from: 1).isEmpty, "nothing new, nothing written")
+    node.hear(GossipMessage(rumors: [5, 2]), from: 1)
+    #expect(!node.hear(GossipMessage(rumors: [3]), from: 2).isEmpty)
+    #expect(node.hear(GossipMessage(rumors: [2, 3, 5]), from: 1).isEmpty, "nothing new, nothing written")
     #expect(node.program.known == [2, 3, 5])
   }
 
@@ -30,12 +30,12 @@ struct GossipTests {
     var node = Self.node(2)
     node.start()
     #expect(sends(node.step(.timerFired(TimerID(0)))).isEmpty, "it knows nothing yet")
-    node.hear(GossipMessage(rumours: [1]), from: 1)
+    node.hear(GossipMessage(rumors: [1]), from: 1)
     for _ in 0..<50 {
       let told = sends(node.step(.timerFired(TimerID(0))))
       #expect(told.count == 2)
       #expect(told.allSatisfy { $0.to != 2 && $0.to < 4 && $0.after == WriteToken(1) })
-      #expect(told.allSatisfy { $0.message == GossipMessage(rumours: [1]) })
+      #expect(told.allSatisfy { $0.message == GossipMessage(rumors: [1]) })
     }
   }
 
@@ -53,7 +53,7 @@ struct GossipTests {
   func beginsAgain() {
     var node = Self.node()
     node.start()
-    node.hear(GossipMessage(rumours: [1]), from: 1)
+    node.hear(GossipMessage(rumors: [1]), from: 1)
     #expect(replies(Self.begin(&node, 1)).isEmpty, "not on disk yet")
     #expect(replies(node.step(.writeCompleted(WriteToken(1)))) == [.begun])
     #expect(replies(Self.begin(&node, 1)) == [.begun])
@@ -69,7 +69,7 @@ struct GossipTests {
     var next = Self.node()
     next.start(written.map { [$0] })
     #expect(next.program.known == [7])
-    #expect(sends(next.step(.timerFired(TimerID(0)))).allSatisfy { $0.message.rumours == [7] && $0.after == nil })
+    #expect(sends(next.step(.timerFired(TimerID(0)))).allSatisfy { $0.message.rumors == [7] && $0.after == nil })
   }
 
   @Test(
@@ -77,8 +77,8 @@ struct GossipTests {
     arguments: [([7], [7, 8]), ([7, 8], [7]), ([], [7, 8])] as [([UInt64], [UInt64])])
   func differentCopies(first: [UInt64], second: [UInt64]) {
     var node = Self.node()
-    let effects = node.start([[GossipRecord(rumours: first)], [GossipRecord(rumours: second)]])
-    let written = effects.compactMap { if case .replace(_, let record) = $0 { record.rumours } else { nil } }
+    let effects = node.start([[GossipRecord(rumors: first)], [GossipRecord(rumors: second)]])
+    let written = effects.compactMap { if case .replace(_, let record) = $0 { record.rumors } else { nil } }
     #expect(written == [[7, 8], [7, 8]])
     #expect(sends(node.step(.timerFired(TimerID(0)))).map(\.after) == [WriteToken(1), WriteToken(1)])
   }

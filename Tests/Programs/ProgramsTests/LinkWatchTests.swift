@@ -6,7 +6,7 @@ import Testing
 struct LinkWatchTests {
   /// One end of a link, and the hellos that it hears from the other.
   struct End {
-    var watch = LinkWatch(links: 1, missedHellos: 3)
+    var watch = LinkMonitor(links: 1, missedHellos: 3)
     var now = Instant.zero
 
     mutating func hear(_ numbers: UInt32..., missed: UInt8 = 0) {

@@ -9,10 +9,10 @@ import Testing
 
 @Suite("Encoding of mesh messages")
 struct MeshCodecTests {
-  static let lessons: Lessons = {
+  static let sharedExperience: SharedExperience = {
     var pupil = LessonsTests.Pupil(2)
     for report in LessonsTests.reports { _ = pupil.learn(report) }
-    return pupil.lessons
+    return pupil.sharedExperience
   }()
 
   static let further: [MeshPacket.Content] = {
@@ -60,25 +60,25 @@ struct MeshCodecTests {
       .membership(Membership.Message(.pingRequest, sequence: 0, initiator: NodeID(1), target: NodeID(2))),
       .ask(RequestID(5), MeshOperation(key: 6)),
       .ask(RequestID(.max), MeshOperation(key: .max, work: .seconds(315_576_000))),
-      .answer(RequestID(5)), .refusal(RequestID(.max)),
+      .answer(RequestID(5)), .rejection(RequestID(.max)),
     ]
-    + CodecTests.raft.map { .council($0) } + [.call(isAnswer: false), .call(isAnswer: true)]
-    + further + supervision + Registry.Standing.allCases.map { .proposal(Registry.Decision(NodeID(9), $0)) }
+    + CodecTests.raft.map { .coordinators($0) } + [.call(isResponse: false), .call(isResponse: true)]
+    + further + supervision + Registry.ServiceState.allCases.map { .proposal(Registry.Decision(NodeID(9), $0)) }
 
   static let messages: [MeshMessage] =
     [
       .hello(Hello(number: 0, heard: 0, ago: 0, missed: 0, registry: 0)),
       .hello(Hello(number: 1, heard: 2, ago: 3, missed: 4, registry: 5)),
       .hello(Hello(number: .max, heard: .max, ago: .max, missed: .max, registry: .max)),
-      .routing(.summary(Summary(count: 3, sum: 99, isAnswer: true))),
+      .routing(.summary(Summary(count: 3, sum: 99, isResponse: true))),
       .routing(.adverts([Advert(origin: NodeID(1), sequence: 4, links: [])])),
     ]
     + contents.map { .packet(MeshPacket(from: NodeID(1), to: NodeID(2), hops: 3, $0)) }
     + RegistryTests.registries.map { .registry($0) }
     + [
-      .lessons(LessonsParcel(.init(incarnation: 0, number: 0, receiver: nil, state: Lessons()))),
-      .lessons(LessonsParcel(.init(incarnation: 1, number: 2, receiver: 0, state: lessons))),
-      .lessons(LessonsParcel(.init(incarnation: .max, number: .max, receiver: nil, state: lessons))),
+      .sharedExperience(ExperienceParcel(.init(incarnation: 0, number: 0, receiver: nil, state: SharedExperience()))),
+      .sharedExperience(ExperienceParcel(.init(incarnation: 1, number: 2, receiver: 0, state: sharedExperience))),
+      .sharedExperience(ExperienceParcel(.init(incarnation: .max, number: .max, receiver: nil, state: sharedExperience))),
       .learned(number: 1, of: 2, in: 3), .learned(number: .max, of: .max, in: .max),
     ]
 
@@ -86,7 +86,7 @@ struct MeshCodecTests {
   func kinds() {
     #expect(Set(Self.messages.map { Int($0.kind) }) == Set(MeshMessage.kinds.indices))
     #expect(Set(Self.messages.map(CodecTests.digest)).count == Self.messages.count)
-    #expect(Set(Self.messages.filter(\.isOfHealing).map(\.kind)) == [9, 10, 11, 12, 13, 14])
+    #expect(Set(Self.messages.filter(\.isHealingTraffic).map(\.kind)) == [9, 10, 11, 12, 13, 14])
   }
 
   @Test(

@@ -18,13 +18,13 @@ struct MeshHostileTests {
     var done = 0
     let settings: Boxed<MeshSettings>
 
-    init(council: [UInt32]) throws {
+    init(coordinators: [UInt32]) throws {
       var settings = try MeshTests.settings().value
       settings.work = .constant(.milliseconds(1))
       settings.queue = 8
       var loop = LoopSettings.standard
       loop.healthyInterval = .seconds(3)
-      settings.healing = HealingSettings(council: council.map { NodeID($0) }, rules: .standard, loop: loop)
+      settings.healing = HealingSettings(coordinators: coordinators.map { NodeID($0) }, rules: .standard, loop: loop)
       self.settings = Boxed(settings)
       bench = Bench(Mesh(id: NodeID(1), settings: self.settings))
       start()
@@ -96,7 +96,7 @@ struct MeshHostileTests {
   @Test("A node survives any message that can be decoded, whether or not it is in the council", arguments: 0..<8)
   func survives(seed: UInt64) throws {
     var dice = Dice(seed: seed)
-    var node = try Hosted(council: seed % 2 == 0 ? [0, 1, 2] : [0])
+    var node = try Hosted(coordinators: seed % 2 == 0 ? [0, 1, 2] : [0])
     for _ in 0..<6_000 {
       if dice.below(3) > 0, let message = Self.message(&dice) {
         node.step(.message(message, from: Endpoint(NodeID(UInt32(dice.below(4))))))

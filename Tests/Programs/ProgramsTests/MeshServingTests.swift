@@ -26,11 +26,11 @@ struct MeshServingTests {
     effects.compactMap { if case .work(let work, let demand) = $0 { (work.rawValue, demand) } else { nil } }
   }
 
-  static func registry(_ version: UInt64, without node: UInt32, _ standing: Registry.Standing = .drained)
+  static func registry(_ version: UInt64, without node: UInt32, _ serviceState: Registry.ServiceState = .drained)
     -> Registry
   {
     var registry = Registry()
-    registry.apply(Registry.Decision(NodeID(node), standing), version: version)
+    registry.apply(Registry.Decision(NodeID(node), serviceState), version: version)
     return registry
   }
 
@@ -51,9 +51,9 @@ struct MeshServingTests {
   func refuses() throws {
     var node = try Self.node(3)
     for number: UInt64 in 1...2 { node.hear(.packet(Self.ask(number, 3)), from: 2) }
-    let refusal = MeshTests.packets(node.hear(.packet(Self.ask(3, 3)), from: 2))
-    #expect(refusal.map(\.packet.content) == [.refusal(RequestID(3))])
-    #expect(refusal[0].packet.destination == NodeID(0))
+    let rejection = MeshTests.packets(node.hear(.packet(Self.ask(3, 3)), from: 2))
+    #expect(rejection.map(\.packet.content) == [.rejection(RequestID(3))])
+    #expect(rejection[0].packet.destination == NodeID(0))
     let operation = MeshOperation(key: MeshTests.askedKey(of: 3))
     #expect(replies(node.step(.request(RequestID(4), operation))) == [.overloaded])
     node.step(.workDone(WorkID(0)))
@@ -71,7 +71,7 @@ struct MeshServingTests {
       #expect(replies(node.step(.workDone(WorkID(0)))) == [.served(by: NodeID(3))])
       #expect(replies(node.step(.timerFired(TimerID(2)), after: .seconds(1))).isEmpty)
     } else {
-      #expect(replies(node.step(.timerFired(TimerID(2)), after: .seconds(1))) == [.silent])
+      #expect(replies(node.step(.timerFired(TimerID(2)), after: .seconds(1))) == [.timedOut])
       #expect(replies(node.step(.workDone(WorkID(0)))).isEmpty)
     }
   }
@@ -80,9 +80,9 @@ struct MeshServingTests {
   func refused() throws {
     var node = try Self.node(0)
     node.step(.request(RequestID(1), MeshOperation(key: MeshTests.askedKey(of: 3))))
-    let refusal = MeshMessage.packet(MeshPacket(from: NodeID(3), to: NodeID(0), .refusal(RequestID(1))))
-    #expect(replies(node.hear(refusal, from: 1)) == [.overloaded])
-    #expect(replies(node.hear(refusal, from: 1)).isEmpty)
+    let rejection = MeshMessage.packet(MeshPacket(from: NodeID(3), to: NodeID(0), .rejection(RequestID(1))))
+    #expect(replies(node.hear(rejection, from: 1)) == [.overloaded])
+    #expect(replies(node.hear(rejection, from: 1)).isEmpty)
   }
 
   // MARK: Owners

@@ -94,7 +94,7 @@ struct MeshTests {
     #expect(replies(node.hear(answer, from: 1)) == [.served(by: NodeID(2))])
     #expect(replies(node.hear(answer, from: 1)).isEmpty)
     #expect(replies(node.step(.timerFired(TimerID(2)), after: .milliseconds(10))).isEmpty, "it is early")
-    #expect(replies(node.step(.timerFired(TimerID(2)), after: .seconds(1))) == [.silent])
+    #expect(replies(node.step(.timerFired(TimerID(2)), after: .seconds(1))) == [.timedOut])
   }
 
   @Test("A link is down after three silent rounds, and then carries only hellos")
@@ -103,7 +103,7 @@ struct MeshTests {
     var number: UInt32 = 0
     func round(_ heard: [UInt32]) {
       number += 1
-      for neighbour in heard { node.hear(Self.hello(number), from: neighbour) }
+      for neighbor in heard { node.hear(Self.hello(number), from: neighbor) }
       let hellos = sends(node.step(.timerFired(TimerID(0)))).filter { $0.message.kind == 0 }
       #expect(hellos.map(\.to) == [0, 2], "it goes on saying hello, or the link would never come back")
     }

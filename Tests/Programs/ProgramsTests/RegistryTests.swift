@@ -4,7 +4,7 @@ import Testing
 
 @Suite("The mesh registry")
 struct RegistryTests {
-  static func registry(_ decisions: [(UInt32, Registry.Standing)]) -> Registry {
+  static func registry(_ decisions: [(UInt32, Registry.ServiceState)]) -> Registry {
     var registry = Registry()
     for (place, decision) in decisions.enumerated() {
       registry.apply(Registry.Decision(NodeID(decision.0), decision.1), version: UInt64(place) + 1)
@@ -25,7 +25,7 @@ struct RegistryTests {
   @Test("A node out of service owns no keys, and only its keys move", arguments: 3...9)
   func moves(nodes: Int) {
     let before = Self.owners(Registry(), nodes: nodes)
-    var decisions: [(UInt32, Registry.Standing)] = []
+    var decisions: [(UInt32, Registry.ServiceState)] = []
     for out in 0..<UInt32((nodes - 1) / 2) {
       decisions.append((out * 2, out % 2 == 0 ? .drained : .quarantined))
       let registry = Self.registry(decisions)
@@ -126,7 +126,7 @@ struct RegistryTests {
     #expect(refused { bytes in for byte in nodes[1] { bytes[byte] = bytes[byte - 5] } }, "the same twice")
     #expect(
       refused { bytes in for (one, other) in zip(nodes[0], nodes[1]) { bytes.swapAt(one, other) } }, "descending")
-    for standing: UInt8 in [0, 4, 255] { #expect(refused { $0[16] = standing }) }
+    for serviceState: UInt8 in [0, 4, 255] { #expect(refused { $0[16] = serviceState }) }
     #expect(!refused { $0[16] = 2 })
     for byte in 8..<12 { #expect(refused { $0[byte] = 0xFF }, "more than there are bytes") }
   }
@@ -143,8 +143,8 @@ struct RegistryTests {
 
   @Test("A decision is five bytes long; other lengths and unknown standings are invalid")
   func decisions() {
-    for standing in Registry.Standing.allCases {
-      let decision = Registry.Decision(NodeID(.max), standing)
+    for serviceState in Registry.ServiceState.allCases {
+      let decision = Registry.Decision(NodeID(.max), serviceState)
       #expect(decision.bytes.count == Registry.Decision.wireSize)
       #expect(Registry.Decision(decision.bytes) == decision)
       for length in 0..<5 { #expect(Registry.Decision(Array(decision.bytes.prefix(length))) == nil) }

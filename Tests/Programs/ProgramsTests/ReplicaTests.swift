@@ -49,7 +49,7 @@ struct ReplicaTests {
     _ = node.step(.writeCompleted(WriteToken(1)))
     let sent = sends(node.step(.timerFired(TimerID(0))))
     let words = try #require(sent.first).message.summary
-    #expect(words == "up to 2 of life 0, knowing n1 to 2, counter 2, map 3 is 40")
+    #expect(words == "up to 2 of incarnation 0, version n1 to 2, counter 2, map 3 is 40")
   }
 
   @Test("A replica answers a request only after everything in the answer is on disk")

@@ -14,7 +14,7 @@ struct ServerTests {
         operation: .put(KVKey(number: 1), [1])))
   }
 
-  static func session() -> KVMessage { .openSession(SessionRequest(wish: RequestID(1))) }
+  static func session() -> KVMessage { .openSession(SessionRequest(requestID: RequestID(1))) }
 
   static func append(
     _ entries: [Entry], term: Term, behind previous: (LogIndex, Term), commit: LogIndex
@@ -187,7 +187,7 @@ struct ServerTests {
   func overtakenSnapshot(isDurable: Bool) {
     var server = building()
     let later = Snapshot(lastIndex: 9, lastTerm: 1, content: KVStore(sessions: 1).snapshot(level: 0))
-    let message = InstallSnapshot(term: 1, round: 0, name: later.name, offset: 0, piece: later.content)
+    let message = InstallSnapshot(term: 1, round: 0, name: later.name, offset: 0, chunk: later.content)
     #expect(snapshots(in: server.hear(.raft(.installSnapshot(message)), from: 1)) == [later])
     if isDurable { for write: UInt64 in 1...2 { server.step(.writeCompleted(WriteToken(write))) } }
     #expect(server.program.serverStatus.applied == (isDurable ? 9 : 1))

@@ -5,15 +5,15 @@ import Testing
 
 @Suite("Requests that a node is serving")
 struct ServingTests {
-  static func job(_ number: UInt64, at milliseconds: Int64 = 0) -> Serving.Job {
-    Serving.Job(request: RequestID(number), source: NodeID(1), since: .zero + .milliseconds(milliseconds))
+  static func job(_ number: UInt64, at milliseconds: Int64 = 0) -> RequestQueue.Job {
+    RequestQueue.Job(request: RequestID(number), source: NodeID(1), since: .zero + .milliseconds(milliseconds))
   }
 
   static func at(_ milliseconds: Int64) -> Instant { .zero + .milliseconds(milliseconds) }
 
   @Test("Admitted requests get increasing work IDs, and no more are admitted than the capacity")
   func names() {
-    var serving = Serving(capacity: 3)
+    var serving = RequestQueue(capacity: 3)
     let names = (1...3).map { serving.admit(Self.job($0)) }
     #expect(names == [WorkID(0), WorkID(1), WorkID(2)])
     #expect(serving.admit(Self.job(4)) == nil, "there are three already")
@@ -24,7 +24,7 @@ struct ServingTests {
 
   @Test("Only the oldest piece of work can be finished")
   func strangers() {
-    var serving = Serving(capacity: 3)
+    var serving = RequestQueue(capacity: 3)
     #expect(serving.finish(WorkID(0), at: Self.at(1), timeout: .seconds(1)) == nil)
     _ = serving.admit(Self.job(1))
     _ = serving.admit(Self.job(2))
@@ -36,7 +36,7 @@ struct ServingTests {
 
   @Test("Throttling cuts the limit to an eighth, then halves it down to one; a release restores it")
   func throttle() {
-    var serving = Serving(capacity: 64)
+    var serving = RequestQueue(capacity: 64)
     #expect(!serving.isThrottled)
     var limits: [Int] = []
     for _ in 0..<5 {
@@ -50,7 +50,7 @@ struct ServingTests {
 
   @Test("A throttled node finishes admitted requests, and admits no more until below its limit")
   func throttledAdmission() {
-    var serving = Serving(capacity: 16)
+    var serving = RequestQueue(capacity: 16)
     for number: UInt64 in 1...3 { _ = serving.admit(Self.job(number)) }
     serving.throttle()
     #expect(serving.limit == 2 && serving.jobs.count == 3)
@@ -63,26 +63,26 @@ struct ServingTests {
 
   @Test("Throttling does not reduce a capacity of one")
   func smallest() {
-    var serving = Serving(capacity: 1)
+    var serving = RequestQueue(capacity: 1)
     serving.throttle()
     #expect(serving.limit == 1 && serving.admit(Self.job(1)) == WorkID(0))
   }
 
   @Test("Figures cover requests since the last reading, and late answers count as not served")
   func figures() {
-    var serving = Serving(capacity: 3)
-    #expect(serving.takeFigures().latency == nil && serving.takeFigures().service == nil)
+    var serving = RequestQueue(capacity: 3)
+    #expect(serving.takeStatistics().latency == nil && serving.takeStatistics().service == nil)
     for number: UInt64 in 1...5 { _ = serving.admit(Self.job(number)) }
     _ = serving.finish(WorkID(0), at: Self.at(10), timeout: .milliseconds(30))
     _ = serving.finish(WorkID(1), at: Self.at(20), timeout: .milliseconds(30))
     _ = serving.finish(WorkID(2), at: Self.at(30), timeout: .milliseconds(30))
-    let figures = serving.takeFigures()
+    let figures = serving.takeStatistics()
     // Two in time, one late, two refused.
     #expect(figures.latency == .milliseconds(20) && figures.service == 400_000)
-    let nothing = serving.takeFigures()
+    let nothing = serving.takeStatistics()
     #expect(nothing.latency == nil && nothing.service == nil)
     for number: UInt64 in 1...4 { _ = serving.admit(Self.job(number, at: 40)) }
-    let refusals = serving.takeFigures()
+    let refusals = serving.takeStatistics()
     #expect(refusals.latency == nil && refusals.service == 0)
   }
 }

@@ -80,7 +80,7 @@ struct StoreSnapshotTests {
     }
     _ = act(.started(Recovered(files: [ContiguousArray<RaftRecord>](), restarts: 0)))
     _ = act(.timerFired(TimerID(0)), after: .milliseconds(400))
-    _ = act(.message(.openSession(SessionRequest(wish: RequestID(0))), from: Endpoint(NodeID(5))))
+    _ = act(.message(.openSession(SessionRequest(requestID: RequestID(0))), from: Endpoint(NodeID(5))))
     let opened = act(.timerFired(TimerID(2)))
     var session: LogIndex = 0
     for case .send(.sessionOpened(let answer), _, _, _) in opened { session = answer.session }

@@ -21,7 +21,7 @@ struct LoneServer {
 
   @discardableResult
   mutating func open(for client: UInt32) -> LogIndex {
-    bench.hear(.openSession(SessionRequest(wish: RequestID(0))), from: client)
+    bench.hear(.openSession(SessionRequest(requestID: RequestID(0))), from: client)
     guard case .sessionOpened(let answer)? = sends(complete()).first?.message else { return 0 }
     sessions[client] = answer.session
     return answer.session

@@ -29,13 +29,13 @@ struct WireVersionTests {
   @Test(
     "In daring mode a version 4 server uses version 4 for a peer that it has not heard from",
     arguments: [1, 2, 3, 4] as [UInt8])
-  func daring(_ own: UInt8) {
+  func optimistic(_ own: UInt8) {
     var versions = WireVersions(own: WireVersion(rawValue: own), members: 3)
-    #expect(versions.header(to: Self.peer, daring: true) == Self.header(own == 4 ? 4 : 1, own))
-    _ = versions.learns(Self.header(1, 2), from: Self.peer)
-    #expect(versions.header(to: Self.peer, daring: true) == Self.header(min(own, 2), own))
+    #expect(versions.header(to: Self.peer, optimistic: true) == Self.header(own == 4 ? 4 : 1, own))
+    _ = versions.recordVersion(Self.header(1, 2), from: Self.peer)
+    #expect(versions.header(to: Self.peer, optimistic: true) == Self.header(min(own, 2), own))
     versions.forget(Self.peer)
-    #expect(versions.header(to: Self.peer, daring: true) == Self.header(own == 4 ? 4 : 1, own))
+    #expect(versions.header(to: Self.peer, optimistic: true) == Self.header(own == 4 ? 4 : 1, own))
   }
 
   @Test(
@@ -43,8 +43,8 @@ struct WireVersionTests {
     arguments: [1, 2, 3] as [UInt8], [1, 2, 3] as [UInt8])
   func lower(_ own: UInt8, _ theirs: UInt8) {
     var versions = WireVersions(own: WireVersion(rawValue: own), members: 3)
-    let understands = versions.understands(Self.header(1, theirs), from: Self.peer)
-    #expect(understands)
+    let supports = versions.supports(Self.header(1, theirs), from: Self.peer)
+    #expect(supports)
     #expect(versions.header(to: Self.peer) == Self.header(min(own, theirs), own))
     // What one peer announces says nothing about another.
     #expect(versions.header(to: NodeID(2)) == Self.header(1, own))
@@ -53,8 +53,8 @@ struct WireVersionTests {
   @Test("A message in an unsupported version is rejected, but its sender's version is learned")
   func above() {
     var versions = WireVersions(own: Self.two, members: 3)
-    let understands = versions.understands(Self.header(3, 3), from: Self.peer)
-    #expect(!understands)
+    let supports = versions.supports(Self.header(3, 3), from: Self.peer)
+    #expect(!supports)
     #expect(versions.header(to: Self.peer) == Self.header(2, 2))
     #expect(versions.refusal == Self.header(1, 2))
   }
@@ -63,7 +63,7 @@ struct WireVersionTests {
   func last() {
     var versions = WireVersions(own: Self.two, members: 3)
     for (heard, written) in [(2, 2), (1, 1), (2, 2), (1, 1)] as [(UInt8, UInt8)] {
-      let isNews = (0..<2).map { _ in versions.learns(Self.header(1, heard), from: Self.peer) }
+      let isNews = (0..<2).map { _ in versions.recordVersion(Self.header(1, heard), from: Self.peer) }
       #expect(isNews == [true, false])
       #expect(versions.header(to: Self.peer).version.rawValue == written)
     }
@@ -72,11 +72,11 @@ struct WireVersionTests {
   @Test("Closing a connection forgets only that peer's version, and unknown nodes are ignored")
   func forgets() {
     var versions = WireVersions(own: Self.two, members: 3)
-    _ = versions.learns(Self.header(2, 2), from: Self.peer)
-    _ = versions.learns(Self.header(2, 2), from: NodeID(2))
+    _ = versions.recordVersion(Self.header(2, 2), from: Self.peer)
+    _ = versions.recordVersion(Self.header(2, 2), from: NodeID(2))
     versions.forget(Self.peer)
     versions.forget(NodeID(9))
-    let isNews = versions.learns(Self.header(2, 2), from: NodeID(9))
+    let isNews = versions.recordVersion(Self.header(2, 2), from: NodeID(9))
     #expect(!isNews)
     #expect(versions.header(to: Self.peer).version == Self.one)
     #expect(versions.header(to: NodeID(2)).version == Self.two)
@@ -115,8 +115,8 @@ struct WireVersionTests {
     let entry = Entry(term: 2, configuration: configuration)
     let append = AppendEntries(term: 2, previousIndex: 1, previousTerm: 1, commit: 1, entries: [entry])
     let name = Snapshot.Name(lastIndex: 9, lastTerm: 2, configuration: configuration, size: 5, fingerprint: 7)
-    let piece = InstallSnapshot(term: 2, round: 1, name: name, offset: 0, piece: [1])
-    for message: Message in [.appendEntries(append), .installSnapshot(piece), .timeoutNow(TimeoutNow(term: 2))] {
+    let chunk = InstallSnapshot(term: 2, round: 1, name: name, offset: 0, chunk: [1])
+    for message: Message in [.appendEntries(append), .installSnapshot(chunk), .timeoutNow(TimeoutNow(term: 2))] {
       #expect(message.exists(in: Self.four) && !message.exists(in: Self.three))
     }
     let asked = RequestVote(term: 2, lastIndex: 1, lastTerm: 1, isLeadershipTransfer: true)
@@ -224,7 +224,7 @@ struct MixedServerTests {
   }
 
   @Test("After a version refusal the leader sends its entries again in the lower version")
-  func learns() throws {
+  func recordVersion() throws {
     var server = ServerTests.leader()
     server.step(.writeCompleted(WriteToken(2)))
     let reply = AppendReply(term: 1, result: .matched(1))

@@ -7,8 +7,8 @@ private struct Bench {
   var executor = Executor()
   let settings: LoopSettings
   var now = Instant.zero
-  var orders = Outbox<Order>()
-  var endings: [Ending] = []
+  var orders = Outbox<LoopEffect>()
+  var endings: [ActionResult] = []
   private var next: UInt32 = 0
 
   init(tries: Int = LoopSettings.standard.tries, rateLimit: Int = LoopSettings.standard.rateLimit) {

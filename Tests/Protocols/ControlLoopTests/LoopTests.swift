@@ -104,7 +104,7 @@ struct LoopTests {
     stage.levels = [cpu: 500_000, ownCPU: 400_000, memory: 600_000, loss(1): 1_000, service: 1_000_000]
     stage.run(for: s(500))
     #expect(stage.log.count == 1 && stage.loop.nextWake == nil)
-    var orders = Outbox<Order>()
+    var orders = Outbox<LoopEffect>()
     stage.loop.wake(at: stage.now, stage.context, &orders)
     #expect(orders.isEmpty)
   }
@@ -115,7 +115,7 @@ struct LoopTests {
     stage.levels = [memory: 990_000]
     stage.answer = { _, _, _ in nil }
     stage.run(for: s(2))
-    var orders = Outbox<Order>()
+    var orders = Outbox<LoopEffect>()
     stage.loop.wake(at: stage.now, stage.context, &orders)
     #expect(Array(orders) == [.setTimer(after: s(29))])
   }
@@ -127,7 +127,7 @@ struct LoopTests {
     for _ in 0..<200 {
       stage.run(for: ms(333))
       var loop = stage.loop
-      var orders = Outbox<Order>()
+      var orders = Outbox<LoopEffect>()
       loop.cycle(at: stage.now, stage.context, &orders)
       orders.removeAll()
       let before = "\(loop)"

@@ -16,7 +16,7 @@ private struct Audit {
   var timer: Instant?
   var reports = 0
 
-  mutating func take(_ order: Order, at now: Instant) {
+  mutating func take(_ order: LoopEffect, at now: Instant) {
     switch order {
     case .perform(let ticket, let remedy, let subject, let attempt):
       #expect(running[ticket] == Action(remedy: remedy, subject: subject) && (1...3).contains(attempt))
@@ -81,7 +81,7 @@ private struct Walk {
   var audit = Audit()
   var context = LoopContext()
   var now = Instant.zero
-  var orders = Outbox<Order>()
+  var orders = Outbox<LoopEffect>()
   var ill: Set<Series> = []
   var asked: [(ticket: Ticket, attempt: Int)] = []
   let series: [Series]

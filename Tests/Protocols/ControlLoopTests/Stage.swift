@@ -35,7 +35,7 @@ struct Answer {
 struct Stage<P: Planning> {
   struct Entry {
     let at: Instant
-    let order: Order
+    let order: LoopEffect
   }
 
   var loop: ControlLoop<P>
@@ -58,7 +58,7 @@ struct Stage<P: Planning> {
   private(set) var nextCycle = Instant.zero
   private var answers: [(at: Instant, ticket: Ticket, attempt: Int, outcome: ActionOutcome)] = []
   private var running: [(ticket: Ticket, remedy: Remedy, subject: NodeID)] = []
-  private var orders = Outbox<Order>()
+  private var orders = Outbox<LoopEffect>()
 
   init(_ settings: LoopSettings = .brisk, id: NodeID = me) {
     self.settings = settings

@@ -42,7 +42,7 @@ private struct Pair {
   }
 
   mutating func deliver(_ directive: Directive, from source: NodeID) {
-    var orders = Outbox<Order>()
+    var orders = Outbox<LoopEffect>()
     agent.receive(directive, from: source, &orders)
     while let order = orders.popFirst() {
       if case .revoke(let remedy, _) = order { revoked.append(remedy) }

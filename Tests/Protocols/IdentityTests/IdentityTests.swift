@@ -69,7 +69,7 @@ struct RegistryTests {
   mutating func challenge() {
     func answered(_ answers: UInt8..., at now: UnixTime = 30) -> NodeAttestation {
       var attestation = NodeAttestation(.x509pop, claim: "f", key: [], nonce: [7], at: 0)
-      for answer in answers { attestation.answer(at: now) { $0 == [answer] } }
+      for byte in answers { attestation.verifyResponse(at: now) { $0 == [byte] } }
       return attestation
     }
     #expect(

@@ -44,7 +44,7 @@ struct LifeguardTests {
   @Test("φ is 1 where a tenth of the heartbeats would be later, and grows more slowly if they have been irregular")
   func phi() {
     var regular = PhiAccrual(
-      interval: .seconds(1), leastDeviation: .milliseconds(500), acceptablePause: .zero, at: .zero)
+      interval: .seconds(1), minDeviation: .milliseconds(500), acceptablePause: .zero, at: .zero)
     var irregular = regular
     for second in 1...200 as ClosedRange<Int64> {
       regular.hear(at: .zero + .seconds(second))
@@ -59,7 +59,7 @@ struct LifeguardTests {
     arguments: [(10, 0, true), (500, 0, false), (10, 3_000, false)] as [(Int64, Int64, Bool)])
   func phiKeys(deviation: Int64, pause: Int64, isSuspected: Bool) {
     var detector = PhiAccrual(
-      interval: .seconds(1), leastDeviation: .milliseconds(deviation), acceptablePause: .milliseconds(pause),
+      interval: .seconds(1), minDeviation: .milliseconds(deviation), acceptablePause: .milliseconds(pause),
       at: .zero)
     for second in 1...200 as ClosedRange<Int64> { detector.hear(at: .zero + .seconds(second)) }
     #expect((detector.phi(at: .zero + .milliseconds(201_500)) > 8) == isSuspected)

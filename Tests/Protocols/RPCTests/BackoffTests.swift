@@ -33,9 +33,9 @@ struct BackoffTests {
 
   @Test("Jitter shortens a pause by at most its share")
   func jitter() {
-    #expect(Backoff.ofCalls.pause(after: 0) == .uniform(.milliseconds(5), .milliseconds(25)))
-    #expect(Backoff.ofCalls.pause(after: 1) == .uniform(.milliseconds(10), .milliseconds(50)))
-    #expect(Backoff.ofCalls.pause(after: 9) == .uniform(.milliseconds(50), .milliseconds(250)))
+    #expect(Backoff.callDefault.pause(after: 0) == .uniform(.milliseconds(5), .milliseconds(25)))
+    #expect(Backoff.callDefault.pause(after: 1) == .uniform(.milliseconds(10), .milliseconds(50)))
+    #expect(Backoff.callDefault.pause(after: 9) == .uniform(.milliseconds(50), .milliseconds(250)))
     #expect(Self.backoff(100, 2_000, 800, .one).pause(after: 2) == .uniform(.zero, Nanoseconds(400)))
   }
 

@@ -11,13 +11,13 @@ struct CodecTests {
     append(6, after: (8, 5), commit: 7, [.noop(term: 6), entry(6, 10), Entry(term: 6, command: Array(0...255))]),
     .appendReply(AppendReply(term: 1, result: .matched(99))), .appendReply(AppendReply(term: 2, result: .stale)),
     .appendReply(AppendReply(term: 3, result: .rejected(previous: 9, conflictTerm: 2, conflictIndex: 5))),
-    .installSnapshot(InstallSnapshot(term: 3, round: 4, name: name, offset: 2, piece: [1, 2, 3])),
-    .installSnapshot(InstallSnapshot(term: 3, round: 4, name: name, offset: 5, piece: [])),
+    .installSnapshot(InstallSnapshot(term: 3, round: 4, name: name, offset: 2, chunk: [1, 2, 3])),
+    .installSnapshot(InstallSnapshot(term: 3, round: 4, name: name, offset: 5, chunk: [])),
     .snapshotReply(
       SnapshotReply(term: 3, round: 4, incarnation: 1, lost: .nothing, lastIndex: 9, result: .holds(5))),
     .snapshotReply(SnapshotReply(term: 3, round: 4, incarnation: 1, lost: .vote, lastIndex: 9, result: .refused)),
     append(6, after: (8, 5), commit: 7, [entry(6, 10), Entry(term: 6, configuration: joint)]),
-    .installSnapshot(InstallSnapshot(term: 3, round: 4, name: jointName, offset: 2, piece: [1, 2, 3])),
+    .installSnapshot(InstallSnapshot(term: 3, round: 4, name: jointName, offset: 2, chunk: [1, 2, 3])),
     .timeoutNow(TimeoutNow(term: 7)),
     .requestVote(RequestVote(term: 3, lastIndex: 7, lastTerm: 2, isLeadershipTransfer: true)),
   ]
@@ -105,9 +105,9 @@ struct CodecTests {
         .appendReply(AppendReply(term: 3, result: .rejected(previous: 8, conflictTerm: 2, conflictIndex: 5))),
         .appendReply(AppendReply(term: 3, result: .rejected(previous: 9, conflictTerm: 1, conflictIndex: 5))),
         .appendReply(AppendReply(term: 3, result: .rejected(previous: 9, conflictTerm: 2, conflictIndex: 4))),
-        .installSnapshot(InstallSnapshot(term: 3, round: 5, name: Self.name, offset: 2, piece: [1, 2, 3])),
-        .installSnapshot(InstallSnapshot(term: 3, round: 4, name: Self.name, offset: 1, piece: [1, 2, 3])),
-        .installSnapshot(InstallSnapshot(term: 3, round: 4, name: Self.name, offset: 2, piece: [1, 2, 4])),
+        .installSnapshot(InstallSnapshot(term: 3, round: 5, name: Self.name, offset: 2, chunk: [1, 2, 3])),
+        .installSnapshot(InstallSnapshot(term: 3, round: 4, name: Self.name, offset: 1, chunk: [1, 2, 3])),
+        .installSnapshot(InstallSnapshot(term: 3, round: 4, name: Self.name, offset: 2, chunk: [1, 2, 4])),
         .snapshotReply(
           SnapshotReply(term: 3, round: 4, incarnation: 1, lost: .nothing, lastIndex: 9, result: .holds(4))),
         .snapshotReply(

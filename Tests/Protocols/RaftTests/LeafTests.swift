@@ -169,10 +169,10 @@ struct LeafTests {
     #expect(progress.acknowledge(upTo: 0) == false)
     #expect(progress.mode == .replicate)
     progress.sent(upTo: 3, bytes: 30, in: 1)
-    #expect(progress.next == 4 && progress.maySend(limits) && progress.room(limits) == 1)
+    #expect(progress.next == 4 && progress.maySend(limits) && progress.maxBatchSize(limits) == 1)
     progress.sent(upTo: 4, bytes: 10, in: 1)
     #expect(!progress.maySend(limits) && progress.entriesInFlight == 4)
-    #expect(progress.acknowledge(upTo: 2, bytes: 20) && progress.maySend(limits) && progress.room(limits) == 2)
+    #expect(progress.acknowledge(upTo: 2, bytes: 20) && progress.maySend(limits) && progress.maxBatchSize(limits) == 2)
     progress.sent(upTo: 5, bytes: 80, in: 1)
     #expect(!progress.maySend(limits) && progress.bytesInFlight == 100)
     // After a rejection the leader probes again, one message at a time.

@@ -46,7 +46,7 @@ struct RandomScheduleTests {
         reads.removeAll { $0.node == node }
       case 46..<50:
         let now = cluster.servers[node].now
-        var answer = ReadAnswer.notLeader
+        var answer = ReadRequestResult.notLeader
         cluster.servers[node].step { raft, actions in
           answer = raft.read()
           raft.replicate(at: now, &actions)

@@ -12,8 +12,8 @@ struct ReadTests {
   }
 
   /// Requests a read and starts the heartbeat round that it waits for.
-  static func ask(_ cluster: inout Cluster, _ node: Int) -> ReadAnswer {
-    var answer = ReadAnswer.notLeader
+  static func ask(_ cluster: inout Cluster, _ node: Int) -> ReadRequestResult {
+    var answer = ReadRequestResult.notLeader
     let now = cluster.servers[node].now
     cluster.servers[node].step { raft, actions in
       answer = raft.read()
@@ -118,7 +118,7 @@ struct ReadTests {
     var cluster = Cluster(3, rules: rules)
     for node in cluster.servers.indices { cluster.servers[node].now = .zero + .seconds(1) }
     cluster.elect(0)
-    var answers: [ReadAnswer] = []
+    var answers: [ReadRequestResult] = []
     var proposals: [Proposal] = []
     cluster.servers[0].step { raft, actions in
       for _ in 0..<3 { answers.append(raft.read()) }

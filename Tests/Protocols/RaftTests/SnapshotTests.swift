@@ -145,11 +145,11 @@ struct SnapshotTests {
   }
 
   static func install(
-    _ snapshot: Snapshot, offset: Int = 0, _ piece: [UInt8]? = nil, term: Term = 5
+    _ snapshot: Snapshot, offset: Int = 0, _ chunk: [UInt8]? = nil, term: Term = 5
   ) -> Message {
     .installSnapshot(
       InstallSnapshot(
-        term: term, round: 3, name: snapshot.name, offset: UInt64(offset), piece: piece ?? snapshot.content))
+        term: term, round: 3, name: snapshot.name, offset: UInt64(offset), chunk: chunk ?? snapshot.content))
   }
 
   static func replies(_ actions: [Action]) -> [SnapshotReply.Result] {
@@ -175,8 +175,8 @@ struct SnapshotTests {
   func pieces() {
     var server = Self.follower([1])
     let snapshot = Self.snapshot(4, 2, [1, 2, 3, 4, 5])
-    func hear(_ offset: Int, _ piece: [UInt8]) -> [SnapshotReply.Result] {
-      Self.replies(server.receive(Self.install(snapshot, offset: offset, piece), from: 1))
+    func hear(_ offset: Int, _ chunk: [UInt8]) -> [SnapshotReply.Result] {
+      Self.replies(server.receive(Self.install(snapshot, offset: offset, chunk), from: 1))
     }
     #expect(hear(0, []) == [.holds(0)])
     #expect(hear(2, [3, 4]) == [.holds(0)])
@@ -202,7 +202,7 @@ struct SnapshotTests {
     let small = Self.snapshot(4, 2, [1, 2, 3])
     #expect(Self.replies(server.receive(Self.install(small, [1, 2, 4]), from: 1)) == [.refused])
     #expect(server.receive(Self.install(small), from: 1).contains(.examine(small)))
-    let answer = server.step { $0.refuse(&$1) }
+    let answer = server.step { $0.reject(&$1) }
     #expect(Self.replies(answer) == [.refused])
     #expect(server.raft.log == before && server.raft.commit == 0 && server.raft.snapshot == nil)
   }

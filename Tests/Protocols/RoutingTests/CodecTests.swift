@@ -11,13 +11,13 @@ struct CodecTests {
       Advert(
         origin: node(7), sequence: 3,
         links: [
-          LinkReport(neighbour: node(1), cost: 1, isDown: true),
-          LinkReport(neighbour: node(9_999), cost: 65_535, isDown: false),
+          LinkReport(neighbor: node(1), cost: 1, isDown: true),
+          LinkReport(neighbor: node(9_999), cost: 65_535, isDown: false),
         ]),
       Advert(origin: node(2), sequence: (1 << 62) - 1, links: []),
     ]),
-    .summary(Summary(count: 0, sum: 0, isAnswer: false)),
-    .summary(Summary(count: .max, sum: .max, isAnswer: true)),
+    .summary(Summary(count: 0, sum: 0, isResponse: false)),
+    .summary(Summary(count: .max, sum: .max, isResponse: true)),
   ]
 
   static func bytes(_ message: Message) -> [UInt8] {
@@ -100,16 +100,16 @@ struct CodecTests {
 
   @Test("Every field of a message is in its digest")
   func digests() {
-    func advert(_ origin: Int, _ sequence: UInt64, _ neighbour: Int, _ cost: UInt32, _ isDown: Bool) -> Message {
-      let report = LinkReport(neighbour: node(neighbour), cost: cost, isDown: isDown)
+    func advert(_ origin: Int, _ sequence: UInt64, _ neighbor: Int, _ cost: UInt32, _ isDown: Bool) -> Message {
+      let report = LinkReport(neighbor: node(neighbor), cost: cost, isDown: isDown)
       return .adverts([Advert(origin: node(origin), sequence: sequence, links: [report])])
     }
     let variants: [Message] =
       Self.messages + [
         advert(1, 1, 1, 1, true), advert(2, 1, 1, 1, true), advert(1, 2, 1, 1, true), advert(1, 1, 2, 1, true),
         advert(1, 1, 1, 2, true), advert(1, 1, 1, 1, false),
-        .summary(Summary(count: 1, sum: 0, isAnswer: false)), .summary(Summary(count: 0, sum: 1, isAnswer: false)),
-        .summary(Summary(count: 0, sum: 0, isAnswer: true)),
+        .summary(Summary(count: 1, sum: 0, isResponse: false)), .summary(Summary(count: 0, sum: 1, isResponse: false)),
+        .summary(Summary(count: 0, sum: 0, isResponse: true)),
       ]
     let digests = variants.map { message in
       var digest = Digest()
@@ -124,6 +124,6 @@ struct CodecTests {
     #expect(
       Self.messages[2].summary
         == "n8 no. 3: n2 down, n10000 costs 65535; n3 no. 4611686018427387903: as planned")
-    #expect(Self.messages[4].summary == "4,294,967,295\u{A0}adverts, sum ffffffffffffffff, an answer")
+    #expect(Self.messages[4].summary == "4,294,967,295\u{A0}adverts, sum ffffffffffffffff, response")
   }
 }

@@ -4,13 +4,13 @@ import Testing
 
 @Suite("Exchange of summaries between neighbors")
 struct ExchangeTests {
-  static func summary(_ state: LinkState, isAnswer: Bool = false) throws -> Message {
+  static func summary(_ state: LinkState, isResponse: Bool = false) throws -> Message {
     // The summary that the node itself would send next.
     var copy = state
     var actions = Outbox<Action>()
     copy.timerFired(&actions)
     guard case .send(.summary(var summary), _)? = actions.popFirst() else { throw Missing() }
-    summary.isAnswer = isAnswer
+    summary.isResponse = isResponse
     return .summary(summary)
   }
 
@@ -37,18 +37,18 @@ struct ExchangeTests {
     let adverts = ContiguousArray((2...4).map { Advert(origin: node($0), sequence: 2, links: []) })
     let state = try Self.knowing(adverts)
     #expect(Self.answers(state, try Self.summary(state)).isEmpty)
-    #expect(Self.answers(state, try Self.summary(state, isAnswer: true)).isEmpty)
+    #expect(Self.answers(state, try Self.summary(state, isResponse: true)).isEmpty)
     var views = [try Self.knowing([]), try Self.knowing([adverts[0], adverts[2]])]
     // Two views with as many adverts: one has an older advert, one has other links.
     views.append(try Self.knowing([adverts[0], adverts[1], Advert(origin: node(4), sequence: 1, links: [])]))
-    let report = LinkReport(neighbour: node(5), cost: 1, isDown: true)
+    let report = LinkReport(neighbor: node(5), cost: 1, isDown: true)
     views.append(try Self.knowing([adverts[0], adverts[1], Advert(origin: node(4), sequence: 2, links: [report])]))
     let all: [Action] = [
       .send(.adverts([adverts[0], adverts[1]]), to: node(1)), .send(.adverts([adverts[2]]), to: node(1)),
     ]
     for view in views {
-      #expect(Self.answers(state, try Self.summary(view, isAnswer: true)) == all)
-      let own = Action.send(try Self.summary(state, isAnswer: true), to: node(1))
+      #expect(Self.answers(state, try Self.summary(view, isResponse: true)) == all)
+      let own = Action.send(try Self.summary(state, isResponse: true), to: node(1))
       #expect(Self.answers(state, try Self.summary(view)) == all + [own])
     }
   }
@@ -84,7 +84,7 @@ struct ExchangeTests {
         return to.index
       }
     }
-    var mesh = try Mesh(5, .full, settings: .with { $0.greetings = 3 })
+    var mesh = try Mesh(5, .full, settings: .with { $0.startupSummaries = 3 })
     var actions = mesh.step(0) { $0.start(&$1) }
     // Its turn had already passed three neighbors when the mesh was created.
     #expect(asked(actions) == [4, 1, 2])

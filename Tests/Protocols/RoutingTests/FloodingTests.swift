@@ -21,8 +21,8 @@ struct FloodingTests {
       #expect(mesh.changes.allSatisfy { $0 == 0 })
       // The greetings, and six refreshes by each node.
       let speakers = mesh.topology.edgeCount > 0 ? nodes : 0
-      let greetings = (0..<nodes).reduce(0) { $0 + min(4, mesh.topology.degree(of: node($1))) }
-      #expect(mesh.sent == greetings + 6 * speakers)
+      let startupSummaries = (0..<nodes).reduce(0) { $0 + min(4, mesh.topology.degree(of: node($1))) }
+      #expect(mesh.sent == startupSummaries + 6 * speakers)
       #expect(mesh.strayPackets().isEmpty)
     }
   }
@@ -57,8 +57,8 @@ struct FloodingTests {
     let said = Advert(
       origin: node(0), sequence: 1,
       links: [
-        LinkReport(neighbour: node(2), cost: 1, isDown: true),
-        LinkReport(neighbour: node(3), cost: 9, isDown: false),
+        LinkReport(neighbor: node(2), cost: 1, isDown: true),
+        LinkReport(neighbor: node(3), cost: 9, isDown: false),
       ])
     // The advert also goes over the link that is down: it may be down in one direction only.
     let others = [1, 3, 4, 2].map { node($0) }
@@ -103,7 +103,7 @@ struct FloodingTests {
     mesh.settle()
     #expect(mesh.nodes[0].nextHop(to: node(2)) == node(1))
     let reports = [
-      LinkReport(neighbour: node(1), cost: 5, isDown: false), LinkReport(neighbour: node(2), cost: 1, isDown: true),
+      LinkReport(neighbor: node(1), cost: 5, isDown: false), LinkReport(neighbor: node(2), cost: 1, isDown: true),
     ]
     #expect(mesh.nodes[2].advert(of: node(0))?.links == ContiguousArray(reports))
   }

@@ -34,23 +34,23 @@ extension Topology {
     var reached: Set<NodeID> = [node(0)]
     var frontier = [node(0)]
     while reached.count < nodes, let next = frontier.popLast() {
-      for neighbour in neighbours(of: next) where reached.insert(neighbour).inserted { frontier.append(neighbour) }
+      for neighbor in neighbors(of: next) where reached.insert(neighbor).inserted { frontier.append(neighbor) }
     }
     return reached.count == nodes
   }
 }
 
 extension LinkState {
-  mutating func linkDown(_ neighbour: NodeID, _ actions: inout Outbox<Action>) {
-    linksChanged([.down(neighbour)], &actions)
+  mutating func linkDown(_ neighbor: NodeID, _ actions: inout Outbox<Action>) {
+    linksChanged([.down(neighbor)], &actions)
   }
 
-  mutating func linkUp(_ neighbour: NodeID, _ actions: inout Outbox<Action>) {
-    linksChanged([.up(neighbour)], &actions)
+  mutating func linkUp(_ neighbor: NodeID, _ actions: inout Outbox<Action>) {
+    linksChanged([.up(neighbor)], &actions)
   }
 
-  mutating func linkCost(_ neighbour: NodeID, _ cost: UInt32, _ actions: inout Outbox<Action>) {
-    linksChanged([.cost(neighbour, cost)], &actions)
+  mutating func linkCost(_ neighbor: NodeID, _ cost: UInt32, _ actions: inout Outbox<Action>) {
+    linksChanged([.cost(neighbor, cost)], &actions)
   }
 }
 
@@ -164,7 +164,7 @@ struct Mesh {
   /// Restarts a node without its memory; it notices cut links again at once.
   mutating func restart(_ index: Int) {
     nodes[index] = LinkState(id: node(index), topology: topology, settings: settings)
-    let down = topology.neighbours(of: node(index)).filter { cuts.contains([index, $0.index]) }
+    let down = topology.neighbors(of: node(index)).filter { cuts.contains([index, $0.index]) }
     step(index) { $0.linksChanged(down.map { .down($0) }, &$1) }
     step(index) { $0.start(&$1) }
   }
@@ -173,7 +173,7 @@ struct Mesh {
 
   var links: [[Int]] {
     (0..<topology.nodes).flatMap { first in
-      topology.neighbours(of: node(first)).filter { $0.index > first }.map { [first, $0.index] }
+      topology.neighbors(of: node(first)).filter { $0.index > first }.map { [first, $0.index] }
     }
   }
 

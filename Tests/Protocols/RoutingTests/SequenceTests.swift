@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Sequence numbers")
 struct SequenceTests {
-  static func down(_ neighbour: Int) -> LinkReport { LinkReport(neighbour: node(neighbour), cost: 1, isDown: true) }
+  static func down(_ neighbor: Int) -> LinkReport { LinkReport(neighbor: node(neighbor), cost: 1, isDown: true) }
 
   static func heard(_ state: inout LinkState, _ adverts: Advert..., from sender: Int) -> [Action] {
     var actions = Outbox<Action>()
@@ -93,8 +93,8 @@ struct SequenceTests {
 
   @Test(
     "A restarted node gets all adverts by greetings, or by the regular refresh without them", arguments: [0, 4])
-  func greetings(count: Int) throws {
-    var mesh = try Mesh(6, .ring, settings: .with { $0.greetings = count })
+  func startupSummaries(count: Int) throws {
+    var mesh = try Mesh(6, .ring, settings: .with { $0.startupSummaries = count })
     mesh.cut([[2, 3]])
     mesh.run(for: .seconds(1))
     mesh.heal([[2, 3]])
@@ -127,8 +127,8 @@ struct SequenceTests {
       Advert(origin: node(2), sequence: 1, links: [Self.down(4)]),
       Advert(origin: node(2), sequence: 1, links: [Self.down(3), Self.down(1)]),
       Advert(origin: node(2), sequence: 1, links: [Self.down(3), Self.down(3)]),
-      Advert(origin: node(2), sequence: 1, links: [LinkReport(neighbour: node(1), cost: 0, isDown: false)]),
-      Advert(origin: node(2), sequence: 1, links: [LinkReport(neighbour: node(1), cost: 65_536, isDown: false)]),
+      Advert(origin: node(2), sequence: 1, links: [LinkReport(neighbor: node(1), cost: 0, isDown: false)]),
+      Advert(origin: node(2), sequence: 1, links: [LinkReport(neighbor: node(1), cost: 65_536, isDown: false)]),
     ]
     for misfit in misfits { #expect(Self.heard(&state, misfit, from: 1).isEmpty) }
     let good = Advert(origin: node(2), sequence: 1, links: [Self.down(1)])

@@ -12,7 +12,7 @@ struct ShapeTests {
   private func depth(_ topology: Topology) -> Int? {
     var (seen, level, depth): (Set, Set, Int) = ([NodeID(0)], [NodeID(0)], 0)
     while seen.count < topology.nodes {
-      level = Set(level.flatMap(topology.neighbours)).subtracting(seen)
+      level = Set(level.flatMap(topology.neighbors)).subtracting(seen)
       guard !level.isEmpty else { return nil }
       seen.formUnion(level)
       depth += 1
@@ -28,7 +28,7 @@ struct ShapeTests {
       let topology = try Topology(nodes: nodes, shape: shape)
       #expect(depth(topology) != nil)
       for node in (0..<UInt32(nodes)).map(NodeID.init) {
-        #expect(Set(topology.neighbours(of: node)).subtracting([node]).count == topology.degree(of: node))
+        #expect(Set(topology.neighbors(of: node)).subtracting([node]).count == topology.degree(of: node))
       }
     }
   }

@@ -27,14 +27,14 @@ struct ShortestPathTests {
     var state = LinkState(id: node(id), topology: topology)
     var actions = Outbox<Action>()
     let own = adverts[id].flatMap { report -> [LinkChange] in
-      [.cost(report.neighbour, report.cost)] + (report.isDown ? [.down(report.neighbour)] : [])
+      [.cost(report.neighbor, report.cost)] + (report.isDown ? [.down(report.neighbor)] : [])
     }
     state.linksChanged(own, &actions)
     let others = adverts.indices.filter { $0 != id }.map {
       Advert(origin: node($0), sequence: 1, links: ContiguousArray(adverts[$0]))
     }
-    guard let neighbour = topology.neighbours(of: node(id)).first else { return state }
-    state.receive(.adverts(ContiguousArray(others)), from: neighbour, &actions)
+    guard let neighbor = topology.neighbors(of: node(id)).first else { return state }
+    state.receive(.adverts(ContiguousArray(others)), from: neighbor, &actions)
     return state
   }
 
@@ -43,15 +43,15 @@ struct ShortestPathTests {
     var costs = Costs(repeating: Array(repeating: nil, count: topology.nodes), count: topology.nodes)
     let all = 0..<topology.nodes
     for from in all {
-      for to in topology.neighbours(of: node(from)) {
+      for to in topology.neighbors(of: node(from)) {
         costs[from][to.index] = topology.cost(of: node(from), to).map(UInt64.init)
       }
     }
-    for from in all { for report in adverts[from] { costs[from][report.neighbour.index] = UInt64(report.cost) } }
+    for from in all { for report in adverts[from] { costs[from][report.neighbor.index] = UInt64(report.cost) } }
     for from in all {
       for report in adverts[from] where report.isDown {
-        costs[from][report.neighbour.index] = nil
-        costs[report.neighbour.index][from] = nil
+        costs[from][report.neighbor.index] = nil
+        costs[report.neighbor.index][from] = nil
       }
     }
     let distances = floydWarshall(costs)
@@ -85,10 +85,10 @@ struct ShortestPathTests {
           edges.append(Edge(node(pair[0]), node(pair[1])))
           guard kind > 1 else { continue }
           for (from, to) in [(pair[0], pair[1]), (pair[1], pair[0])] {
-            adverts[from].append(LinkReport(neighbour: node(to), cost: kind == 2 ? 1 : 2, isDown: kind == 2))
+            adverts[from].append(LinkReport(neighbor: node(to), cost: kind == 2 ? 1 : 2, isDown: kind == 2))
           }
         }
-        for row in adverts.indices { adverts[row].sort { $0.neighbour < $1.neighbour } }
+        for row in adverts.indices { adverts[row].sort { $0.neighbor < $1.neighbor } }
         let faults = Self.faults(try Topology(nodes: nodes, shape: .listed(edges)), adverts)
         #expect(faults.isEmpty, "graph \(code) of \(nodes) nodes: \(faults)")
       }
@@ -100,9 +100,9 @@ struct ShortestPathTests {
   /// Each end reports random costs and states of its links.
   static func reports(_ topology: Topology, costs bound: Int, _ draws: inout Draws) -> [[LinkReport]] {
     (0..<topology.nodes).map { from in
-      topology.neighbours(of: node(from)).compactMap { to in
+      topology.neighbors(of: node(from)).compactMap { to in
         guard draws.below(3) == 0 else { return nil }
-        return LinkReport(neighbour: to, cost: UInt32(1 + draws.below(bound)), isDown: draws.below(2) == 0)
+        return LinkReport(neighbor: to, cost: UInt32(1 + draws.below(bound)), isDown: draws.below(2) == 0)
       }
     }
   }
@@ -139,20 +139,20 @@ struct ShortestPathTests {
     if edges.isEmpty { edges.append(Edge(node(0), node(1), cost: 1)) }
     let topology = try Topology(nodes: nodes, shape: .listed(edges))
     let listener = try #require((0..<nodes).first(where: { topology.degree(of: node($0)) > 0 }))
-    let neighbour = topology.neighbours(of: node(listener))[0]
+    let neighbor = topology.neighbors(of: node(listener))[0]
     var state = LinkState(id: node(listener), topology: topology)
     var actions = Outbox<Action>()
     for sequence in 1...30 {
       let origin = draws.below(nodes)
       guard origin != listener else { continue }
-      let links = topology.neighbours(of: node(origin)).compactMap { to -> LinkReport? in
+      let links = topology.neighbors(of: node(origin)).compactMap { to -> LinkReport? in
         guard draws.below(3) == 0 else { return nil }
-        return LinkReport(neighbour: to, cost: UInt32(1 + draws.below(4)), isDown: draws.below(2) == 0)
+        return LinkReport(neighbor: to, cost: UInt32(1 + draws.below(4)), isDown: draws.below(2) == 0)
       }
       let advert = Advert(origin: node(origin), sequence: UInt64(sequence), links: ContiguousArray(links))
-      state.receive(.adverts([advert]), from: neighbour, &actions)
+      state.receive(.adverts([advert]), from: neighbor, &actions)
       var fresh = LinkState(id: node(listener), topology: topology)
-      fresh.receive(.adverts(state.adverts), from: neighbour, &actions)
+      fresh.receive(.adverts(state.adverts), from: neighbor, &actions)
       for to in 0..<nodes {
         #expect(state.nextHop(to: node(to)) == fresh.nextHop(to: node(to)), "after \(sequence), to \(to)")
       }
@@ -172,8 +172,8 @@ struct ShortestPathTests {
   func largeFull() throws {
     let topology = try Topology(nodes: 10_000, shape: .full)
     var adverts = [[LinkReport]](repeating: [], count: 10_000)
-    adverts[0] = (1..<200).map { LinkReport(neighbour: node($0), cost: 1, isDown: true) }
-    adverts[9_999] = [LinkReport(neighbour: node(0), cost: 1, isDown: true)]
+    adverts[0] = (1..<200).map { LinkReport(neighbor: node($0), cost: 1, isDown: true) }
+    adverts[9_999] = [LinkReport(neighbor: node(0), cost: 1, isDown: true)]
     var state = Self.view(0, topology, adverts)
     #expect(state.nextHop(to: node(100)) == node(200))
     #expect(state.nextHop(to: node(9_999)) == node(200))

@@ -5,7 +5,7 @@ import Testing
 @Suite("Topologies")
 struct TopologyTests {
   static func rows(_ topology: Topology) -> [[Int]] {
-    (0..<topology.nodes).map { topology.neighbours(of: node($0)).map(\.index) }
+    (0..<topology.nodes).map { topology.neighbors(of: node($0)).map(\.index) }
   }
 
   static func rows(_ nodes: Int, _ shape: Shape) throws -> [[Int]] {
@@ -42,7 +42,7 @@ struct TopologyTests {
     #expect(large.contains(link: node(0), node(9_999)))
     #expect(!large.contains(link: node(5), node(5)))
     #expect(!large.contains(link: node(5), node(10_000)))
-    #expect(large.neighbours(of: node(9_999)).last == node(9_998))
+    #expect(large.neighbors(of: node(9_999)).last == node(9_998))
   }
 
   @Test("Listed links exist in both directions with their costs, and no others exist")
@@ -77,19 +77,19 @@ struct TopologyTests {
     let faults: [(Edge, InvalidTopology, String)] = [
       (
         Edge(node(1), node(3)), .outOfRange(Edge(node(1), node(3)), nodes: 3),
-        "the link 1–3 ends outside of the nodes 0 to 2"
+        "the link 1–3 has an endpoint outside nodes 0 to 2"
       ),
-      (Edge(node(2), node(2)), .loop(Edge(node(2), node(2))), "the link 2–2 ends where it begins"),
+      (Edge(node(2), node(2)), .loop(Edge(node(2), node(2))), "the link 2–2 connects a node to itself"),
       (
-        Edge(node(1), node(0), cost: 4), .doubled(Edge(node(1), node(0), cost: 4)), "the link 1–0 is listed twice"
+        Edge(node(1), node(0), cost: 4), .duplicate(Edge(node(1), node(0), cost: 4)), "the link 1–0 is listed twice"
       ),
       (
         Edge(node(1), node(2), cost: 0), .cost(Edge(node(1), node(2), cost: 0)),
-        "the link 1–2 costs 0, not from 1 to 65535"
+        "the link 1–2 costs 0; expected 1 to 65535"
       ),
       (
         Edge(node(1), node(2), cost: 65_536), .cost(Edge(node(1), node(2), cost: 65_536)),
-        "the link 1–2 costs 65536, not from 1 to 65535"
+        "the link 1–2 costs 65536; expected 1 to 65535"
       ),
     ]
     for (edge, error, words) in faults {
@@ -111,7 +111,7 @@ struct TopologyTests {
       #expect(throws: error) { try Topology(nodes: nodes, shape: shape) }
     }
     #expect(
-      InvalidTopology.meanDegree(300, nodes: 1_000).description == "a mean degree of 300 is not from 0 to 256")
-    #expect(InvalidTopology.nodes(0).description == "0 nodes are not from 1 to 10000")
+      InvalidTopology.meanDegree(300, nodes: 1_000).description == "found a mean degree of 300; expected 0 to 256")
+    #expect(InvalidTopology.nodes(0).description == "found 0 nodes; expected 1 to 10000")
   }
 }

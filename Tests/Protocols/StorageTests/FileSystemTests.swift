@@ -112,7 +112,7 @@ struct FileSystemTests {
     directory.sync("a")
     #expect(directory.states == ["a=oo"] && directory.system.content(of: directory["a"]).bytes == Array("no".utf8))
     #expect(!directory.system.isClean)
-    #expect(directory.system.crash(keeping: .everything).losses[0].sentence.hasSuffix("a sync of them had failed"))
+    #expect(directory.system.crash(keeping: .everything).losses[0].sentence.hasSuffix("an earlier sync failed"))
     directory.write("m", to: "a", at: 1)
     directory.sync("a")
     #expect(directory.states == ["a=nm"])

@@ -13,7 +13,7 @@ struct BlameTests {
   func crash(signal: String) throws {
     let run = try ServerRun(Self.child(diesOf: signal))
     #expect(run.answer.status == 1, "\(run.text)")
-    #expect(run.lines.first?.hasPrefix("(python3 crashes in kill ← ") == true)
+    #expect(run.lines.first?.hasPrefix("(python3 crashed in kill ← ") == true)
     #expect(run.lines.dropFirst() == ["(python3 died of \(signal))"])
   }
 
@@ -62,7 +62,7 @@ struct BlameTests {
   func limits(program: String, limit: String) throws {
     let run = try ServerRun(program)
     #expect(run.answer.status == 2, "\(run.text)")
-    #expect(run.text.contains("it met a limit of Faultline \(limit)"), "\(run.text)")
+    #expect(run.text.contains("the run hit a Faultline limit \(limit)"), "\(run.text)")
     #expect(!run.text.contains("✓"))
   }
 

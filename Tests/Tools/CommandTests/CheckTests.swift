@@ -39,7 +39,7 @@ struct CheckTests {
   func refusals() throws {
     #expect(try Self.check(Self.stale, "h.edn").status == 64)
     let bad = try Self.check("{:process 0", "h.edn", "--model", "register")
-    #expect(bad.status == 65 && bad.errors.contains("h.edn:1:1: this map does not end"))
+    #expect(bad.status == 65 && bad.errors.contains("h.edn:1:1: this map is unterminated"))
     #expect(try Tool.run("check", "/no/such/history.jsonl").status == 65)
     #expect(try Self.check("{", "h.jsonl", "--model", "stack").status == 64)
     #expect(try Self.check("{", "h.jsonl", "--guarantee", "hope").status == 64)
@@ -82,7 +82,7 @@ struct CheckTests {
     #expect(try Self.check(read, "h.edn", "--model", "register").status == 1)
     #expect(try Self.check(read, "h.edn", "--model", "register", "--initial", "0").status == 0)
     let half = try Self.check(read, "h.edn", "--model", "register", "--initial", "[0")
-    #expect(half.status == 64 && half.errors.contains("found '[0', which is not a whole value"))
+    #expect(half.status == 64 && half.errors.contains("found '[0', which is incomplete"))
   }
 
   @Test("Operations of one client with equal times are checked in the order of their lines")

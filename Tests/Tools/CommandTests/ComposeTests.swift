@@ -82,7 +82,7 @@ struct ComposeTests {
     #expect(try all.status == 0 && project.said() == ["has", "has 1"], "\(all.text)")
     let one = try project.run("faults=[{at: 4s, for: 1s, power: a, keeps: nothing}]")
     #expect(try project.said() == ["has", "has 1 2 3"])
-    #expect(one.status == 2 && one.output.contains("no loss of power has reached"), "\(one.text)")
+    #expect(one.status == 2 && one.output.contains("no power loss affected"), "\(one.text)")
     _ = try project.run(
       "faults=[{at: 0s, for: 3s, io_error: {nodes: a, calls: write, path: unsynced}}, {at: 4s, for: 1s, crash: a}]")
     #expect(try project.said() == ["has", "has 1"])
@@ -186,7 +186,7 @@ struct ComposeTests {
       ("image: ./root, ports: ['80:80'], privileged: true", 0, "no effect: ports (a), privileged (a)"),
       (
         "build: ./app", 65,
-        "compose.yaml:1:16: services.a.build: Faultline builds no images; run `docker build -t a ./app`"
+        "compose.yaml:1:16: services.a.build: Faultline does not build images; run `docker build -t a ./app`"
       ),
       ("image: ./root, network_mode: host", 65, "expected bridge"),
       ("image: ./root, depends_on: [a]", 65, "would wait for itself"),
@@ -194,12 +194,12 @@ struct ComposeTests {
       ("image: ./root, volumes: ['/etc:/real']", 65, "allow it with --set cluster.server.allow_volumes=/etc"),
       ("image: ./root, volumes: ['./out:/real']", 65, "/etc is outside"),
       ("image: ./root, env_file: out/passwd", 65, "/etc/passwd is outside"),
-      ("image: ./root, env_file: long/passwd", 65, "whose links can be followed"),
+      ("image: ./root, env_file: long/passwd", 65, "whose symlinks can be resolved"),
       ("image: ./root}}\nfaultline: {a: {b: 1", 65, "unknown key 'faultline'"),
       ("image: ./root}}\nx-faultlin: {a: {b: 1", 65, "did you mean 'x-faultline'"),
       ("image: ./root, x-faultlin: {}", 65, "did you mean 'x-faultline'"),
       ("image: ./root}}\nvolumes: {u: {driver: local}, v: {driver: nfs", 0, "no effect: volumes.driver (v)"),
-      ("image: ./root, tmpfs: '/a:size=1m'", 0, "the options of tmpfs (a)"),
+      ("image: ./root, tmpfs: '/a:size=1m'", 0, "tmpfs options (a)"),
       ("image: './out:tag'", 65, "/etc is outside"),
       ("image: ./root, x-faultline: {image: /}", 65, "/ is outside"),
       ("image: ./root}}\nx-faultline: {cluster: {server: {folder: /}", 65, "/ is outside"),
@@ -254,7 +254,7 @@ struct ComposeTests {
     try project.shell("mv root/etc/passwd . && ln -s $PWD root/\u{600} && ln -s /\u{600}/passwd root/etc/passwd")
     #expect(try project.run().errors.contains("the image has no 'db'"))
     let zero = try ComposeProject(#"services: {a: {image: ./root, command: sleep 99, volumes: ["/..\0"]}}"#)
-    #expect(try zero.run().errors.contains("no volume can be at"))
+    #expect(try zero.run().errors.contains("cannot mount a volume at"))
   }
 
   @Test("A volume can be inside of source code that replicas have, and inside of a tmpfs")

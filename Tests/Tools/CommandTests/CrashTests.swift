@@ -110,7 +110,7 @@ struct CrashTests {
       "faults=[{at: 2s, for: 2s, crash: n1}, {at: 3s, for: 1s, power: n1, keeps: nothing}]")
     #expect(run.answer.status == 1)
     #expect(
-      run.text.contains("by the rules of ext4, n1: f has 0 of 3 bytes; written at 1.001 s, never synced"),
+      run.text.contains("with the semantics of ext4, n1: f has 0 of 3 bytes; written at 1.001 s, never synced"),
       "\(run.text)")
   }
 
@@ -171,7 +171,7 @@ struct CrashTests {
     let run = try ServerRun(program, nodes: 2, "faults=[{when: {after: create}, for: 1s, crash: random}]")
     #expect(run.lines.filter { !$0.hasPrefix("(") } == ["b'before'"])
     #expect(
-      run.log[0].contains(/n1 \(a fault begins after the creation of d, in \w*mkdir ← .*Py_BytesMain/), "\(run.log)"
+      run.log[0].contains(/n1 \(fault triggered after the creation of d, in \w*mkdir ← .*Py_BytesMain/), "\(run.log)"
     )
   }
 
@@ -188,8 +188,8 @@ struct CrashTests {
   @Test(
     "A place that is never reached makes the run inconclusive",
     arguments: [
-      ("before: create, nth: 5", "no fault began before the 5th create on n1: the run had only 1"),
-      ("function: fdatasink", "has this function; the nearest are fdatasync"),
+      ("before: create, nth: 5", "no fault was triggered before the 5th create on n1: the run had only 1"),
+      ("function: fdatasink", "defines this function; similar names: fdatasync"),
     ])
   func neverReached(when: String, words: String) throws {
     let run = try ServerRun("os.mkdir('d')", "faults=[{when: {\(when)}, for: 1s, crash: n1}]")
@@ -199,11 +199,11 @@ struct CrashTests {
   @Test(
     "A place that cannot be is refused",
     arguments: [
-      ("{when: {function: store.put}, for: 1s, crash: n1}", "a program that python3 runs are no machine code"),
+      ("{when: {function: store.put}, for: 1s, crash: n1}", "functions run by python3 are not native code"),
       ("{when: {line: '('}, for: 1s, crash: n1}", "expected a regular expression"),
-      ("{when: {before: send, path: a}, for: 1s, crash: n1}", "only calls about files have a path"),
-      ("{when: {before: sync}, crash: n1}", "expected 'for' beside 'when'"),
-      ("{at: 1s, for: 1s, hold_thread: n1}", "expected 'when' beside it"),
+      ("{when: {before: send, path: a}, for: 1s, crash: n1}", "a path applies only to file system calls"),
+      ("{when: {before: sync}, crash: n1}", "expected 'for' with 'when'"),
+      ("{at: 1s, for: 1s, hold_thread: n1}", "expected a 'when' key"),
     ])
   func refused(fault: String, words: String) throws {
     let run = try ServerRun("", "faults=[\(fault)]")
@@ -250,7 +250,7 @@ struct CrashTests {
     ]
     try Tool.within { directory in
       let first = try Tool.run(command + ["--shard", "1/2"], in: directory)
-      #expect(first.text.contains("; the other parts have"), "\(first.text)")
+      #expect(first.text.contains("; the other shards have"), "\(first.text)")
       let whole = try Tool.run(command, in: directory)
       #expect(whole.status == 1 && whole.text.contains("trials have a result"), "\(whole.text)")
       #expect(whole.text.contains("was undone: the directory was not synced"))

@@ -32,10 +32,10 @@ struct ExternalTests {
     arguments: [
       Example(
         scenario: "echo", interpreter: "bash", program: "echo.sh", defect: "--shorten",
-        verdict: "broke echo-returns-the-text"),
+        verdict: "echo-returns-the-text violated"),
       Example(
         scenario: "unique-ids", interpreter: "perl", program: "ids.pl", defect: "--clock",
-        verdict: "broke identifiers-are-unique"),
+        verdict: "identifiers-are-unique violated"),
       Example(
         scenario: "broadcast", interpreter: "node", program: "gossip.js", defect: "--once",
         verdict: "✗ converges"),
@@ -44,10 +44,10 @@ struct ExternalTests {
         verdict: "✗ converges"),
       Example(
         scenario: "store", interpreter: "python3", program: "store.py", defect: "--cache",
-        verdict: "missed linearizable"),
+        verdict: "linearizability violated"),
       Example(
         scenario: "log", interpreter: "python3", program: "log.py", defect: "--local",
-        verdict: "broke one-message-at-each-offset"),
+        verdict: "one-message-at-each-offset violated"),
       Example(
         scenario: "log", interpreter: "python3", program: "log.py", defect: "--silent", verdict: "✗ converges"),
     ].filter { isInstalled($0.interpreter) })
@@ -76,7 +76,7 @@ struct ExternalTests {
         run + ["--twice", "--seeds", "1..3", "--set", "cluster.program.command=[./store]"], in: directory)
       #expect(right.status == 0, "\(right.output)\(right.errors)")
       let wrong = try Tool.run(run + ["--set", "cluster.program.command=[./store, --cache]"], in: directory)
-      #expect(wrong.status == 1 && wrong.output.contains("missed linearizable"), "\(wrong.output)")
+      #expect(wrong.status == 1 && wrong.output.contains("linearizability violated"), "\(wrong.output)")
     }
   }
 
@@ -95,7 +95,7 @@ struct ExternalTests {
     "What a program does wrong is told in plain words",
     arguments: [
       ("import sys; sys.exit('no configuration')", "process-runs", "n0 ended with exit code 1", "no configuration"),
-      ("import time; time.sleep(60)", "process-answers", "n0 did not answer `init` within 10 s", ""),
+      ("import time; time.sleep(60)", "process-answers", "n0 did not respond to `init` within 10 s", ""),
       (
         "print('ready', flush=True); input()", "messages-are-valid",
         "n0 wrote a line to standard output that is not JSON", "ready"
@@ -114,7 +114,7 @@ struct ExternalTests {
       #expect(answer.status == 1)
       let words = answer.output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
       #expect(
-        words.contains("broke \(invariant)") && words.contains(sentence)
+        words.contains("\(invariant) violated") && words.contains(sentence)
           && (detail.isEmpty || words.contains(detail)), "\(words)")
     }
   }
@@ -183,9 +183,9 @@ struct ExternalTests {
     arguments: [
       ("faults=[{at: 1s, disk: {nodes: n1, misdirected: 1%}}]", "external programs cannot be misdirected"),
       ("disks.misdirected=1%", "writes to the files of external programs cannot be misdirected"),
-      ("cluster.program.command=[./missing]", "there is no program './missing'"),
+      ("cluster.program.command=[./missing]", "cannot find the program './missing'"),
       ("workload.type=lin-kw", "did you mean 'lin-kv'?"), ("workload.sessions=true", "has no such key"),
-      ("expect=[linearizable]", "this is about a key-value store"),
+      ("expect=[linearizable]", "this expectation applies to a key-value store"),
     ])
   func refusals(setting: String, message: String) throws {
     try Tool.within { directory in

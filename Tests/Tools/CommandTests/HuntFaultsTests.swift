@@ -72,6 +72,6 @@ struct HuntFaultsTests {
     let options = ["--runs", "200", "--fail-fast", "--shrink", "1ms"] + settings.flatMap { ["--set", $0] }
     let answer = try Tool.within { try Tool.run(["hunt", Tool.leaderCrash] + options, in: $0) }
     #expect(answer.status == status, "\(answer.text)")
-    #expect(checksQuorum || answer.output.contains("missed unavailability"), "\(answer.text)")
+    #expect(checksQuorum || answer.output.contains("unavailability violated"), "\(answer.text)")
   }
 }

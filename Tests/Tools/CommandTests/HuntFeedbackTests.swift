@@ -93,7 +93,7 @@ struct HuntFeedbackTests {
     try Tool.within { directory in
       let answer = try hunt("file", "--set", "cluster.server.command=/bin/false", "--runs", "50", in: directory)
       #expect(answer.status == 1 && answer.text.contains(", 0 runs."), "\(answer.text)")
-      #expect(answer.text.contains("(without any fault)") && !answer.text.contains("More time"))
+      #expect(answer.text.contains("(without any fault)") && !answer.text.contains("A longer hunt"))
     }
   }
 
@@ -101,8 +101,8 @@ struct HuntFeedbackTests {
   func noStartWithSlurm() throws {
     let place = try Workspace("nodes: 1, server: {command: /bin/false}")
     let answer = try place.faultline("hunt", "run.yaml", "--out", "out", "--engine", "slurm", "--parts", "2")
-    #expect(answer.status == 1 && answer.errors.contains("there is no search"), "\(answer.text)")
-    #expect(!answer.errors.contains("part 1"))
+    #expect(answer.status == 1 && answer.errors.contains("the search is skipped"), "\(answer.text)")
+    #expect(!answer.errors.contains("shard 1"))
   }
 
   @Test("A hunt whose faults have no effect does not pass")
@@ -111,7 +111,7 @@ struct HuntFeedbackTests {
       "nodes: 1, server: {command: sleep 99}",
       "hunt: {without: [partition, latency, link, pause, slow, crash, power, clock, hold_thread]}")
     let answer = try place.faultline("hunt", "run.yaml", "--runs", "5")
-    #expect(answer.status == 2 && answer.output.contains("No fault has had an effect"), "\(answer.text)")
+    #expect(answer.status == 2 && answer.output.contains("No fault had an effect"), "\(answer.text)")
   }
 
   @Test("An action keeps its length when a run is varied")

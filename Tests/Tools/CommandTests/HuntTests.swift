@@ -23,7 +23,7 @@ struct HuntTests {
   func finds() throws {
     try Tool.within { directory in
       let answer = try hunt(Self.lazy, "--runs", "300", "--fail-fast", "--out", "h", "--junit", "j.xml", in: directory)
-      #expect(answer.status == 1 && answer.errors.contains("own faults are left out"), "\(answer.text)")
+      #expect(answer.status == 1 && answer.errors.contains("own faults are ignored"), "\(answer.text)")
       #expect(try Tool.run("run", "h/finding-1.yaml", in: directory).status == 1)
       let files = try Tool.files(in: directory)
       #expect(files.keys.contains { $0.contains("finding-1/") && $0.hasSuffix("report.html") })
@@ -86,7 +86,7 @@ struct HuntTests {
     try Tool.within { directory in
       _ = try hunt(Self.lazy, "--runs", "300", "--fail-fast", "--no-report", in: directory)
       let early = try hunt(Self.lazy, "--runs", "0", "--set", "description=other", in: directory)
-      #expect(early.status == 2 && early.output.contains("not been repeated yet"), "\(early.text)")
+      #expect(early.status == 2 && early.output.contains("not been rerun yet"), "\(early.text)")
       let narrow = try hunt(Self.lazy, "--runs", "5", "--set", "hunt={without: [crash, power]}", in: directory)
       #expect(narrow.status == 0, "\(narrow.text)")
     }
@@ -97,7 +97,7 @@ struct HuntTests {
     try Tool.within { directory in
       // The only operation of this scenario comes before its faults have ended.
       let answer = try hunt(["\(Tool.root)/scenarios/regressions/D10-recovers-1.yaml"], "--runs", "5", in: directory)
-      let reason = "like this one: recovers: no operation that needs the group was invoked after the last heal.\n"
+      let reason = "inconclusive result: recovers: no operation other than a local read was invoked after the last heal.\n"
       #expect(answer.status == 2 && answer.output.contains(reason), "\(answer.text)")
     }
   }
@@ -193,8 +193,8 @@ struct HuntTests {
     let place = try Workspace(
       "nodes: 1, server: {command: 'cat /scenario/lines; until test -e mark; do sleep 1; done'}",
       files: ["lines": #"{"assert": "reachable", "name": "split", "hit": false}"# + "\n"])
-    let calm = try place.faultline("hunt", "run.yaml", "--runs", "5")
-    #expect(calm.status == 2 && calm.output.contains("No run has reached “reachable: split”"), "\(calm.text)")
+    let baseline = try place.faultline("hunt", "run.yaml", "--runs", "5")
+    #expect(baseline.status == 2 && baseline.output.contains("No run reached “reachable: split”"), "\(baseline.text)")
     let actions = "hunt={actions: [{run: {nodes: n1, command: touch mark}}]}"
     let answer = try place.faultline("hunt", "run.yaml", "--runs", "60", "--fail-fast", "--set", actions)
     #expect(answer.status == 1 && answer.output.contains("↯ run “touch mark”"), "\(answer.text)")

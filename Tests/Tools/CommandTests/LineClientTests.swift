@@ -36,7 +36,7 @@ struct LineClientTests {
   func missingScript() throws {
     let run = try Self.run("pass", "cluster.server.client.command=python3 /scenario/other.py")
     #expect(
-      run.answer.status == 69 && run.answer.errors.contains("other.py, and the clients"), "\(run.answer.errors)")
+      run.answer.status == 69 && run.answer.errors.contains("other.py does not exist"), "\(run.answer.errors)")
   }
 
   @Test("One process answers all operations of the workload, and a new one verifies")
@@ -71,11 +71,11 @@ struct LineClientTests {
     "A client's own assertion is a violation with its message, and so is a value that cannot be parsed",
     arguments: [
       (
-        #"assert not store, "the store is not empty""#, "broke client-assertion",
+        #"assert not store, "the store is not empty""#, "client-assertion violated",
         "c1 reported: the store is not empty"
       ),
-      (#"outcome = {"type": "violation", "error": "too old"}"#, "broke client-assertion", "c1 reported: too old"),
-      (#"outcome["value"] = "39xx""#, "broke replies-are-valid", "found '39xx'; expected an integer"),
+      (#"outcome = {"type": "violation", "error": "too old"}"#, "client-assertion violated", "c1 reported: too old"),
+      (#"outcome["value"] = "39xx""#, "replies-are-valid violated", "found '39xx'; expected an integer"),
     ])
   func violations(answer: String, invariant: String, words: String) throws {
     let run = try Self.run(answer)
@@ -95,7 +95,7 @@ struct LineClientTests {
     let run = try Self.run(
       Self.lists, "workload={type: list-append, clients: 2, think: 10ms}", "expect=[serializable]")
     #expect(
-      run.answer.status == 1 && run.answer.text.contains("missed serializable: incompatible-order"),
+      run.answer.status == 1 && run.answer.text.contains("serializable violated: incompatible-order"),
       "\(run.answer.text)")
     #expect(run.files["anomaly.txt"]?.contains("which rules out read-") == true)
     #expect(run.files["report.html"]?.contains("<h2>incompatible-order</h2>") == true)
@@ -107,7 +107,7 @@ struct LineClientTests {
       ("seed=1", "no two transactions used a key at the same time"),
       ("workload.final_reads=none", "the run has no final reads"),
     ])
-  func doubts(setting: String, words: String) throws {
+  func inconclusiveReasons(setting: String, words: String) throws {
     let run = try Self.run(
       Self.lists, "workload={type: list-append, think: 10ms}", "expect=[serializable]", setting)
     #expect(run.answer.status == 2 && run.answer.text.contains(words), "\(run.answer.text)")
@@ -116,16 +116,16 @@ struct LineClientTests {
   @Test(
     "A scenario that cannot be run or judged is refused",
     arguments: [
-      ("list-append", "{ready: redis}", "[safety]", "nothing says what the transactions promise"),
-      ("watch", "{ready: redis}", "[safety]", "the ready client 'redis' does not have these operations"),
-      ("bank", "{ready: redis}", "[serializable]", "this is about transactions of reads and writes"),
+      ("list-append", "{ready: redis}", "[safety]", "the transactions have no isolation expectation"),
+      ("watch", "{ready: redis}", "[safety]", "the built-in client 'redis' does not support these operations"),
+      ("bank", "{ready: redis}", "[serializable]", "this expectation applies to transactions of reads and writes"),
       (
         "bank", "{ready: redis, options: {prot: 1}}", "[safety]",
         "the client has no such option; expected port, lease, user or password"
       ),
       ("bank", "{ready: postgres, options: {isolation: serialisable}}", "[safety]", "expected read uncommitted"),
       ("bank", "{ready: postgres, options: {rollback_every: 0}}", "[safety]", "rollback_every"),
-      ("bank", "{get: {command: x}}", "[safety]", "this workload needs a client that stays alive"),
+      ("bank", "{get: {command: x}}", "[safety]", "this workload needs a long-running client"),
     ])
   func refusals(type: String, client: String, expect: String, words: String) throws {
     let run = try Self.run(

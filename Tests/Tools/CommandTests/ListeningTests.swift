@@ -17,7 +17,7 @@ struct ListeningTests {
     let answer = try stating(line).run()
     #expect(answer.status == (condition ? 0 : 1))
     #expect(
-      answer.text.contains(#"n1 broke “always: one owner” (a.c:7), with {"owners":2}"#) != condition,
+      answer.text.contains(#"n1 violated “always: one owner” (a.c:7), with {"owners":2}"#) != condition,
       "\(answer.text)")
   }
 

@@ -44,7 +44,7 @@ struct LongRunTests {
       try "echo two; exec sleep 99".write(toFile: "\(directory)/server.sh", atomically: true, encoding: .utf8)
       let answer = try Tool.run("replay", run, in: directory)
       #expect(answer.status == 65)
-      #expect(answer.errors.contains("cannot be repeated: \(directory)/server.sh has changed\n"), "\(answer.errors)")
+      #expect(answer.errors.contains("cannot be replayed: \(directory)/server.sh has changed\n"), "\(answer.errors)")
     }
   }
 

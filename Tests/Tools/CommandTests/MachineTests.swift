@@ -152,7 +152,7 @@ struct MachineTests {
   }
 
   @Test(
-    "A loss of power starts the monotonic clock again, and a crash does not",
+    "A power loss starts the monotonic clock again, and a crash does not",
     arguments: [("power", "10"), ("crash", "1006")])
   func uptime(fault: String, seconds: String) throws {
     let run = try ServerRun("import time; print(int(time.monotonic()))", "faults=[{at: 5s, for: 1s, \(fault): n1}]")

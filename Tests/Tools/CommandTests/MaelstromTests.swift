@@ -93,12 +93,12 @@ struct MaelstromTests {
     "A defect is named",
     arguments: [
       ("refuses-topology", "broadcast", Int32(1), "expected the type `topology_ok`"),
-      ("ignores-topology", "broadcast", 1, "n0 did not answer `topology`"),
-      ("refuses-reads", "broadcast", 2, "answered none of the reads"),
-      ("storms", "broadcast", 1, "of the type `tell`"),
-      ("storms-service", "echo", 1, "of the type `write`"),
-      ("loops", "echo", 1, "messages of the type `write` in reaction"),
-      ("floods", "echo", 1, "50,000 messages within 100 ms, the last of the type `tell`"),
+      ("ignores-topology", "broadcast", 1, "n0 did not respond to `topology`"),
+      ("refuses-reads", "broadcast", 2, "never responded to the reads"),
+      ("storms", "broadcast", 1, "of type `tell`"),
+      ("storms-service", "echo", 1, "of type `write`"),
+      ("loops", "echo", 1, "messages of type `write` in reaction"),
+      ("floods", "echo", 1, "50,000 messages within 100 ms, the last of type `tell`"),
       ("invents-offsets", "kafka", 1, "returned 999999 as the committed offset"),
       ("invents-late", "broadcast", 1, "returned the element 999999"),
       ("crashes", "echo", 1, "python3 died of SIGSEGV"),
@@ -163,7 +163,7 @@ struct MaelstromTests {
       let files = try Tool.files(in: directory).mapValues { String(decoding: $0, as: UTF8.self) }
       #expect(files["starts"] == "start\n")
       let page = try #require(files.first { $0.key.hasSuffix("report.html") })
-      #expect(!page.value.contains("could not be repeated"))
+      #expect(!page.value.contains("could not be replayed"))
     }
   }
 

@@ -21,7 +21,7 @@ struct MeshBenchTests {
       "faults=[{at: 10s, for: 45s, load: {nodes: all, cpu: 62%, of: host}}]",
       Self.heals.replacing("crash", with: "load"),
       ".healing.policy=\(policy)")
-    #expect(run.answer.output.contains("the remedies made things worse") == (policy == "rules"))
+    #expect(run.answer.output.contains("remediation made things worse") == (policy == "rules"))
     #expect(
       try (run.measure("harm") > 500) == (policy == "rules")
         && (run.measure("utility_lost") > 1) == (policy == "rules"))
@@ -71,7 +71,7 @@ struct MeshBenchTests {
   func degraded() throws {
     let run = try MeshRun(
       Self.crash, Self.heals, ".dependencies={upstream: [n6]}", "measures.utility={degraded: 0%}")
-    #expect(run.answer.status == 1 && run.answer.output.contains("answered without their data"))
+    #expect(run.answer.status == 1 && run.answer.output.contains("got degraded responses"))
     #expect(try run.measure("availability") > 85 && run.measure("utility") < 30)
   }
 
@@ -149,9 +149,9 @@ struct MeshBenchTests {
       (".topology={file: data}", "n1 n2\nn2\n", "data:2:1: found 'n2'"),
       (
         ".topology={file: data}", graphML.replacing("target=\"1\"", with: "target=\"9\""),
-        "data:4:1: found an edge with the end '9'"
+        "data:4:1: found an edge with the endpoint '9'"
       ),
-      (".topology={file: data}", String(graphML.dropLast(10)), "data:10:1: the file ends here"),
+      (".topology={file: data}", String(graphML.dropLast(10)), "data:10:1: found the end of the file"),
       ("network.latency_matrix={file: data}", "0,1\n1,0\n", "data:2:1: found 2 rows"),
       (".topology={file: other}", "", "other: cannot open the file"),
     ])

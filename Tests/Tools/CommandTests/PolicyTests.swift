@@ -61,10 +61,10 @@ struct PolicyTests {
   @Test(
     "A planner that fails is a violation that says how",
     arguments: [
-      ("1 / 0", "ZeroDivisionError"), ("sys.exit(0)", "exited with status 0 instead of answering"),
-      ("os.kill(os.getpid(), 9)", "was ended by signal 9"), ("time.sleep(60)", "did not answer within 5s"),
-      ("print('hello')", "answered 'hello'; expected JSON"), ("say(remedy='pray')", "answered 'pray'; expected"),
-      ("say(remedy='reroute')", "answered 'reroute'; expected restart"), ("say(wait=0)", "chose no remedy"),
+      ("1 / 0", "ZeroDivisionError"), ("sys.exit(0)", "exited with status 0 without responding"),
+      ("os.kill(os.getpid(), 9)", "was killed by signal 9"), ("time.sleep(60)", "did not respond within 5s"),
+      ("print('hello')", "returned 'hello'; expected JSON"), ("say(remedy='pray')", "returned 'pray'; expected"),
+      ("say(remedy='reroute')", "returned 'reroute'; expected restart"), ("say(wait=0)", "chose no action"),
       ("say(wait='soon')", "SECONDS"),
     ])
   func failures(body: String, words: String) throws {

@@ -99,7 +99,7 @@ struct ReplayTests {
     let answer = try Tool.run("branch", Tool.leaderCrash, "--at", "3s", "--at", "1000d", "--seeds", "1..1")
     #expect(answer.status == 65 && answer.output.isEmpty)
     let words = answer.errors.replacing("\u{A0}", with: " ")
-    #expect(words == "error: --at: found 1000 d 00 h; expected a moment within the run's 20 s\n")
+    #expect(words == "error: --at: found 1000 d 00 h; expected a time within the run's 20 s\n")
   }
 
   @Test(

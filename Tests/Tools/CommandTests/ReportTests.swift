@@ -57,7 +57,7 @@ struct ReportTests {
     try Self.withRun { run in
       let text = try Tool.run("report", run, "--text")
       #expect(text.status == 0 && text.lines.count <= 40)
-      #expect(text.output.hasPrefix("leader-crash held all 6"))
+      #expect(text.output.hasPrefix("leader-crash passed (6"))
       #expect(text.output.contains("xxx"), "n3 is down for a while")
       for arguments in [["lanes"], ["spacetime"], ["spacetime", "--from", "5.9s", "--until", "6.1s"]] {
         let answer = try Tool.run(["report", run, "--svg"] + arguments)
@@ -71,7 +71,7 @@ struct ReportTests {
   @Test(
     "A report names missing and damaged files and shows the rest",
     arguments: [
-      ("tape.jsonl", "", "could not be repeated"), ("tape.jsonl", "{}", "the tape is damaged"),
+      ("tape.jsonl", "", "could not be replayed"), ("tape.jsonl", "{}", "the tape is corrupt"),
       ("history.jsonl", "", "found no history.jsonl"), ("history.jsonl", "{\"x\":1}\n", "line 1 is damaged"),
       ("ledger.json", "[]", "ledger.json: the file is damaged"), ("scenario.yaml", "", "found no scenario.yaml"),
       ("linearizability.json", "{", "linearizability.json is damaged"),
@@ -86,8 +86,8 @@ struct ReportTests {
       let answer = try Tool.run("report", run)
       #expect(answer.status == 0, "\(answer.errors)")
       let page = try Self.page(run)
-      #expect(page.contains("What is not shown") && page.contains(says))
-      #expect(page.contains("leader-crash held all 6"))
+      #expect(page.contains("Missing data") && page.contains(says))
+      #expect(page.contains("leader-crash passed (6"))
       #expect(try Tool.run("report", run, "--text").output.contains(says))
     }
   }
@@ -99,7 +99,7 @@ struct ReportTests {
         try FileManager.default.removeItem(atPath: "\(run)/summary.json")
         try FileManager.default.copyItem(atPath: "\(other)/summary.json", toPath: "\(run)/summary.json")
         let answer = try Tool.run("report", run)
-        #expect(answer.status == 65 && answer.errors.contains("are of different runs"), "\(answer)")
+        #expect(answer.status == 65 && answer.errors.contains("belong to different runs"), "\(answer)")
       }
     }
   }
@@ -156,9 +156,9 @@ struct ReportTests {
       try (lines.dropLast() + [last]).joined(separator: "\n").write(
         toFile: "\(run)/tape.jsonl", atomically: true, encoding: .utf8)
       #expect(try Tool.run("report", run).status == 0)
-      #expect(try Self.page(run).contains("it was made by version 9.9.9, and this is \(version)"))
+      #expect(try Self.page(run).contains("it was recorded by version 9.9.9, and this is \(version)"))
       let drawing = try Tool.run("report", run, "--svg", "spacetime")
-      #expect(drawing.status == 65 && drawing.output.isEmpty && drawing.errors.contains("could not be repeated"))
+      #expect(drawing.status == 65 && drawing.output.isEmpty && drawing.errors.contains("could not be replayed"))
     }
   }
 
@@ -191,7 +191,7 @@ struct ReportTests {
     try Self.withRun("--set", "expect=[{measure: leader_changes, at_most: 0}]") { run in
       #expect(!(try Self.page(run).contains("smallest scenario")))
       let answer = try Tool.run("shrink", run, "--budget", "5s")
-      #expect(answer.status == 0 && answer.output.contains("./faultline report \(run) shows it on the run's page"))
+      #expect(answer.status == 0 && answer.output.contains("./faultline report \(run) adds it to the run's report"))
       #expect(try Tool.run("report", run).status == 0)
       let small = try String(contentsOfFile: "\(run)/smallest.yaml", encoding: .utf8)
       let page = try Self.page(run)
@@ -206,13 +206,13 @@ struct ReportTests {
     try Self.withRun("--set", "expect=[{measure: leader_changes, at_most: 0}]") { run in
       let page = try Self.page(run)
       let course = try #require(page.firstMatch(of: /id="course">([\s\S]*?)<\/div>\n<\/div>/)).output.1
-      let turns = ["n3 leads, term 1", "↯ crash n3", "n3 is down", "n1 leads, term 2", "n3 starts again"]
+      let turns = ["n3 becomes leader, term 1", "↯ crash n3", "n3 is down", "n1 becomes leader, term 2", "n3 restarts"]
       let places = turns.map { turn in course.range(of: turn)?.lowerBound }
       #expect(!places.contains(nil), "\(course)")
       #expect(places.compactMap(\.self) == places.compactMap(\.self).sorted())
-      #expect(page.contains("Acting then: “crash n3” since 6\u{A0}s until 11\u{A0}s"))
+      #expect(page.contains("Active faults: “crash n3” since 6\u{A0}s until 11\u{A0}s"))
       let text = try Tool.run("report", run, "--text").output
-      #expect(text.contains("missed leader_changes: 2, expected at most 0") && text.contains("“crash n3”"))
+      #expect(text.contains("leader_changes violated: 2, expected at most 0") && text.contains("“crash n3”"))
     }
   }
 
@@ -226,7 +226,7 @@ struct ReportTests {
       let name = try #require(try FileManager.default.contentsOfDirectory(atPath: "\(directory)/f05-thrash-1").first)
       let page = try Self.page("\(directory)/f05-thrash-1/\(name)")
       let turn =
-        /n[34] takes its link to n[34] for dead with \d+ of the last 64 hellos lost, at [\d.]+.s for alive again with \d+/
+        /n[34] declares its link to n[34] dead with \d+ of the last 64 hellos lost, at [\d.]+.s alive again with \d+/
       #expect(page.contains(turn))
     }
   }
@@ -250,7 +250,7 @@ struct ReportTests {
       let arguments = ["branch", Tool.leaderCrash, "--at", "5s", "--at", "15s", "--seeds", "1..3", "--report"]
       #expect(try Tool.run(arguments + [page]).status == 0)
       #expect(
-        try String(contentsOfFile: page, encoding: .utf8).contains("Up to 15\u{A0}s at most 1 of 10 futures fail"))
+        try String(contentsOfFile: page, encoding: .utf8).contains("Up to 15\u{A0}s at most 1 of 10 branches fail"))
       #expect(try Tool.run(arguments + ["\(directory)/none/page.html"]).status == 74)
     }
   }

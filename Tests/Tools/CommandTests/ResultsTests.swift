@@ -31,7 +31,7 @@ struct ResultsTests {
       let answer = try Tool.run(
         "sweep", "\(directory)/quick.yaml", "--seeds", "1..3", "--out", "\(directory)/a", "--set", "cluster.nodes=5")
       #expect(answer.status == 65)
-      #expect(answer.errors.contains("\(directory)/a: holds another 'quick': there it says nodes: 3, here nodes: 5"))
+      #expect(answer.errors.contains("\(directory)/a: contains a different 'quick': found nodes: 3 instead of nodes: 5"))
       #expect(try Tool.files(in: "\(directory)/a") == before)
       // More seeds of the same scenario are accepted.
       #expect(

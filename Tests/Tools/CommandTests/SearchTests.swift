@@ -24,7 +24,7 @@ struct SearchCommandTests {
     try Tool.within { (directory: String) throws -> Void in
       let path = try Self.scenario(directory, sometimes: "[message_lost, queue_full]")
       let few = try Tool.run("run", path, "--seeds", "1..12", "--artifacts", "none")
-      #expect(few.status == 0 && few.errors.contains("too few to judge by (1,000): queue_full"))
+      #expect(few.status == 0 && few.errors.contains("too few to evaluate (minimum 1,000): queue_full"))
       let many = try Tool.run("run", path, "--seeds", "1..1000", "--artifacts", "none", "--quiet")
       #expect(many.status == 2 && many.output.contains("queue_full."))
       let met = try Self.scenario(directory, sometimes: "message_lost")

@@ -27,13 +27,13 @@ struct SecurityTests {
       ),
       ("cluster.nodes+cluster: [1, {nodes: 3, program: mesh}]", "expected 'server'"),
       ("cluster.server.mounts: /home", "/home is outside"), ("cluster.server.allow_volumes: /", "/ is outside"),
-      ("client: {image: /usr}", "/usr is outside"), ("images: {a: './up/..:tag'}", "links can be followed"),
+      ("client: {image: /usr}", "/usr is outside"), ("images: {a: './up/..:tag'}", "symlinks can be resolved"),
       ("network: {latency_matrix: {file: up/passwd}}", "/etc/passwd is outside"),
       ("variables: {dotenv: /etc/passwd}", "/etc/passwd is outside"),
       ("sweep: {vary: {cluster.server.folder: [/etc]}}", "/etc is outside"),
-      ("sweep: {vary: {cluster.server.allow_volumes: [/], cluster.server: [{}]}}", "no grant"),
+      ("sweep: {vary: {cluster.server.allow_volumes: [/], cluster.server: [{}]}}", "grants no privileges"),
       ("sweep: {vary: {'cluster.server.mounts+cluster.server.files.a=[/home, x] #': [[[], x]]}}", "has no '='"),
-      ("privileges: {read: /}", "only the file itself"), ("extends: /etc/passwd", "only the file itself"),
+      ("privileges: {read: /}", "only be set in the scenario file"), ("extends: /etc/passwd", "only be set in the scenario file"),
     ])
   func escalation(keys: String, error: String) throws {
     let wrappers = [

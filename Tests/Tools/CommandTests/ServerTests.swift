@@ -200,10 +200,10 @@ struct ServerTests {
     "The end of a server is explained",
     arguments: [
       ("a = create_server(('', 80)); create_server(('', 80))", "use port 80, which is in use on the same node"),
-      ("create_connection(('10.0.0.9', 80))", "reach 10.0.0.9:80, which no host of the scenario has"),
-      ("create_connection(('1.1.1.1', 80))", "reach 1.1.1.1:80, but only the hosts of the scenario can be reached"),
+      ("create_connection(('10.0.0.9', 80))", "reach 10.0.0.9:80, which is not a host in the scenario"),
+      ("create_connection(('1.1.1.1', 80))", "reach 1.1.1.1:80, but only hosts in the scenario are reachable"),
       ("gethostbyname('n9')", "Only the names of the scenario's hosts can be resolved"),
-      ("os.fork() and sys.exit()", "A server has to stay in the foreground"),
+      ("os.fork() and sys.exit()", "A server must stay in the foreground"),
     ])
   func ends(program: String, explanation: String) throws {
     let run = try ServerRun(program)
@@ -214,14 +214,14 @@ struct ServerTests {
     "A scenario that cannot run is refused with one sentence",
     arguments: [
       ("cluster.server.command=no-such-server -v", 69, "there is no program 'no-such-server'"),
-      ("cluster.server.command=./server", 69, "the directory of the scenario as /scenario"),
+      ("cluster.server.command=./server", 69, "the scenario directory as /scenario"),
       ("cluster.server.command=sleep ${n2.ip}", 65, "found the placeholder ${n2.ip}"),
       ("cluster.server.highlight=(", 65, "expected a regular expression"),
-      ("cluster.server.files={../a: b}", 65, "expected the name of a file"),
+      ("cluster.server.files={../a: b}", 65, "expected a file name"),
       ("cluster.server.mounts=[/]", 65, "expected an absolute path outside of"),
       ("workload={type: commands, rate: 1/s}", 65, "there is no command for 'get'"),
       ("workload={type: own}", 65, "the clients have no program"),
-      ("workload={type: echo, rate: 1/s}", 65, "this workload needs a client that stays alive"),
+      ("workload={type: echo, rate: 1/s}", 65, "this workload needs a long-running client"),
     ] as [(String, Int32, String)])
   func refusals(setting: String, status: Int32, message: String) throws {
     let run = try ServerRun("", setting)
@@ -249,7 +249,7 @@ struct ServerTests {
   @Test(
     "A client can write a history of its own",
     arguments: [
-      ("value=1", "held all"), ("value=2", "missed linearizable"), ("", "expected the `value` that was read"),
+      ("value=1", "passed ("), ("value=2", "linearizability violated"), ("", "expected the `value` that was read"),
     ])
   func ownHistory(answer: String, result: String) throws {
     let program = """
@@ -279,7 +279,7 @@ struct ServerTests {
       try Tool.run("shrink", "wrong.yaml", "--out", "small.yaml", in: directory)
       let small = try Tool.run("run", "small.yaml", in: directory).output
       // One write is left, and the others belong to the verification.
-      #expect(small.contains("missed linearizable") && small.contains(" 4 invoked"), "\(small)")
+      #expect(small.contains("linearizability violated") && small.contains(" 4 invoked"), "\(small)")
       let run = String(try #require(small.firstMatch(of: /results\/runs\/\S+/)).output)
       #expect(try Tool.run("replay", run, in: directory).status == 1)
       let report = try String(contentsOfFile: "\(directory)/\(run)/report.html", encoding: .utf8)

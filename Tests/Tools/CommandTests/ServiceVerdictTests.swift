@@ -53,7 +53,7 @@ struct ServiceVerdictTests {
       before: "test ! -e started || sleep 20", "duration=40s", "workload.rate=\(rate)/s",
       "expect=[recovers: {within: 10s}]")
     #expect(answer.status == 1)
-    #expect((20...26).contains(try Self.seconds(after: "missed recovers: ", in: answer)))
+    #expect((20...26).contains(try Self.seconds(after: "recovers violated: ", in: answer)))
   }
 
   @Test("An outage is not cut into pieces, and says how exact it is")
@@ -61,7 +61,7 @@ struct ServiceVerdictTests {
     let answer = try Self.run(
       "duration=30s", "workload.rate=2/s", "faults.0.for=20s", "expect=[{measure: unavailability, at_most: 5s}]")
     #expect(answer.status == 1)
-    #expect((19...24).contains(try Self.seconds(after: "missed unavailability: max ", in: answer)))
+    #expect((19...24).contains(try Self.seconds(after: "unavailability violated: max ", in: answer)))
     #expect(answer.text.contains("at this rate of operations"))
   }
 
@@ -106,7 +106,7 @@ struct ServiceVerdictTests {
     #expect(try Self.run("workload.stop=3s", fault, "expect=[linearizable]").status == 0)
     let answer = try Self.run("workload.stop=3s", "workload.final_reads=none", fault, "expect=[linearizable]")
     #expect(answer.status == 2)
-    #expect(answer.text.contains("the fault “power” at 5 s was not judged"), "\(answer.text)")
+    #expect(answer.text.contains("the fault “power” at 5 s was not checked"), "\(answer.text)")
   }
 
   @Test(
@@ -125,7 +125,7 @@ struct ServiceVerdictTests {
   func unassignedKey() throws {
     let answer = try Self.run(host: "$(case ${key} in k3) echo 127.0.0.1;; *) echo n1;; esac)")
     #expect(answer.status == 2)
-    #expect(answer.text.contains("on the key k3 failed"), "\(answer.text)")
+    #expect(answer.text.contains("on key k3 failed"), "\(answer.text)")
   }
 
   @Test("`recovery_time` covers a key that stays unserved")
@@ -150,7 +150,7 @@ struct ServiceVerdictTests {
       #expect(try Tool.run("run", "s.yaml", in: directory).status == 1)
       let page = try #require(try Tool.files(in: directory).first { $0.key.hasSuffix("report.html") })
       let story = try #require(
-        String(decoding: page.value, as: UTF8.self).firstMatch(of: /(?s)How it came to this.*?<\/ol>/)
+        String(decoding: page.value, as: UTF8.self).firstMatch(of: /(?s)Events leading to the failure.*?<\/ol>/)
       ).output
       for words in ["wrote k0", "↯ power of n1", "got nothing", "changed 40"] {
         #expect(story.contains(words), "\(story)")
@@ -200,7 +200,7 @@ struct ReportedServiceTests {
   }
 
   @Test(
-    "An outage lasts to the next success, and a bound within the back-off is not judged",
+    "An outage lasts to the next success, and a bound within the back-off is not checked",
     arguments: [("5s", Int32(1)), ("10s", 2), ("16s", 0)])
   func backoff(bound: String, status: Int32) throws {
     let run = try Self.run(
@@ -225,11 +225,11 @@ struct ReportedServiceTests {
   }
 
   @Test(
-    "A fault that the clients could not have seen is not judged",
+    "A fault that the clients could not have seen is not checked",
     arguments: [
       ("write('ok', 9); write('ok', 0)", "{measure: unavailability, at_most: 1s}", "clients paused for 3.00 s"),
       ("write('ok', 4); write('fail', 0)", "safety", "c1 stopped after a failure at 4"),
-      ("write('ok', 9); write('ok', 1); read('ok', 0)", "linearizable", "was not read after it"),
+      ("write('ok', 9); write('ok', 1); read('ok', 0)", "linearizable", "were not read back after it"),
     ])
   func unseen(steps: String, expectation: String, words: String) throws {
     let run = try Self.run(steps, faults: "[{at: 3s, for: 3s, crash: n1}]", expect: "[\(expectation)]")

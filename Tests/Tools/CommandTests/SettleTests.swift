@@ -33,7 +33,7 @@ struct SettleTests {
     let place = try Workspace(Self.cluster(onRestart: "sleep 200"), Self.workload, Self.crash)
     expect(try place.run("expect=[linearizable]"), exits: 0, saying: "settled in 3 min", "2 final reads")
     #expect(try place.file("summary.json").contains("“crash” at 2"))
-    expect(try place.run("settle.within=1m"), exits: 1, saying: "missed service-recovers")
+    expect(try place.run("settle.within=1m"), exits: 1, saying: "service-recovers violated")
   }
 
   @Test("A server that never comes back is a violation, which quotes its new errors and says where it waits")
@@ -63,7 +63,7 @@ struct SettleTests {
     expect(try place.run(), exits: 0, saying: "n1 was restarted 1 time", "“fatal”")
     expect(try place.run("expect=[{measure: automatic_restarts, at_most: 0}]"), exits: 1)
     let loop = "cluster.server.command=sleep 8; exit 1"
-    expect(try place.run(loop), exits: 1, saying: "missed no-crash-loop")
+    expect(try place.run(loop), exits: 1, saying: "no-crash-loop violated")
     expect(try place.run(loop, "settle.skip=no-crash-loop"), exits: 0)
   }
 
@@ -166,7 +166,7 @@ struct SettleTests {
     let expectations =
       "expect=[{eventually: {command: test ! -e broken, within: 1s}}, {measure: messages_sent, at_most: 9}]"
     let answer = try place.faultline("hunt", "run.yaml", "--runs", "3", "--shrink", "1ms", "--set", expectations)
-    expect(answer, exits: 1, saying: "missed eventually", "Not checked", "`messages_sent`")
+    expect(answer, exits: 1, saying: "eventually violated", "Not checked", "`messages_sent`")
   }
 
   @Test("A hunt without any failover is inconclusive, unless the scenario opts out")

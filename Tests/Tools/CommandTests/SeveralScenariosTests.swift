@@ -37,7 +37,7 @@ struct SeveralScenariosTests {
       let answer = try Tool.run("run", directory, "--artifacts", "none", "--quiet", "--format", format)
       let text = format == "text" ? answer.output : answer.errors
       #expect(answer.status == 1)
-      #expect(text.contains("✗ strict, seed 1 missed elections") && !text.contains("quick"))
+      #expect(text.contains("✗ strict, seed 1 failed: elections violated") && !text.contains("quick"))
       #expect(text.contains("./faultline run \(directory)/b.yml --seed 1"))
       if format == "json" { #expect(try answer.lines.map(Tool.object).count == 3) }
     }
@@ -68,7 +68,7 @@ struct SeveralScenariosTests {
       #expect(XMLParser(data: Data(xml.utf8)).parse())
       #expect(xml.components(separatedBy: "<testsuite ").count == 4)
       #expect(xml.contains("file=\"\(directory)/b.yml\""))
-      #expect(xml.contains("<failure type=\"elections\" message=\"missed elections"))
+      #expect(xml.contains("<failure type=\"elections\" message=\"failed: elections violated"))
       let page = try #require(xml.firstMatch(of: /ATTACHMENT\|([^\]]+)\]\]/)).output.1
       #expect(page.hasSuffix("/report.html") && FileManager.default.fileExists(atPath: String(page)))
       #expect(xml.components(separatedBy: "ATTACHMENT").count == 2, "of what passed nobody needs a page")
@@ -90,12 +90,12 @@ struct SeveralScenariosTests {
         try String(contentsOfFile: file, encoding: .utf8).firstMatch(of: /ATTACHMENT\|([^\]]+)\]\]/)
       ).output.1
       #expect(page.hasPrefix("\(directory)/s/failures/strict/9-"))
-      #expect(try String(contentsOfFile: String(page), encoding: .utf8).contains("missed elections"))
+      #expect(try String(contentsOfFile: String(page), encoding: .utf8).contains("failed: elections violated"))
       // Later reports refer to the same page without repeating the run.
       let later = try Tool.run("results", "\(directory)/s", "--format", "json")
       let failure = try #require((try Tool.object(later.output)["failures"] as? [[String: Any]])?.first)
       #expect(page.hasPrefix(failure["artifacts"] as? String ?? "none"))
-      #expect(!(try Tool.run(["sweep"] + arguments).errors.contains("Repeating")))
+      #expect(!(try Tool.run(["sweep"] + arguments).errors.contains("Replaying")))
     }
   }
 
@@ -118,7 +118,7 @@ struct SeveralScenariosTests {
     for (arguments, says) in [
       (
         ["run", "x.yaml", "--csv", "a"],
-        "error: --csv is no option of 'faultline run'; it belongs to sweep, results"
+        "error: --csv is not an option of 'faultline run'; it belongs to sweep, results"
       ),
       (["runn", "x.yaml"], "error: unknown command 'runn'; did you mean 'run'?"),
       (["run", "x.yaml", "--sed", "1"], "Did you mean '--seed'?"),

@@ -23,7 +23,7 @@ struct ShellTests {
     let during = try place.faultline("shell", "run.yaml", "--node", "n1", "--at", "5s", "--", "cat", "a")
     #expect(during.lines == ["kept"] && during.errors.contains("n1 is down"), "\(during.text)")
     let before = try place.faultline("shell", "run.yaml", "--node", "n1", "--at", "4s", "--", "sleep", "5")
-    #expect(before.status == 137 && before.errors.contains("n1 has gone down"), "\(before.text)")
+    #expect(before.status == 137 && before.errors.contains("n1 went down"), "\(before.text)")
   }
 
   @Test("A client that is down has a shell, and fails its operations meanwhile")

@@ -104,7 +104,7 @@ struct SlurmTests {
       #expect(answer.status == 0 && !answer.errors.contains("warning"), "\(answer.text)")
       #expect(try answer.output == Tool.run(hunt + ["\(directory)/b"]).output)
       try slurm.lose(2, times: 1)
-      #expect(try slurm.run(hunt + ["\(directory)/c", "--parts", "3"]).errors.contains("part 2 has added no run"))
+      #expect(try slurm.run(hunt + ["\(directory)/c", "--parts", "3"]).errors.contains("shard 2 added no run"))
       for part in 1...3 { try slurm.lose(part, times: 1) }
       #expect(try slurm.run(hunt + ["\(directory)/d", "--parts", "3"]).status == 2)
     }

@@ -45,7 +45,7 @@ struct StoredResultsTests {
       "\(Self.sweep) --out \(out) --junit one.xml >first; $F run run.yaml --no-report >run.log", in: place.directory)
     try shell("cp good copy; mv copy good; echo >bad", in: place.directory)
     let answer = try shell("\(Self.sweep) --out \(out) --junit reports/two.xml >second", in: place.directory)
-    #expect(answer.status == 0 && answer.errors.contains("2 have their results"), "\(answer.text)")
+    #expect(answer.status == 0 && answer.errors.contains("2 already have results"), "\(answer.text)")
   }
 
   @Test(
@@ -56,7 +56,7 @@ struct StoredResultsTests {
     let search = "$F \(command) run.yaml --jobs 1 --shrink 1ms"
     #expect(try shell("mkdir p; mv *.* bad p; cd p; \(search)", in: place.directory).status == 1)
     let copied = try shell("cp -r p q; cd q; \(search)", in: place.directory)
-    #expect(copied.status == 1 && !copied.errors.contains("no longer count"), "\(copied.text)")
+    #expect(copied.status == 1 && !copied.errors.contains("no longer valid"), "\(copied.text)")
     let fixed = try shell("cp good q/bad; cd q; \(search)", in: place.directory)
     #expect(fixed.status == 0 && fixed.errors.contains("bad has changed"), "\(fixed.text)")
   }
@@ -85,7 +85,7 @@ struct StoredResultsTests {
     let place = try server(". /scenario/good")
     let editor = "while sleep 0.1; do echo >>good; done & trap \"kill $!\" EXIT"
     let answer = try shell("\(editor); $F \(command) run.yaml --jobs 1 --out o", in: place.directory)
-    #expect(answer.status == 65 && answer.errors.contains("good has changed while"), "\(answer.text)")
+    #expect(answer.status == 65 && answer.errors.contains("good changed while"), "\(answer.text)")
   }
 
   @Test(
@@ -96,7 +96,7 @@ struct StoredResultsTests {
       "services: {a: {image: ./root, volumes: ['./app:/app'], command: sh -ec '. /etc/a; . /app/a; sleep 999'}}",
       files: ["root/etc/a": "true", "app/a": "true"])
     let sweep = "$F sweep compose.yaml --out sw --no-report"
-    #expect(try shell("\(sweep) && \(sweep)", in: project.directory).errors.contains("1 have their results"))
+    #expect(try shell("\(sweep) && \(sweep)", in: project.directory).errors.contains("1 already have results"))
     let answer = try shell("echo false >\(file); \(sweep)", in: project.directory)
     #expect(answer.status != 0 && answer.errors.contains("\(name) has changed"), "\(answer.text)")
   }
@@ -113,7 +113,7 @@ struct StoredResultsTests {
     let scenario = "{faultline: 1, name: run, duration: 100ms, expect: [safety], cluster: {\(cluster)}}"
     let sweep = "\(Self.sweep) --out sw"
     let same = try shell("echo '\(scenario)' >run.yaml; \(sweep); \(sweep)", in: place.directory)
-    #expect(same.errors.contains("2 have their results"), "\(same.text)")
+    #expect(same.errors.contains("2 already have results"), "\(same.text)")
     #expect(try shell("echo exit >module; \(sweep)", in: place.directory).errors.contains("module has changed"))
   }
 }

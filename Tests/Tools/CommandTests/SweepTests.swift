@@ -18,7 +18,7 @@ struct SweepTests {
       let costs = try SweepFixture.costs("\(directory)/a")
       let second = try Tool.run(sweep)
       #expect(second.status == 0 && second.output == first.output)
-      #expect(second.errors.contains("40 have their results"))
+      #expect(second.errors.contains("40 already have results"))
       #expect(try SweepFixture.costs("\(directory)/a") == costs)
       #expect(try Tool.run("results", "\(directory)/a", "--format", "json").output == first.output)
     }
@@ -56,7 +56,7 @@ struct SweepTests {
       let part = try Tool.run("merge", "\(directory)/1", "\(directory)/2", "--out", "\(directory)/part", "--quiet")
       #expect(part.status == 2 && part.errors.contains("runs have results"), "what is missing may have failed")
       let again = try Tool.run("merge", "\(directory)/1", "\(directory)/merged", "--out", "\(directory)/none")
-      #expect(again.status == 65 && again.errors.contains("expected parts that share no seed"))
+      #expect(again.status == 65 && again.errors.contains("expected shards that share no seed"))
     }
   }
 

@@ -82,7 +82,7 @@ struct TemplateTests {
   @Test("A template that cannot begin or shows nothing says why")
   func mistakes() throws {
     #expect(
-      try project(["anytime_a": "true", "parallel_driver_a": "sleep 999"]).run().text.contains("missed test-ends"))
+      try project(["anytime_a": "true", "parallel_driver_a": "sleep 999"]).run().text.contains("test-ends violated"))
     let silent = try project(["anytime_a": "true"], setup: "").run()
     #expect(silent.status == 2 && silent.output.contains("antithesis_setup"), "\(silent.text)")
     #expect(

@@ -36,7 +36,7 @@ struct VersionTests {
       try lines.write(toFile: "\(run)/tape.jsonl", atomically: true, encoding: .utf8)
       let replay = try Tool.run("replay", run, "--quiet")
       #expect(replay.status == 65)
-      #expect(replay.errors.contains("version 0.1.9 made it, and this is \(version)"))
+      #expect(replay.errors.contains("recorded by version 0.1.9, and version \(version)"))
     }
   }
 }

@@ -65,7 +65,7 @@ struct WorkloadTests {
       #expect(try Self.runWithLoss(in: directory).text.contains("? linearizable"))
       #expect(try Self.runWithLoss("workload.final_reads=7s", in: directory).text.contains("✗ linearizable"))
       let late = try Tool.run("run", Tool.leaderCrash, "--set", "workload.final_reads=19950ms", in: directory)
-      #expect(late.status == 2 && late.text.contains("final reads; make it longer"), "\(late.text)")
+      #expect(late.status == 2 && late.text.contains("final reads; increase the duration"), "\(late.text)")
     }
   }
 
@@ -92,7 +92,7 @@ struct WorkloadTests {
       let bank = try Tool.run(["check", "--model", "bank", path] + option)
       #expect(bank.status == 0, "\(bank.text)")
       let counter = try Tool.run(["check", "--model", "counter", path] + option)
-      #expect(counter.status == 64 && counter.text.contains("\(option[0]) is about a bank"), "\(counter.text)")
+      #expect(counter.status == 64 && counter.text.contains("\(option[0]) applies to a bank"), "\(counter.text)")
     }
   }
 

@@ -141,8 +141,8 @@ struct PatchTests {
       ("id: z\nsentence: A.\nsource: b\nkind: safety\n" + diff, "the id 'z'"),
       ("id: x\nsentence: A.\nsource: b\nkind: danger\n" + diff, "the kind 'danger'"),
       ("id: x\nsentence:\n" + diff, "sentence"), ("author: me\n", "'author: me'"),
-      (header, "no change of a source"),
-      (header + "--- a/README.md\n+++ b/README.md\n", "no change of a source"),
+      (header, "no change to a source file"),
+      (header + "--- a/README.md\n+++ b/README.md\n", "no change to a source file"),
     ])
   func refused(text: String, found: String) {
     let error = #expect(throws: MutantError.self) { try Mutant(text, path: "p/x.patch") }

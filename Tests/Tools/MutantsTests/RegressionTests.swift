@@ -89,15 +89,15 @@ struct RegressionTests {
     let sound = try program(directory, "sound", "pass")
     let idle = try program(directory, "idle", "inconclusive")
     let matching = try #require(Regression(path: "D02-log-matching-1.yaml"))
-    func complaint(_ regression: Regression, _ mutant: String, _ core: String) throws -> String? {
-      try regression.complaint(
+    func problem(_ regression: Regression, _ mutant: String, _ core: String) throws -> String? {
+      try regression.problem(
         mutant, core: core, firstSeed: 3, log: directory.appendingPathComponent("log").path, isInterrupted: { false })
     }
-    #expect(try complaint(matching, broken, sound) == nil)
-    #expect(try complaint(matching, sound, sound)?.contains("D02 passes it with seed 3") == true)
-    #expect(try complaint(matching, broken, broken)?.contains("the core without the defect fails it") == true)
-    #expect(try complaint(matching, broken, idle)?.contains("proves nothing") == true)
+    #expect(try problem(matching, broken, sound) == nil)
+    #expect(try problem(matching, sound, sound)?.contains("D02 passes it with seed 3") == true)
+    #expect(try problem(matching, broken, broken)?.contains("the unmodified program fails it") == true)
+    #expect(try problem(matching, broken, idle)?.contains("inconclusive on") == true)
     let other = try #require(Regression(path: "D02-election-safety-1.yaml"))
-    #expect(try complaint(other, broken, sound)?.contains("found log-matching with seed 3") == true)
+    #expect(try problem(other, broken, sound)?.contains("found log-matching with seed 3") == true)
   }
 }

@@ -134,14 +134,14 @@ struct MeterTests {
   @Test("An old leader that steps down after its successor's election does not start an election")
   func deposed() {
     var meter = meter(.loss, .elected)
-    meter.stand(0, for: 1, asks: false, at: at(100))
+    meter.recordCandidacy(0, for: 1, isPreVote: false, at: at(100))
     meter.win(1, by: 0, others: [1, 2], at: at(110))
     // The first leader is partitioned, and another server campaigns.
-    meter.stand(1, for: 2, asks: false, at: at(500))
+    meter.recordCandidacy(1, for: 2, isPreVote: false, at: at(500))
     meter.win(2, by: 1, others: [2], at: at(520))
     meter.lose(0, at: at(900))
     meter.lose(1, at: at(2_000))
-    meter.stand(2, for: 3, asks: false, at: at(2_100))
+    meter.recordCandidacy(2, for: 3, isPreVote: false, at: at(2_100))
     meter.win(3, by: 2, others: [0], at: at(2_120))
     #expect(durations(meter, at: 3_000) == [110, 20, 120])
   }
@@ -149,9 +149,9 @@ struct MeterTests {
   @Test("A vote is split if two servers campaign in the first term and neither wins it")
   func split() {
     var meter = meter(.loss, .elected)
-    meter.stand(0, for: 1, asks: false, at: at(100))
-    meter.stand(1, for: 1, asks: false, at: at(101))
-    meter.stand(2, for: 2, asks: false, at: at(250))
+    meter.recordCandidacy(0, for: 1, isPreVote: false, at: at(100))
+    meter.recordCandidacy(1, for: 1, isPreVote: false, at: at(101))
+    meter.recordCandidacy(2, for: 2, isPreVote: false, at: at(250))
     meter.win(2, by: 2, others: [], at: at(260))
     #expect(meter.elections(at: at(300)) == [.init(duration: .milliseconds(260), terms: 2, isSplit: true)])
   }
@@ -159,8 +159,8 @@ struct MeterTests {
   @Test("A vote is not split if the only candidate of the first term reaches no majority")
   func loneCandidate() {
     var meter = meter(.loss, .elected)
-    meter.stand(0, for: 1, asks: false, at: at(100))
-    meter.stand(0, for: 2, asks: false, at: at(250))
+    meter.recordCandidacy(0, for: 1, isPreVote: false, at: at(100))
+    meter.recordCandidacy(0, for: 2, isPreVote: false, at: at(250))
     meter.win(2, by: 0, others: [], at: at(260))
     #expect(meter.elections(at: at(300)) == [.init(duration: .milliseconds(260), terms: 2, isSplit: false)])
   }
@@ -168,14 +168,14 @@ struct MeterTests {
   @Test("An abandoned pre-vote neither starts an election nor ends a running one")
   func givenUp() {
     var meter = meter(.loss, .elected)
-    meter.stand(0, for: 1, asks: true, at: at(100))
+    meter.recordCandidacy(0, for: 1, isPreVote: true, at: at(100))
     meter.forgetCandidacies()
-    meter.stand(0, for: 1, asks: false, at: at(200))
+    meter.recordCandidacy(0, for: 1, isPreVote: false, at: at(200))
     meter.win(1, by: 0, others: [], at: at(210))
-    meter.stand(1, for: 2, asks: true, at: at(400))
+    meter.recordCandidacy(1, for: 2, isPreVote: true, at: at(400))
     meter.forgetCandidacies()
     meter.lose(0, at: at(1_000))
-    meter.stand(1, for: 2, asks: false, at: at(1_100))
+    meter.recordCandidacy(1, for: 2, isPreVote: false, at: at(1_100))
     meter.win(2, by: 1, others: [], at: at(1_110))
     #expect(durations(meter, at: 2_000) == [210, 110])
   }
@@ -183,41 +183,41 @@ struct MeterTests {
   @Test("An election that lasts until all have heard the leader does not wait for crashed servers")
   func heard() {
     var meter = meter(.loss, .heard)
-    meter.stand(0, for: 1, asks: false, at: at(100))
+    meter.recordCandidacy(0, for: 1, isPreVote: false, at: at(100))
     meter.win(1, by: 0, others: [1, 2, 3], at: at(110))
-    meter.hear(1, by: 1, at: at(112))
-    meter.hear(1, by: 1, at: at(113))
+    meter.recordContact(1, by: 1, at: at(112))
+    meter.recordContact(1, by: 1, at: at(113))
     meter.lose(listener: 3, at: at(114))
-    #expect(meter.listens && durations(meter, at: 115).isEmpty)
-    meter.hear(1, by: 2, at: at(116))
-    #expect(!meter.listens && durations(meter, at: 200) == [116])
+    #expect(meter.awaitsContact && durations(meter, at: 115).isEmpty)
+    meter.recordContact(1, by: 2, at: at(116))
+    #expect(!meter.awaitsContact && durations(meter, at: 200) == [116])
   }
 
   @Test("An election continues if the new leader crashes before all servers have heard from it")
   func unheard() {
     var meter = meter(.loss, .heard)
-    meter.stand(0, for: 1, asks: false, at: at(100))
+    meter.recordCandidacy(0, for: 1, isPreVote: false, at: at(100))
     meter.win(1, by: 0, others: [1, 2], at: at(110))
-    meter.hear(1, by: 1, at: at(112))
+    meter.recordContact(1, by: 1, at: at(112))
     meter.lose(0, at: at(113))
-    meter.stand(1, for: 2, asks: false, at: at(300))
+    meter.recordCandidacy(1, for: 2, isPreVote: false, at: at(300))
     meter.win(2, by: 1, others: [2], at: at(310))
-    meter.hear(2, by: 2, at: at(312))
+    meter.recordContact(2, by: 2, at: at(312))
     #expect(meter.elections(at: at(400)) == [.init(duration: .milliseconds(312), terms: 2, isSplit: false)])
   }
 
   @Test("A leader is stable if it outlasts 16 heartbeats, and the election ends when it was elected")
   func stable() {
     var meter = meter(.loss, .stable, heartbeats: 16)
-    meter.stand(0, for: 1, asks: false, at: at(100))
+    meter.recordCandidacy(0, for: 1, isPreVote: false, at: at(100))
     meter.win(1, by: 0, others: [1], at: at(110))
     meter.lose(0, at: at(270))
-    meter.stand(1, for: 2, asks: false, at: at(400))
+    meter.recordCandidacy(1, for: 2, isPreVote: false, at: at(400))
     meter.win(2, by: 1, others: [0], at: at(410))
     #expect(durations(meter, at: 570).isEmpty)
     #expect(durations(meter, at: 571) == [410])
     // It remains the leader until another server campaigns.
-    meter.stand(0, for: 3, asks: false, at: at(1_000))
+    meter.recordCandidacy(0, for: 3, isPreVote: false, at: at(1_000))
     meter.win(3, by: 0, others: [1], at: at(1_020))
     #expect(durations(meter, at: 1_181) == [410, 20])
   }
@@ -227,7 +227,7 @@ struct MeterTests {
     var rule = RaftSettings.ElectionMeasure()
     (rule.until, rule.heartbeats) = (.stable, 1_000_000)
     var meter = ElectionMeter(rule, heartbeat: .seconds(86_400 * 3_650))
-    meter.stand(0, for: 1, asks: false, at: at(1))
+    meter.recordCandidacy(0, for: 1, isPreVote: false, at: at(1))
     meter.win(1, by: 0, others: [], at: at(2))
     #expect(meter.elections(at: .zero + .seconds(86_400)).isEmpty)
   }

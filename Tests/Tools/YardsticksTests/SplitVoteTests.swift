@@ -63,8 +63,8 @@ struct SplitVoteTests {
         ("faults", down == "[]" ? "[]" : "[{at: 0s, crash: \(down)}]"))
       let theory = try #require(SplitVoteTheory(scenario))
       let series = try Shelf.series(scenario, 4_000)
-      let chance = Gates.chance(of: series.splitVotes, in: series.count, probability: theory.probability)
-      #expect(chance > 0.001, "\(nodes), \(down), \(latency): \(series.splitVotes) of 4000")
+      let pValue = Gates.pValue(of: series.splitVotes, in: series.count, probability: theory.probability)
+      #expect(pValue > 0.001, "\(nodes), \(down), \(latency): \(series.splitVotes) of 4000")
     }
   }
 

@@ -256,20 +256,20 @@ struct HistoryReadingTests {
       Issue.record("a read of what nobody wrote is legal")
       return
     }
-    #expect(explanation.culprit.text == "process 1: read and got 2 (line 5, answered on line 6, :index 3 and 4)")
+    #expect(explanation.culprit.text == "process 1: read and got 2 (line 5, completed on line 6, :index 3 and 4)")
     #expect(explanation.culprit.line == 5)
     #expect(explanation.sentence == "process 1 read 2, but 2 was never written; the only possible value was 1")
   }
 
   static let hostile: [(String, Bool, String)] = [
     ("", false, "h:1:1: the file has no event; expected a history in EDN or JSON, or Jepsen's log"),
-    ("{", false, "h:1:1: this map does not end; expected '}'"),
+    ("{", false, "h:1:1: this map is unterminated; expected '}'"),
     ("[1]", false, "h:1:2: found '1'; expected an event such as {:type :invoke, :f :read, …}"),
     ("{\"process\":1}", false, "h:1:1: this event has no 'type'; it is required"),
     ("{\"type\":\"done\",\"process\":1}", false, "h:1:9: found the type done; expected invoke, ok, fail or info"),
     (
       "{\"type\":\"ok\",\"operation\":1,\"op\":\"get\",\"key\":1}", false,
-      "h:1:1: operation 1 ends and has not begun; expected its invocation first"
+      "h:1:1: operation 1 completes without being invoked; expected its invocation first"
     ),
     (
       "{\"type\":\"invoke\",\"process\":1,\"op\":\"add\",\"value\":1}", false,
@@ -277,21 +277,21 @@ struct HistoryReadingTests {
     ),
     (
       "{\"type\":\"invoke\",\"process\":1,\"op\":\"get\"}", false,
-      "h:1:1: this operation names no key; expected a pair of key and value"
+      "h:1:1: this operation has no key; expected a key-value pair"
     ),
-    ("{\"time_ns\":-1}", false, "h:1:12: time_ns: found -1; expected a whole number from 0"),
+    ("{\"time_ns\":-1}", false, "h:1:12: time_ns: found -1; expected a nonnegative integer"),
     (
       "{\"type\":\"invoke\",\"process\":1,\"op\":\"get\",\"key\":1}\n{\"type\":\"invoke\",\"process\":1,\"op\":\"get\",\"key\":1}",
-      false, "h:2:1: process 1 invokes while it is open; expected its outcome first"
+      false, "h:2:1: process 1 already has a pending invocation; expected its outcome first"
     ),
     ("{\"a\":\"\u{1}\"}", false, "h:1:7: found the byte 0x1 within a string; expected '\"'"),
     (
       "{\"a\":" + String(repeating: "[", count: 99), false,
-      "h:1:38: found more than 32 brackets in one another; expected fewer"
+      "h:1:38: found more than 32 nested brackets; expected fewer"
     ),
     (
       lines([("invoke", "put", "1"), ("ok", "put", "null"), ("invoke", "append", "2")]), false,
-      "h:1:1: found the value 1 of k, to which operations append; expected texts alone or lists alone"
+      "h:1:1: found the value 1 of k, to which operations append; expected only strings or only lists"
     ),
     (
       "{:process 0 :type :invoke :f :write :value 1}\n{:process 0 :type :ok :f :read :value 9}", true,
@@ -301,8 +301,8 @@ struct HistoryReadingTests {
       "{:process 0 :type :invoke :f :read :value [1 nil]}\n{:process 0 :type :ok :f :read :value [2 9]}", true,
       "h:2:1: process 0 ends with the key 2; expected 1, with which it began"
     ),
-    ("{:type :invoke", true, "h:1:1: this map does not end; expected '}'"),
-    ("[{:process 0, :type :invoke, :f :read}", true, "h:1:1: this list does not end; expected ']'"),
+    ("{:type :invoke", true, "h:1:1: this map is unterminated; expected '}'"),
+    ("[{:process 0, :type :invoke, :f :read}", true, "h:1:1: this list is unterminated; expected ']'"),
     ("42", true, "h:1:1: the file has no event; expected a history in EDN or JSON, or Jepsen's log"),
     (
       "{:type :invoke :process 0}", true,
@@ -311,7 +311,7 @@ struct HistoryReadingTests {
     ("{:type}", true, "h:1:7: found '}' after 'type'; expected its value"),
     (
       "{:process 0 :type :invoke :f :read :time 1.5}", true,
-      "h:1:42: time: found 1.5; expected a whole number from 0"
+      "h:1:42: time: found 1.5; expected a nonnegative integer"
     ),
   ]
 

@@ -46,7 +46,7 @@ struct JepsenStoreTests {
   func damage(file: String) {
     let bytes = Self.bytes(file)
     for place in 7..<bytes.count {
-      #expect(throws: JepsenStore.Damaged.self) { try Self.text(of: Array(bytes[..<place])) }
+      #expect(throws: JepsenStore.FormatError.self) { try Self.text(of: Array(bytes[..<place])) }
       for byte in UInt8.min...UInt8.max { _ = try? Self.text(of: bytes[..<place] + [byte] + bytes[(place + 1)...]) }
     }
   }

@@ -231,7 +231,7 @@ struct LinearizabilityExplanationTests {
         History.Entry(
           process: history.process(named: "c\(number)"), function: isRead ? .read : .write, key: 1,
           value: history.number(of: .integer(Int64(number / 3 % 2))), call: Int64(number / 30), number: number))
-      let outcome = number % 9 == 1 ? History.Ending.unknown : .ok
+      let outcome = number % 9 == 1 ? History.Completion.unknown : .ok
       history.end(place, outcome, value: nil, index: isTold && outcome == .ok ? number + 1 : 0, at: 100)
     }
     switch Linearizability(Model.casRegister, budget: 1).check(history) {
@@ -307,9 +307,9 @@ struct SessionGuaranteeTests {
     return history
   }
 
-  static func held(_ guarantee: SessionGuarantee, _ history: History) -> Bool? {
+  static func passed(_ guarantee: SessionGuarantee, _ history: History) -> Bool? {
     switch guarantee.check(history) {
-    case .held: true
+    case .passed: true
     case .violated: false
     case .unchecked: nil
     }
@@ -320,7 +320,7 @@ struct SessionGuaranteeTests {
     arguments: [(7, false), (9, true)] as [(UInt64, Bool)])
   func readYourWrites(_ index: UInt64, _ isRight: Bool) {
     let history = Self.history([(1, .write, 8, 1, 2), (2, .read, 3, 3, 4), (1, .read, index, 3, 4)])
-    #expect(Self.held(.readYourWrites, history) == isRight)
+    #expect(Self.passed(.readYourWrites, history) == isRight)
   }
 
   @Test(
@@ -328,7 +328,7 @@ struct SessionGuaranteeTests {
     arguments: [(4, false), (5, true)] as [(UInt64, Bool)])
   func monotonicReads(_ index: UInt64, _ isRight: Bool) {
     let history = Self.history([(1, .read, 5, 1, 2), (2, .read, 3, 3, 4), (1, .read, index, 3, 4)])
-    #expect(Self.held(.monotonicReads, history) == isRight)
+    #expect(Self.passed(.monotonicReads, history) == isRight)
   }
 
   @Test(
@@ -336,7 +336,7 @@ struct SessionGuaranteeTests {
     arguments: [(4, false), (6, true)] as [(UInt64, Bool)])
   func monotonicWrites(_ index: UInt64, _ isRight: Bool) {
     let history = Self.history([(1, .write, 5, 1, 2), (2, .write, 3, 3, 4), (1, .write, index, 3, 4)])
-    #expect(Self.held(.monotonicWrites, history) == isRight)
+    #expect(Self.passed(.monotonicWrites, history) == isRight)
   }
 
   @Test(
@@ -348,7 +348,7 @@ struct SessionGuaranteeTests {
   func committedReads(_ index: UInt64, _ value: Int32, _ isRight: Bool) {
     var history = History()
     let process = history.process(named: "c1")
-    func write(_ value: Int64, _ index: UInt64, _ outcome: History.Ending, at time: Int64) {
+    func write(_ value: Int64, _ index: UInt64, _ outcome: History.Completion, at time: Int64) {
       let number = history.number(of: .integer(value))
       let place = history.invoke(
         .init(process: process, function: .write, key: 0, value: number, call: time, number: UInt64(time)))
@@ -360,26 +360,26 @@ struct SessionGuaranteeTests {
     write(300, 0, .unknown, at: 5)
     let read = history.invoke(.init(process: process, function: .read, key: 0, call: 7, number: 7))
     history.end(read, .ok, value: value, index: index, at: 8)
-    #expect(Self.held(.committedReads, history) == isRight)
+    #expect(Self.passed(.committedReads, history) == isRight)
   }
 
   @Test("Overlapping operations and operations without a log index are not checked")
   func unchecked() {
     let overlapping = Self.history([(1, .write, 8, 1, 5), (1, .read, 3, 3, 4)])
-    #expect(Self.held(.readYourWrites, overlapping) == nil)
-    #expect(Self.held(.monotonicReads, Self.history([(1, .read, 0, 1, 2)])) == nil)
+    #expect(Self.passed(.readYourWrites, overlapping) == nil)
+    #expect(Self.passed(.monotonicReads, Self.history([(1, .read, 0, 1, 2)])) == nil)
   }
 
   @Test("A read at the instant of the write's answer must see the write only if it came after it")
   func oneInstant() {
     let closed = Self.history([(1, .write, 8, 1, 2), (1, .read, 3, 2, 4)])
-    #expect(Self.held(.readYourWrites, closed) == false)
+    #expect(Self.passed(.readYourWrites, closed) == false)
     var overlapping = History()
     let process = overlapping.process(named: "c1")
     let write = overlapping.invoke(.init(process: process, function: .write, key: 0, call: 1, number: 0))
     let read = overlapping.invoke(.init(process: process, function: .read, key: 0, call: 2, number: 1))
     overlapping.end(write, .ok, value: nil, index: 8, at: 2)
     overlapping.end(read, .ok, value: 0, index: 3, at: 4)
-    #expect(Self.held(.readYourWrites, overlapping) == nil)
+    #expect(Self.passed(.readYourWrites, overlapping) == nil)
   }
 }

@@ -15,7 +15,7 @@ struct SmallHistory {
     var function: History.Access
     var value: Content
     var expected: Content = nil
-    var outcome = History.Ending.ok
+    var outcome = History.Completion.ok
     var call: Int64
     var end: Int64
   }
@@ -129,8 +129,8 @@ struct SmallHistory {
     var state = model == .set ? small.initial ?? [] : small.initial
     // Numbers are not appended to.
     let functions = model.functions.filter { small.kind != .number || $0 != .append }
-    let mostOperations = 3 + dice.below(6)
-    for number in 0..<mostOperations {
+    let maxOperations = 3 + dice.below(6)
+    for number in 0..<maxOperations {
       let process = Int(dice.below(UInt64(processes)))
       var each = Operation(
         process: process, function: functions[Int(dice.below(UInt64(functions.count)))], value: value(&dice),

@@ -197,7 +197,7 @@ struct WorkloadTests {
   func twins(name: String, events: String, right: String, wrong: String, invariant: String) throws {
     let workload = try Self.workload(name)
     let verdict = workload.check(try Self.history("\(events) \(right)", workload))
-    #expect(verdict.anomaly == nil && verdict.doubt == nil, "\(verdict)")
+    #expect(verdict.anomaly == nil && verdict.inconclusiveReason == nil, "\(verdict)")
     #expect(
       workload.check(try Self.history("\(events) \(wrong)", workload)).anomaly?.invariant.description == invariant)
   }
@@ -216,9 +216,9 @@ struct WorkloadTests {
       ("bank", #"2 invoke read {"accounts": 2, "initial": 10}; 2 ok read [10, 10]"#),
       ("watch", changed + "2 invoke watch 1; 2 ok watch {}"), ("unique-ids", "1 ok generate 1"),
     ])
-  func doubts(name: String, events: String) throws {
+  func inconclusiveReasons(name: String, events: String) throws {
     let workload = try Self.workload(name)
-    #expect(workload.check(try Self.history(events, workload)).doubt != nil)
+    #expect(workload.check(try Self.history(events, workload)).inconclusiveReason != nil)
   }
 
   @Test(
@@ -306,5 +306,5 @@ struct WorkloadTests {
 
 extension WorkloadVerdict {
   fileprivate var anomaly: Anomaly? { if case .violated(let anomaly) = self { anomaly } else { nil } }
-  fileprivate var doubt: String? { if case .inconclusive(let doubt) = self { doubt } else { nil } }
+  fileprivate var inconclusiveReason: String? { if case .inconclusive(let inconclusiveReason) = self { inconclusiveReason } else { nil } }
 }

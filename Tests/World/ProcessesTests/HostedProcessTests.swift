@@ -19,7 +19,7 @@ private final class Tool {
     return compiler.terminationStatus == 0 ? path : nil
   }()
 
-  let run = RunDirectory()
+  let run = ScratchDirectory()
   let directory: NodeDirectory
   let disk: HostedDisk
   /// The syncs that wait.
@@ -30,12 +30,12 @@ private final class Tool {
   var now: Int64 = 0
   private let command: ProcessCommand
 
-  /// - Parameter patience: after how many seconds the process counts as hanging.
-  init(seed: UInt64 = 1, shufflesThreads: Bool = false, patience: Int = 1) throws {
+  /// - Parameter hangTimeout: after how many seconds the process counts as hanging.
+  init(seed: UInt64 = 1, shufflesThreads: Bool = false, hangTimeout: Int = 1) throws {
     command = .init([try #require(Self.path)], shufflesThreads: shufflesThreads)
     directory = run.directory(for: "n1")
     var limits = MachineLimits()
-    limits.patience = patience
+    limits.hangTimeout = hangTimeout
     let observer = MachineObserver()
     disk = HostedDisk(directory, model: FileSystem(.ext4))
     observer.disk = disk
@@ -74,7 +74,7 @@ private final class Tool {
   }
 }
 
-@Suite("Processes on virtual time", .enabled(if: VirtualMachine.obstacle == nil))
+@Suite("Processes on virtual time", .enabled(if: VirtualMachine.unavailableReason == nil))
 struct HostedProcessTests {
   @Test("A process sees the time that it is given")
   func clock() throws {
@@ -162,27 +162,27 @@ struct HostedProcessTests {
 
   @Test(
     "A thread that spins waits for the others, and the run is marked if its loop counts",
-    arguments: [("spin", nil), ("count", "was interrupted while it computed without a system call")])
-  func spinning(line: String, doubt: String?) throws {
-    let tool = try Tool(patience: 5)
+    arguments: [("spin", nil), ("count", "was interrupted while computing without a system call")])
+  func spinning(line: String, nondeterminism: String?) throws {
+    let tool = try Tool(hangTimeout: 5)
     #expect(tool(line) == "flag is set")
-    #expect(tool.machine.run(monotonic: tool.now, wall: tool.now).doubt == doubt)
+    #expect(tool.machine.run(monotonic: tool.now, wall: tool.now).nondeterminism == nondeterminism)
   }
 
   @Test("A computing thread does not wait for another thread's distant timer")
   func distantTimer() throws {
-    let tool = try Tool(patience: 3)
+    let tool = try Tool(hangTimeout: 3)
     #expect(tool("sleeper") == "started")
-    #expect(tool("compute").hasPrefix("used much processor time"))
+    #expect(tool("compute").hasPrefix("used too much CPU time"))
     // The timer is an hour away.
     #expect(tool.now < 1_000_000_000)
   }
 
   @Test("A counter of a loop is the same in each run if the loop never reads it, and is left alone otherwise")
   func counters() throws {
-    let rounds = try #require(Int(Tool(patience: 5)("statistics")))
-    #expect(try rounds > 1 << 32 && Tool(patience: 5)("statistics") == "\(rounds)")
-    #expect(try Tool(patience: 30)("bounded") == "300000000")
+    let rounds = try #require(Int(Tool(hangTimeout: 5)("statistics")))
+    #expect(try rounds > 1 << 32 && Tool(hangTimeout: 5)("statistics") == "\(rounds)")
+    #expect(try Tool(hangTimeout: 30)("bounded") == "300000000")
   }
 
   @Test("The processor's random numbers follow from the seed")
@@ -209,7 +209,7 @@ struct HostedProcessTests {
     arguments: [
       (
         "compute",
-        "used much processor time without a system call: it may be in an endless loop, or wait in a loop for another thread"
+        "used too much CPU time without a system call: it may be in an infinite loop or busy-waiting for another thread"
       ),
       ("lock", "waits"),
       ("exit", "ended with exit code 3"), ("crash", "was ended by signal 11 (Segmentation fault)"),
@@ -273,7 +273,7 @@ struct HostedProcessTests {
 struct RealTimeProcessTests {
   @Test("A process answers, and its children end with it")
   func children() throws {
-    let run = RunDirectory()
+    let run = ScratchDirectory()
     let marker = "31\(Int.random(in: 100_000...999_999))"
     let machine = RealTimeMachine(directory: run.directory(for: "n1").path, since: .init())
     let command = ProcessCommand(["/bin/sh", "-c", "sleep \(marker) & read line; echo got $line; wait"])

@@ -10,7 +10,7 @@ struct RunDirectoryTests {
     let directory = FileManager.default.temporaryDirectory.appendingPathComponent("faultline-\(start)-\(UUID())")
     try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: directory) }
-    _ = RunDirectory()
+    _ = ScratchDirectory()
     #expect(FileManager.default.fileExists(atPath: directory.path) == stays)
   }
 }

@@ -14,7 +14,7 @@ struct ChoiceTests {
   }
 
   private func message(_ number: UInt64, _ word: String, _ value: FixedChoice.Value) -> NamedChoice {
-    let purpose = NamedChoice.Words.message.first { NamedChoice.Words.word($0) == word }!
+    let purpose = NamedChoice.Purposes.message.first { NamedChoice.Purposes.word($0) == word }!
     return NamedChoice(.message(kind: 0, from: NodeID(0), to: NodeID(1)), number: number, purpose, value)
   }
 
@@ -34,7 +34,7 @@ struct ChoiceTests {
     let stage = stage([message(3, word, .truth(true))])
     #expect(stage[1].numbers == [0, 1, 2, 4, 5, 6, 7, 8, 9])
     #expect((stage[0].closings == 1) == (word != "drop"))
-    #expect(stage.simulation.recording().unmadeChoices.isEmpty)
+    #expect(stage.simulation.recording().unreachedChoices.isEmpty)
   }
 
   @Test("A pinned choice duplicates exactly one datagram")
@@ -46,14 +46,14 @@ struct ChoiceTests {
   @Test("The recording lists pinned choices that the run never made")
   func unmade() {
     let stage = stage([message(9, "drop", .truth(true)), message(10, "drop", .truth(true))])
-    #expect(stage.simulation.recording().unmadeChoices == [1])
+    #expect(stage.simulation.recording().unreachedChoices == [1])
   }
 
   @Test("Pinned choices set the duration of one sync and make another one fail")
   func syncs() {
     func choice(_ number: UInt64, _ word: String, _ value: FixedChoice.Value) -> NamedChoice {
       NamedChoice(
-        .node(NodeID(0)), number: number, NamedChoice.Words.node.first { NamedChoice.Words.word($0) == word }!,
+        .node(NodeID(0)), number: number, NamedChoice.Purposes.node.first { NamedChoice.Purposes.word($0) == word }!,
         value)
     }
     let script = (0..<4).flatMap { (number: Int64) -> [(at: Nanoseconds, act: Probe.Act)] in
@@ -67,6 +67,6 @@ struct ChoiceTests {
     let heard = stage[0].lines.dropFirst().map { $0.heard }
     #expect(heard == [.written(1), .written(2), .failed(3), .written(4)])
     #expect(stage[0].lines[2].at == .milliseconds(17))
-    #expect(stage.simulation.recording().unmadeChoices.isEmpty)
+    #expect(stage.simulation.recording().unreachedChoices.isEmpty)
   }
 }

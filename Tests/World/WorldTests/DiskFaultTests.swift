@@ -228,7 +228,7 @@ struct DiskFaultTests {
     let record = stage.record(0)
     #expect(Self.counts(record, .syncsLost, .syncedRecordsLost) == [1, others == 3 ? 1 : 0])
     #expect(Self.counts(record, .recordsSpared, .disksSpared) == (others == 3 ? [0, 0] : [1, 1]))
-    #expect(record.provesNothing == (others < 3))
+    #expect(record.wasIneffective == (others < 3))
     #expect(Self.counts(stage.record(1), .recordsSpared, .disksSpared) == [others == 3 ? 0 : 1, 0])
   }
 
@@ -333,7 +333,7 @@ struct DiskFaultTests {
     let stage = Self.stage(Self.five, count: 3, faults: [wipe], after: 40)
     #expect(stage[0].disk.count == 0 && stage[0].hasNewDisk && !stage[1].hasNewDisk)
     #expect(stage.record(0).effects[FaultRecord.Effect.disksWiped.rawValue] == 1)
-    #expect(!stage.record(0).provesNothing)
+    #expect(!stage.record(0).wasIneffective)
   }
 
   @Test(
@@ -347,7 +347,7 @@ struct DiskFaultTests {
     #expect(
       Self.counts(stage.record(0), .disksWiped, .disksSpared, .recordsSpared)
         == (isSpared ? [0, 1, 5] : [1, 0, 0]))
-    #expect(stage.record(0).provesNothing == isSpared)
+    #expect(stage.record(0).wasIneffective == isSpared)
   }
 
   @Test(

@@ -88,11 +88,11 @@ struct HealingTests {
     let core = try #require(stage.simulation.healedCore)
     for node in 0..<5 {
       let condition = stage.simulation.condition(of: node)
-      #expect(condition.isAble == core.contains(node))
+      #expect(condition.isHealthy == core.contains(node))
       #expect(condition.state == (core.contains(node) ? .up : .paused))
       #expect(condition.diskStalls != core.contains(node) && condition.clockIsFrozen != core.contains(node))
     }
-    #expect(stage.simulation.largestCircle.members == core)
+    #expect(stage.simulation.largestConnectedGroup.members == core)
   }
 
   @Test("After healing, neither a waiting fault nor a later one is injected")

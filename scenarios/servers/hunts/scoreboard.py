@@ -62,15 +62,15 @@ SYSTEMS = [
     System("etcd", ("hunts/etcd",), [
         Bug("etcd-18089", f"{ETCD}/18089", r"left the deletion .* at revision (\d+) out of a watch from revision \1"),
         Bug("etcd-11456", f"{ETCD}/11456", "one-holder", control=FENCED),
-        Bug("etcd-2877", f"{ETCD}/2877", "missed recovers: no operation succeeded", SINGLE),
+        Bug("etcd-2877", f"{ETCD}/2877", "recovers violated: no operation succeeded", SINGLE),
         Bug("etcd-16596", f"{ETCD}/16596", "process-runs.*(invalid database|bus error|SIGBUS|too small|panic)"),
         Bug("etcd-17780", f"{ETCD}/17780", "one-event-for-each-revision"),
         Bug("etcd-15247", f"{ETCD}/15247", "read k and got nothing", []),
-        Bug("etcd-20418", f"{ETCD}/20418", "missed linearizable", [0], ("3.4.16", version("/opt/etcd-3.4.16"))),
+        Bug("etcd-20418", f"{ETCD}/20418", "linearizability violated", [0], ("3.4.16", version("/opt/etcd-3.4.16"))),
     ]),
     System("etcd-3.4.3", ("hunts/etcd", version("/opt/etcd-3.4.3")), [
-        Bug("etcd-14370", f"{ETCD}/14370", "missed linearizable|no-element-is-lost", SINGLE, DEBIAN),
-        Bug("etcd-11651", f"{ETCD}/11651", "missed linearizable", [], DEBIAN),
+        Bug("etcd-14370", f"{ETCD}/14370", "linearizability violated|no-element-is-lost", SINGLE, DEBIAN),
+        Bug("etcd-11651", f"{ETCD}/11651", "linearizability violated", [], DEBIAN),
     ]),
     System("redis-7.0.0", ("hunts/redis", version("/opt/redis-7.0.0")), [
         Bug("redis-10737", f"{REDIS}/pull/10737", "rename of appendonlydir|Unable to obtain the AOF", control=DEBIAN),
@@ -78,16 +78,16 @@ SYSTEMS = [
     System("redis", ("hunts/redis",), [
         Bug("redis-10924", f"{REDIS}/pull/10924", "WRONGPASS", control=("7.2.11", version("/opt/redis-7.2.11"))),
         Bug("redis-14058", f"{REDIS}/pull/14058", "Bad file format", [1], EXT4),
-        Bug("redis-3730", f"{REDIS}/issues/3730", "missed linearizable|no-element-is|nothing-invented", [2]),
+        Bug("redis-3730", f"{REDIS}/issues/3730", "linearizability violated|no-element-is|nothing-invented", [2]),
         Bug("redis-lock", "https://martin.kleppmann.com/2016/02/08/how-to-do-distributed-locking.html", "one-holder", control=FENCED),
     ]),
     System("redis-sentinel", ("redis-steady",), [
-        Bug("redis-sentinel", "https://aphyr.com/posts/283-jepsen-redis", "missed linearizable"),
+        Bug("redis-sentinel", "https://aphyr.com/posts/283-jepsen-redis", "linearizability violated"),
     ]),
     System("nats", ("hunts/nats",), [
-        Bug("nats-7564", f"{NATS}/7564", "missed linearizable.*loss of power", [0]),
-        Bug("nats-7567", f"{NATS}/7567", f"missed linearizable.*{ONE_LOSS_OF_POWER}", [0, 1]),
-        Bug("nats-7549", f"{NATS}/7549", "missed linearizable.*damage", [2], ("without the damage", "faults=[{at: 10s, for: 100ms, crash: all}]")),
+        Bug("nats-7564", f"{NATS}/7564", "linearizability violated.*loss of power", [0]),
+        Bug("nats-7567", f"{NATS}/7567", f"linearizability violated.*{ONE_LOSS_OF_POWER}", [0, 1]),
+        Bug("nats-7549", f"{NATS}/7549", "linearizability violated.*damage", [2], ("without the damage", "faults=[{at: 10s, for: 100ms, crash: all}]")),
     ]),
     System("zookeeper", ("hunts/zookeeper",), [
         Bug("zookeeper-2332", f"{ZOOKEEPER}-2332", "EOFException"),
@@ -98,7 +98,7 @@ SYSTEMS = [
         Bug("postgres-g2-item", f"{JEPSEN}/postgresql-12.3", "G2-item", control=("15", version("/usr/lib/postgresql/15"))),
     ]),
     System("postgres-10.6", ("hunts/postgres", version("/opt/postgresql-10.6"), f"{SERVER}.environment.SEGMENTS=''"), [
-        Bug("postgres-fsync", "https://wiki.postgresql.org/wiki/Fsync_Errors", "missed linearizable", [1],
+        Bug("postgres-fsync", "https://wiki.postgresql.org/wiki/Fsync_Errors", "linearizability violated", [1],
             ("15", version("/usr/lib/postgresql/15"))),
     ]),
     System("mariadb", ("hunts/mariadb",), [
@@ -106,7 +106,7 @@ SYSTEMS = [
         Bug("mariadb-repeated-read", f"{JEPSEN}/mysql-8.0.34", "internal: ", control=SNAPSHOTS),
     ]),
     System("galera", ("hunts/galera",), [
-        Bug("galera-stale-read", "https://jepsen.io/blog/2026-03-16-mariadb-galera-cluster-12.1.2", "missed linearizable",
+        Bug("galera-stale-read", "https://jepsen.io/blog/2026-03-16-mariadb-galera-cluster-12.1.2", "linearizability violated",
             control=("`wsrep_sync_wait`", f"{SERVER}.environment.WAIT=1")),
     ]),
     System("mongodb", ("hunts/mongodb",), [
@@ -114,7 +114,7 @@ SYSTEMS = [
             ("`majority`", f"{SERVER}.client.options.write_concern=majority")),
     ]),
     System("sqlite", ("hunts/sqlite",), [
-        Bug("sqlite-journal", "https://sqlite.org/pragma.html#pragma_synchronous", "missed linearizable.*removal of kv.db-journal",
+        Bug("sqlite-journal", "https://sqlite.org/pragma.html#pragma_synchronous", "linearizability violated.*removal of kv.db-journal",
             control=("`extra`", f"{SERVER}.environment.PRAGMAS=pragma synchronous = extra")),
     ]),
 ]

@@ -5,7 +5,7 @@ import FaultlineTelemetry
 struct Dashboard {
   let name: String
   let title: String
-  /// Whether it shows several runs, and not the nodes of one.
+  /// True if the dashboard compares several runs instead of showing the nodes of one run.
   var compares = false
   var showsTraces = true
   let panels: [Panel]
@@ -18,12 +18,12 @@ struct Dashboard {
       panels: [
         .states,
         .traces(
-          "Violations", "Each links to the traces that were involved.",
+          "Violations", "Each violation links to the traces involved.",
           "name = \"\(SpanType.violation.definition.name)\""),
-        .traces("Traces with errors", "Operations and other work with a span that failed.", "status = error"),
+        .traces("Traces with errors", "Operations and other work with a failed span.", "status = error"),
         .lines("Operations", .clientOperations, Panel.cluster),
-        .lines("Latency of operations", .clientOperationDuration, Panel.cluster),
-        .heatmap("Latency of operations", .clientOperationDuration, Panel.cluster),
+        .lines("Operation latency", .clientOperationDuration, Panel.cluster),
+        .heatmap("Operation latency", .clientOperationDuration, Panel.cluster),
         .lines("Disk syncs", .diskSyncDuration),
         .lines("Sent messages", .messagesSent, Panel.cluster),
         .lines("Lost messages", .messagesDropped, Panel.cluster),
@@ -42,19 +42,19 @@ struct Dashboard {
         .lines("Term", .raftTerm),
         .lines("Commit index", .raftCommitIndex),
         .lines("Last index", .raftLastIndex),
-        .lines("Knows a leader", .raftHasLeader),
+        .lines("Has leader", .raftHasLeader),
         .lines("Time without a leader", .raftLeaderless),
         .lines("Followers", .raftFollowers),
         .totals("Elections", .raftElections, by: ["instance"]),
         .traces(
-          "Elections", "Each has the votes as its children.", "name = \"\(SpanType.election.definition.name)\""),
+          "Elections", "Election traces, with the votes as child spans.", "name = \"\(SpanType.election.definition.name)\""),
         .lines("Pending proposals", .raftProposalsPending),
         .lines("Failed proposals", .raftProposalsFailed),
-        .heatmap("From proposal to commit", .raftReplicationDuration),
+        .heatmap("Commit latency", .raftReplicationDuration),
         .heatmap("Disk syncs", .diskSyncDuration),
         .lines("Round trips", .raftPeerRoundTrip),
-        .lines("Attempts of clients", .clientAttempts, Panel.cluster),
-        .lines("Size of the store", .storeSize),
+        .lines("Client attempts", .clientAttempts, Panel.cluster),
+        .lines("Store size", .storeSize),
         .totals("Snapshots", .raftSnapshots, by: ["instance", "origin"]),
       ])
   }
@@ -66,7 +66,7 @@ struct Dashboard {
         .states,
         .topology,
         .traces(
-          "Incidents", "Each has its actions as its children.", "name = \"\(SpanType.incident.definition.name)\""),
+          "Incidents", "Incident traces, with the actions as child spans.", "name = \"\(SpanType.incident.definition.name)\""),
         .lines("Connectivity", .meshConnectivity),
         .lines("Suspected nodes", .meshSuspects),
         .lines("Resources", .mapekUsage),
@@ -75,7 +75,7 @@ struct Dashboard {
         .totals("Actions", .mapekActions, by: ["action_type", "status"]),
         .lines("Time to detect", .timeToDetect, Panel.cluster),
         .lines("Time to recover", .timeToRecover, by: ["recovery_type"]),
-        .lines("Phases of the loop", .mapekCycleDuration, by: ["phase"]),
+        .lines("Loop phase duration", .mapekCycleDuration, by: ["phase"]),
         .lines("Requests", .clientOperations, Panel.cluster),
       ])
   }
@@ -86,9 +86,9 @@ struct Dashboard {
       panels: [
         .states,
         .lines("Known changes", .crdtChanges),
-        .lines("Size of the state", .crdtSize),
+        .lines("State size", .crdtSize),
         .lines("Syncs", .crdtSyncs),
-        .heatmap("Duration of syncs", .crdtSyncDuration),
+        .heatmap("Sync duration", .crdtSyncDuration),
       ])
   }
 
@@ -97,11 +97,11 @@ struct Dashboard {
       name: "identity", title: "Identity", showsTraces: false,
       panels: [
         .lines("Issued SVIDs", .svidsIssued, Panel.cluster),
-        .lines("Duration of renewals", .svidRenewalDuration),
-        .lines("Sequence number of the bundle", .bundleSequence),
-        .totals("Failed calls of agents", .identityCallsFailed, by: ["reason"]),
-        .totals("Refused peers", .peersRefused, by: ["reason"]),
-        .totals("Remedies", .identityRemedies, by: ["remedy"]),
+        .lines("Renewal duration", .svidRenewalDuration),
+        .lines("Bundle sequence number", .bundleSequence),
+        .totals("Failed agent calls", .identityCallsFailed, by: ["reason"]),
+        .totals("Rejected peers", .peersRefused, by: ["reason"]),
+        .totals("Remediations", .identityRemedies, by: ["remedy"]),
       ])
   }
 
@@ -109,14 +109,14 @@ struct Dashboard {
     let query = Panel.cluster
     let runs = ["scenario", "run"]
     return Dashboard(
-      name: "comparison", title: "Comparison of runs", compares: true, showsTraces: false,
+      name: "comparison", title: "Run comparison", compares: true, showsTraces: false,
       panels: [
         .lines("Operations", .clientOperations, query, by: runs),
         .lines(
-          "Failed operations", "The share of finished operations that did not succeed.",
+          "Failed operations", "The fraction of completed operations that did not succeed.",
           query.failures(by: "scenario, run"),
           legend: runs, unit: "percentunit"),
-        .lines("Latency of operations", .clientOperationDuration, query, by: runs),
+        .lines("Operation latency", .clientOperationDuration, query, by: runs),
         .lines("Sent messages", .messagesSent, query, by: runs),
         .totals("Elections", .raftElections, query, by: runs),
         .totals("Violations", .violations, query, by: runs),

@@ -2,12 +2,14 @@ import FaultlineLanguage
 
 /// The files that `faultline dashboards` writes for Grafana, Prometheus and Alertmanager.
 package enum MonitoringFiles {
-  /// - Parameter directory: the absolute path of the directory that they are written to.
+  /// Returns the relative path and contents of each file.
+  ///
+  /// - Parameter directory: the absolute path of the output directory.
   package static func all(in directory: String) -> [(path: String, text: String)] {
     Dashboard.all.map { ("dashboards/\($0.name).json", $0.json.json() + "\n") } + [
       ("provisioning/dashboards/faultline.yml", provider(directory)),
       ("provisioning/datasources/faultline.yml", dataSources),
-      ("prometheus.yml", prometheus), ("rules.yml", IncludedAlert.rules), ("rules_test.yml", IncludedAlert.tests),
+      ("prometheus.yml", prometheus), ("rules.yml", BuiltInAlert.rules), ("rules_test.yml", BuiltInAlert.tests),
       ("alertmanager.yml", alertmanager),
     ]
   }
@@ -17,9 +19,9 @@ package enum MonitoringFiles {
     apiVersion: 1
     providers:
       - name: Faultline
-        directory: Faultline
+        folder: Faultline
         type: file
-        options: {path: \(Spelling.quoted(directory + "/dashboards"))}
+        options: {path: \(CanonicalYAML.quoted(directory + "/dashboards"))}
 
     """
   }
@@ -50,7 +52,7 @@ package enum MonitoringFiles {
         - static_configs: [{targets: ['127.0.0.1:9093']}]
     storage:
       tsdb:
-        # A run is exported after its end, so that all of its samples are in the past.
+        # A run is exported after it ends, so all of its samples are in the past.
         out_of_order_time_window: 1d
 
     """

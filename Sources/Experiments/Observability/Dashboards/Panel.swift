@@ -5,13 +5,13 @@ import FaultlineTelemetry
 struct Panel {
   static let prometheus: SchemaValue = ["type": "prometheus", "uid": "${datasource}"]
   private static let tempo: SchemaValue = ["type": "tempo", "uid": "${traces}"]
-  /// For series of the whole cluster, and for those of the chosen nodes.
+  /// The query builder for cluster-wide series. `nodes` restricts it to the selected nodes.
   static let cluster = Query(filter: #"scenario=~"$scenario", run=~"$run""#, window: "$window")
   static let nodes = Query(
     filter: cluster.filter + #", job="faultline-node", instance=~"$node""#, window: "$window")
 
   private(set) var json: SchemaValue
-  /// In units of Grafana's grid, which is 24 wide.
+  /// The panel width in columns of Grafana's 24-column grid.
   let width: Int
 
   private init(
@@ -49,9 +49,9 @@ struct Panel {
       targets: [target(expression, legend: legend, exemplars: expression.hasPrefix("histogram_quantile"))])
   }
 
-  /// A line for each series: the value of a gauge, the rate of a counter, or the 99th percentile of a histogram.
+  /// Creates a time series panel that plots a gauge's value, a counter's rate, or a histogram's 99th percentile.
   ///
-  /// - Parameter labels: the labels that tell lines apart, if not the node and those of the metric.
+  /// - Parameter labels: the labels to group by. Defaults to the node and the metric's own labels.
   static func lines(_ title: String, _ metric: Metric, _ query: Query = nodes, by labels: [String]? = nil) -> Panel
   {
     let legend =
@@ -68,10 +68,10 @@ struct Panel {
       title + (metric.kind == .histogram ? ", p99" : ""), metric.help, expression, legend: legend, unit: unit)
   }
 
-  /// The count so far, for events that are too rare for a rate.
+  /// Creates a panel of cumulative counts, for events that are too rare to show as a rate.
   static func totals(_ title: String, _ metric: Metric, _ query: Query = nodes, by labels: [String]) -> Panel {
     let expression = "sum by (\(labels.joined(separator: ", "))) (\(query.series(metric)))"
-    return lines(title + ", so far", metric.help, expression, legend: labels, unit: "none")
+    return lines(title + ", total", metric.help, expression, legend: labels, unit: "none")
   }
 
   // MARK: Other types
@@ -85,7 +85,7 @@ struct Panel {
       targets: [target])
   }
 
-  /// A row for each node, fault and violation.
+  /// A state timeline panel with one row per node, fault and violation.
   static var states: Panel {
     let states = [
       ("down", "dark-red"), ("up", "blue"), ("leader", "green"), ("paused", "yellow"), ("fault", "orange"),
@@ -110,7 +110,7 @@ struct Panel {
       ])
   }
 
-  /// Grafana derives the nodes from the edges.
+  /// A node graph panel of the links. Grafana derives the nodes from the edges.
   static var topology: Panel {
     let links = "sum by (instance, peer) (last_over_time(\(nodes.series(.linkMessages))[$__range]))"
     let ends = #"label_join(label_join(\#(links), "source", "", "instance"), "target", "", "peer")"#
@@ -122,7 +122,8 @@ struct Panel {
           "instant": true,
         ]
       ])
-    // The panel looks for a field with this name, and renaming changes only the name that is displayed.
+    // The panel requires a field named `mainstat`, and Grafana's rename transformation changes only the display
+    // name.
     let sum: SchemaValue = [
       "mode": "reduceRow", "reduce": ["reducer": "sum"], "alias": "mainstat", "timeSeries": false,
     ]

@@ -1,19 +1,20 @@
 import FaultlineTelemetry
 
-/// Writes PromQL about the metrics in `Metric`, so that no dashboard or rule can name one that does not exist.
+/// Builds PromQL expressions from `Metric` values, so that dashboards and rules cannot refer to nonexistent
+/// metrics.
 struct Query {
-  /// Label matchers for every selector.
+  /// The label matchers added to every selector.
   var filter = ""
-  /// The window of rates.
+  /// The range window for `rate` expressions.
   let window: String
 
-  /// The selector of a gauge or a counter, or of a histogram's buckets.
+  /// Returns the selector for a gauge, a counter, or a histogram's buckets.
   func series(_ metric: Metric, _ more: String = "") -> String {
     let matchers = [filter, more].filter { !$0.isEmpty }.joined(separator: ", ")
     return metric.seriesNames[0] + (matchers.isEmpty ? "" : "{\(matchers)}")
   }
 
-  /// A gauge of the processes that are up. Those of the others are 0.
+  /// Selects a gauge only for processes that are up, because it reads 0 for the others.
   func live(_ metric: Metric) -> String {
     "\(series(metric)) and on (scenario, run, instance) \(series(.processUp)) == 1"
   }
@@ -26,7 +27,7 @@ struct Query {
     "histogram_quantile(\(share), \(rate(metric, more, by: labels + ", le")))"
   }
 
-  /// The share of finished operations that did not succeed.
+  /// Returns an expression for the fraction of completed operations that did not succeed.
   func failures(by labels: String) -> String {
     "\(rate(.clientOperations, #"outcome!="ok""#, by: labels)) / \(rate(.clientOperations, by: labels))"
   }

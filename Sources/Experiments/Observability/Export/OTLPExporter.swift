@@ -7,44 +7,51 @@ import FaultlineSystem
 import FaultlineTelemetry
 import Foundation
 
-/// Sends batches over OTLP, with retries. By default `curl` posts them as JSON, and so provides TLS and proxies.
+/// Sends batches over OTLP with retries. The default transport posts JSON using `curl`, which provides TLS and
+/// proxy support.
 ///
 /// Source: OTLP 1.x, "OTLP/HTTP Response", "OTLP/HTTP Throttling" and "OTLP/HTTP Connection".
 package struct OTLPExporter: Sendable {
-  /// A receiver's answer to a batch that it has accepted as a whole or in part.
+  /// A receiver's response to a fully or partially accepted batch.
   package struct Receipt: Sendable {
     package let rejected: Int
     /// The reason for the rejections, or a warning; empty if there is none.
     package let message: String
 
-    package init(rejected: Int, message: String) { (self.rejected, self.message) = (max(0, rejected), message) }
+    package init(rejected: Int, message: String) {
+      self.rejected = max(0, rejected)
+      self.message = message
+    }
   }
 
   package enum Attempt: Sendable {
     case accepted(Receipt)
-    /// `delay`: the seconds after which the receiver wants the next attempt.
+    /// The attempt failed. `delay` is the retry delay requested by the receiver, in seconds.
     case failed(String, isTemporary: Bool, delay: Double? = nil)
   }
 
-  /// Makes one attempt to send a request, which it gets as JSON.
+  /// A function that makes one attempt to send a request, given as OTLP/JSON.
   package typealias Transport = @Sendable ([UInt8], OTLPFile.Signal, OTLPExporter) throws -> Attempt
 
   private static let retryableStatuses = [429, 502, 503, 504]
-  /// curl's exit codes for: no connection, a partial answer, a timeout, no answer, and errors in sending and receiving.
+  /// The retryable curl exit codes: connection failure, partial response, timeout, empty response, send error and
+  /// receive error.
   private static let retryableExits: [Int32?] = [7, 18, 28, 52, 55, 56]
 
   private let transport: Transport
   private let isInterrupted: @Sendable () -> Bool
   package let endpoint: String
-  /// Of several with the same name, the last one is sent.
+  /// Additional request headers. If a name is repeated, the last value wins.
   package var headers: Headers = []
   package var compresses = true
-  /// Whether `curl` posts protobuf. Some receivers take nothing else.
+  /// Whether `curl` posts protobuf instead of JSON. Some receivers accept only protobuf.
   package var usesProtobuf = false
-  /// The time limits for one request, and for all attempts to send one batch.
+  /// The timeout for one request. `retryTimeout` limits all attempts for one batch.
   package var timeout = Nanoseconds.seconds(10)
-  package var retriesFor = Nanoseconds.seconds(60)
+  package var retryTimeout = Nanoseconds.seconds(60)
 
+  /// Creates an exporter. If `transport` is nil, requests are sent with `curl`.
+  ///
   /// - Parameter endpoint: the URL to which `/v1/traces` and `/v1/metrics` are appended.
   package init(endpoint: String, transport: Transport? = nil, isInterrupted: @escaping @Sendable () -> Bool) {
     self.isInterrupted = isInterrupted
@@ -52,12 +59,12 @@ package struct OTLPExporter: Sendable {
     self.endpoint = endpoint.hasSuffix("/") ? String(endpoint.dropLast()) : endpoint
   }
 
-  /// Sends a batch, and repeats that with exponential backoff while it fails for a temporary reason.
+  /// Sends a batch, retrying transient failures with exponential backoff.
   ///
-  /// - Parameter warn: is told of each failure that is followed by another attempt.
+  /// - Parameter warn: called for each failure that will be retried.
   package func send(_ json: [UInt8], _ signal: OTLPFile.Signal, warn: (String) -> Void) throws -> Receipt {
     let url = "\(endpoint)/v1/\(signal.rawValue)"
-    let deadline = ContinuousClock.now + .nanoseconds(retriesFor.count)
+    let deadline = ContinuousClock.now + .nanoseconds(retryTimeout.count)
     var backoff = 0.5
     while true {
       switch try transport(json, signal, self) {
@@ -69,7 +76,7 @@ package struct OTLPExporter: Sendable {
         guard isTemporary, left > 0, pause <= left else {
           throw ObservabilityError.inputOutput("\(url): \(reason)")
         }
-        warn("\(url): \(reason); trying again in \(HumanFormat.duration(Int64(pause * 1e9)))")
+        warn("\(url): \(reason); retrying in \(HumanFormat.duration(Int64(pause * 1e9)))")
         while ContinuousClock.now < next {
           if isInterrupted() { throw Run.Interrupted() }
           usleep(20_000)
@@ -83,9 +90,9 @@ package struct OTLPExporter: Sendable {
     let url = "\(endpoint)/v1/\(signal.rawValue)"
     let message = signal == .traces ? OTLPMessage.traces : .metrics
     let plain = usesProtobuf ? message.encode(Value(line: String(decoding: json, as: UTF8.self)) ?? .null) : json
-    let curl = try ExternalTool("curl", advice: "install it to send OTLP", isInterrupted: isInterrupted)
+    let curl = try ExternalTool("curl", installHint: "install it to send OTLP", isInterrupted: isInterrupted)
     let body = compresses ? Gzip.compressed(plain) : plain
-    // The headers are in a file, because other users can see a token among the arguments.
+    // Pass the headers in a file, because other users could see a token on the command line.
     let own: Headers = [
       ("Content-Type", usesProtobuf ? "application/x-protobuf" : "application/json"),
       ("Content-Encoding", compresses ? "gzip" : ""), ("Expect", ""),
@@ -93,7 +100,7 @@ package struct OTLPExporter: Sendable {
     let lines = Dictionary((own + headers).map { ($0.name.lowercased(), $0) }) { $1 }.values.map {
       "\($0.name):\($0.value.isEmpty ? "" : " ")\($0.value)\n"
     }.joined()
-    let (exit, output, answer) = try curl.run(files: ["body": body, "headers": Array(lines.utf8)]) { directory in
+    let (exit, output, responseBody) = try curl.run(files: ["body": body, "headers": Array(lines.utf8)]) { directory in
       [
         "--disable", "--silent", "--show-error", "--dump-header", "-", "--output", "\(directory)/result",
         "--suppress-connect-headers", "--globoff",
@@ -103,7 +110,7 @@ package struct OTLPExporter: Sendable {
         "--header", "@\(directory)/headers", "--data-binary", "@\(directory)/body", "--url", url,
       ]
     }
-    guard exit != 0 else { return read(head: output, body: answer) }
+    guard exit != 0 else { return read(head: output, body: responseBody) }
     let reason = output.firstMatch(of: /curl: \(\d+\) (.*)/)?.output.1 ?? "curl failed"
     return .failed(String(reason), isTemporary: Self.retryableExits.contains(exit))
   }
@@ -118,7 +125,7 @@ package struct OTLPExporter: Sendable {
     guard !usesProtobuf, [400, 415].contains(status), case .failed(let reason, _, _) = attempt else {
       return attempt
     }
-    return .failed("\(reason); if it takes no JSON, use --encoding protobuf", isTemporary: false)
+    return .failed("\(reason); if the receiver does not accept JSON, use --encoding protobuf", isTemporary: false)
   }
 
   /// Interprets an HTTP response whose body is JSON or text.
@@ -127,24 +134,25 @@ package struct OTLPExporter: Sendable {
     guard (200..<300).contains(status) else {
       let message = (json?["message"] as? String ?? body).prefix(300).split(whereSeparator: \.isNewline).joined(
         separator: " ")
-      let hint = [404: "; it does not take this signal at this URL", 413: "; use a smaller --batch"][status] ?? ""
+      let hint = [404: "; this URL does not accept this signal", 413: "; use a smaller --batch"][status] ?? ""
       return .failed(
-        "the receiver answered \(status)" + (message.isEmpty ? "" : " (\(message))") + hint,
+        "the receiver returned HTTP \(status)" + (message.isEmpty ? "" : " (\(message))") + hint,
         isTemporary: retryableStatuses.contains(status),
         delay: retryAfter.flatMap(delay))
     }
     guard body.isEmpty || json != nil else {
-      return .failed("the answer is not JSON; expected that of an OTLP receiver", isTemporary: false)
+      return .failed("the response is not JSON; expected an OTLP response", isTemporary: false)
     }
     let partial = json?["partialSuccess"] as? [String: Any] ?? [:]
     let rejected = (partial["rejectedSpans"] ?? partial["rejectedDataPoints"]).flatMap { Int("\($0)") }
     return .accepted(Receipt(rejected: rejected ?? 0, message: partial["errorMessage"] as? String ?? ""))
   }
 
-  /// Reads seconds or a date (RFC 9110, section 10.2.3).
+  /// Parses a Retry-After value, either seconds or a date (RFC 9110, section 10.2.3).
   private static func delay(_ text: String) -> Double? {
     let dates = DateFormatter()
-    (dates.locale, dates.dateFormat) = (Locale(identifier: "en_US_POSIX"), "EEE, dd MMM yyyy HH:mm:ss zzz")
+    dates.locale = Locale(identifier: "en_US_POSIX")
+    dates.dateFormat = "EEE, dd MMM yyyy HH:mm:ss zzz"
     return UInt32(text).map(Double.init) ?? dates.date(from: text)?.timeIntervalSinceNow
   }
 }

@@ -2,12 +2,13 @@ import FaultlineExperiments
 import FaultlineReports
 import Foundation
 
-/// A run's spans or metrics, as lines of OTLP/JSON. The lines are sent as they are, so that no value can change on its way.
+/// A run's spans or metrics as lines of OTLP/JSON. Lines are sent without re-encoding, so values are preserved
+/// exactly.
 package struct OTLPFile {
   package enum Signal: String, CaseIterable, Sendable {
     case traces, metrics
 
-    /// What is counted.
+    /// The name of one item of this signal, for use in messages.
     package var item: String { self == .traces ? "span" : "data point" }
     var file: String { self == .traces ? OTLPTrace.name : OTLPMetrics.name }
     package var opening: [UInt8] {
@@ -26,15 +27,17 @@ package struct OTLPFile {
   package let signal: Signal
   /// The resource of each line, with its number of spans or data points.
   private var lines: [(bytes: ArraySlice<UInt8>, items: Int)] = []
-  /// The latest time in the file, in nanoseconds since 1970.
+  /// The latest timestamp in the file, in nanoseconds since the Unix epoch.
   package private(set) var end: Int64 = 0
   package var items: Int { lines.reduce(0) { $0 + $1.items } }
 
-  /// - Throws: if the file is missing, or if a line is not as a run writes it.
+  /// Loads a signal's file from a run directory.
+  ///
+  /// - Throws: if the file is missing or a line is malformed.
   package init(_ signal: Signal, of directory: String) throws {
     struct Object: Decodable {}
     self.signal = signal
-    let (path, bytes) = try RunDirectory.file(signal.file, of: directory)
+    let (path, bytes) = try StoredRun.file(signal.file, of: directory)
     for (number, line) in bytes.split(separator: UInt8(ascii: "\n")).enumerated() {
       let times = Self.times(in: line)
       guard line.starts(with: signal.opening), line.suffix(2).elementsEqual(Self.closing),
@@ -42,7 +45,7 @@ package struct OTLPFile {
         times.allSatisfy({ (1...1 << 62).contains($0.value) })
       else {
         throw ObservabilityError.badInput(
-          "\(path):\(number + 1): the line is damaged; expected OTLP/JSON as a run writes it")
+          "\(path):\(number + 1): the line is malformed; expected OTLP/JSON as written by a run")
       }
       end = times.reduce(end) { max($0, $1.value) }
       lines.append(
@@ -50,11 +53,11 @@ package struct OTLPFile {
     }
   }
 
-  /// Joins whole lines to batches.
+  /// Groups whole lines into batches and calls `send` for each.
   ///
   /// - Parameters:
-  ///   - size: the maximum number of items in a batch; at least that of a line.
-  ///   - shift: nanoseconds that are added to every time.
+  ///   - size: the maximum number of items per batch. A single line that exceeds it is not split.
+  ///   - shift: the offset in nanoseconds to add to every timestamp.
   package func forEachBatch(size: Int, shift: Int64, _ send: (Batch) throws -> Void) rethrows {
     var rest = lines[...]
     while !rest.isEmpty {
@@ -75,7 +78,7 @@ package struct OTLPFile {
     }
   }
 
-  /// The value is 0 if it is no number.
+  /// Returns the byte range and value of each timestamp in a line. A non-numeric timestamp yields 0.
   private static func times(in line: ArraySlice<UInt8>) -> [(range: Range<Int>, value: Int64)] {
     ends(of: #"UnixNano":""#, in: line).map { start in
       let digits = line[start...].prefix { $0 != UInt8(ascii: "\"") }
@@ -83,7 +86,8 @@ package struct OTLPFile {
     }
   }
 
-  /// The positions after each occurrence of the end of a key. No text contains one, since its quotation marks are escaped.
+  /// Returns the offset after each occurrence of `key`. String values cannot match, because their quotation marks
+  /// are escaped.
   private static func ends(of key: String, in line: ArraySlice<UInt8>) -> [Int] {
     let key = Array(key.utf8)
     let first = key[0]

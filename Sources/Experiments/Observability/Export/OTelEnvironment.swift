@@ -2,8 +2,8 @@ import FaultlineLanguage
 import FaultlineTelemetry
 import Foundation
 
-/// OpenTelemetry's environment variables. An empty one counts as not set. The specification lets an SDK ignore a value that
-/// it does not know; here that is an error, because the run would otherwise record something else than was asked.
+/// Reads the OpenTelemetry environment variables, treating empty ones as unset. The specification allows ignoring
+/// unknown values, but they are errors here so that a run never silently records the wrong telemetry.
 package struct OTelEnvironment {
   private let variables: [String: String]
 
@@ -11,7 +11,7 @@ package struct OTelEnvironment {
     self.variables = variables.mapValues { $0.trimmingCharacters(in: .whitespaces) }.filter { !$0.value.isEmpty }
   }
 
-  /// The sampler and the propagators, as values for `--set`.
+  /// Returns the sampler and propagator settings as `--set` values.
   package func settings() throws -> [String] {
     try [sampler().map { "telemetry.sampler=\($0)" }, propagation().map { "telemetry.propagation=\($0)" }]
       .compactMap(\.self)
@@ -20,7 +20,7 @@ package struct OTelEnvironment {
   package func headers() throws -> Headers {
     try (variables["OTEL_EXPORTER_OTLP_HEADERS"] ?? "").split(separator: ",").map { member in
       guard let header = member.removingPercentEncoding.flatMap(Self.header) else {
-        // The value is not shown, since it may be a secret.
+        // Omit the value from the error, because it may be a secret.
         throw ObservabilityError.badInput(
           "OTEL_EXPORTER_OTLP_HEADERS: a header is malformed; expected name=value,name=value")
       }
@@ -28,7 +28,7 @@ package struct OTelEnvironment {
     }
   }
 
-  /// Reads `name=value`.
+  /// Parses a header in the form `name=value`.
   package static func header(_ text: String) -> (name: String, value: String)? {
     text.wholeMatch(of: /[ ]*([A-Za-z0-9_.-]+)[ ]*=[ ]*([!-~][ -~]*)/).map {
       (String($0.output.1), String($0.output.2))
@@ -39,7 +39,7 @@ package struct OTelEnvironment {
     guard let name = variables["OTEL_TRACES_SAMPLER"]?.lowercased() else {
       guard variables["OTEL_TRACES_SAMPLER_ARG"] != nil else { return nil }
       throw mismatch(
-        "OTEL_TRACES_SAMPLER_ARG", "OTEL_TRACES_SAMPLER to be set too, such as to parentbased_traceidratio")
+        "OTEL_TRACES_SAMPLER_ARG", "OTEL_TRACES_SAMPLER to be set too, for example to parentbased_traceidratio")
     }
     let roots = ["always_on", "always_off", "traceidratio"]
     var root = String(name.trimmingPrefix("parentbased_"))
@@ -62,7 +62,7 @@ package struct OTelEnvironment {
     guard names.allSatisfy({ known.contains($0) }) else {
       throw mismatch("OTEL_PROPAGATORS", "a list of \(alternatives(known))")
     }
-    return Spelling.list(names)
+    return CanonicalYAML.list(names)
   }
 
   private func mismatch(_ name: String, _ expected: String) -> ObservabilityError {

@@ -4,9 +4,10 @@ import FaultlinePrimitives
 import FaultlineResults
 import FaultlineTelemetry
 
-/// What alerting rules caught and missed in many runs. Intervals have 95 % confidence.
+/// A report of the incidents that alerting rules detected and missed across many runs, with 95% confidence
+/// intervals.
 package struct RehearsalReport: Encodable {
-  /// How an alert responded to a kind of incident.
+  /// One alert's detection rate and delay for the incidents of one fault.
   private struct Response: Encodable {
     let alert: String
     let share: Estimate
@@ -17,9 +18,9 @@ package struct RehearsalReport: Encodable {
     let scenario: String
     let fault: String
     let incidents: Int
-    /// Incidents with an operation that did not succeed.
+    /// The number of incidents during which an operation did not succeed.
     let harmful: Int
-    /// Incidents for which no alert began, while that of an earlier one was still firing.
+    /// The number of incidents that raised no new alert but were covered by an earlier incident's alert.
     let covered: Int
     let missed: Int
     let missed_harmful: Int
@@ -31,10 +32,10 @@ package struct RehearsalReport: Encodable {
     let alert: String
     let incidents: Int
     let median_delay_ns: Estimate?
-    /// The share of runs in which it fired without a fault to explain it, and their scenarios.
+    /// The fraction of runs in which the alert was a false positive. `false_in` lists their scenarios.
     let false_share: Estimate
     let false_in: [String]
-    /// Why it could not be judged; nil if it could.
+    /// The reason the alert could not be evaluated, or nil if it was.
     let not_judged: String?
 
     var counts: Bool { not_judged == nil || incidents > 0 || !false_in.isEmpty }
@@ -45,12 +46,13 @@ package struct RehearsalReport: Encodable {
   private var faults: [Fault] = []
   private var alerts: [Alert] = []
 
-  /// Whether every alert could be judged.
+  /// True if every alert could be evaluated.
   package var isConclusive: Bool { alerts.allSatisfy { $0.not_judged == nil } }
 
   package init(_ scenarios: [(name: String, runs: [RehearsedRun])], _ rules: RuleSet) {
     let all = scenarios.flatMap(\.runs)
-    (runs, faults_without_effect) = (all.count, all.reduce(0) { $0 + $1.idleFaults })
+    runs = all.count
+    faults_without_effect = all.reduce(0) { $0 + $1.ineffectiveFaults }
     alerts = rules.alerts.map { rule in
       let delays = all.flatMap(\.incidents).compactMap { $0.delays[rule] }
       let falseRuns = all.count { $0.falseAlerts.contains(rule) }
@@ -58,9 +60,9 @@ package struct RehearsalReport: Encodable {
         alert: rules.title(of: rule), incidents: delays.count, median_delay_ns: Self.median(delays),
         false_share: .share(falseRuns, of: all.count),
         false_in: scenarios.filter { $0.runs.contains { $0.falseAlerts.contains(rule) } }.map(\.name),
-        not_judged: Self.obstacle(to: rule, rules, all, hasFired: delays.count + falseRuns > 0))
+        not_judged: Self.inconclusiveReason(to: rule, rules, all, hasFired: delays.count + falseRuns > 0))
     }
-    // Without any alert that could have fired, no incident was missed.
+    // If no alert could have fired, do not count any incident as missed.
     for (scenario, runs) in scenarios where alerts.contains(where: \.counts) {
       let byFault = Dictionary(grouping: runs.flatMap(\.incidents), by: \.fault).sorted { $0.key < $1.key }
       faults += byFault.map { Self.fault($0.value, of: scenario, rules) }
@@ -78,9 +80,9 @@ package struct RehearsalReport: Encodable {
     }
     return Fault(
       scenario: scenario, fault: incidents[0].name, incidents: incidents.count,
-      harmful: incidents.count(where: \.harmsClients),
+      harmful: incidents.count(where: \.affectsClients),
       covered: incidents.count { $0.delays.isEmpty && $0.isCovered }, missed: missed.count,
-      missed_harmful: missed.count(where: \.harmsClients), missed_share: .share(missed.count, of: incidents.count),
+      missed_harmful: missed.count(where: \.affectsClients), missed_share: .share(missed.count, of: incidents.count),
       alerts: responses.sorted { $0.median_delay_ns.value < $1.median_delay_ns.value })
   }
 
@@ -88,10 +90,10 @@ package struct RehearsalReport: Encodable {
     delays.isEmpty ? nil : Intervals.percentile(50, sorted: delays.map(Double.init).sorted())
   }
 
-  private static func obstacle(to rule: Int, _ rules: RuleSet, _ runs: [RehearsedRun], hasFired: Bool) -> String? {
+  private static func inconclusiveReason(to rule: Int, _ rules: RuleSet, _ runs: [RehearsedRun], hasFired: Bool) -> String? {
     let expressions = rules.closure(of: rule).map(\.expression)
     let known =
-      Metric.allCases.flatMap(\.seriesNames) + ["up"] + rules.ownNames + Set(runs.flatMap(\.scraped)).sorted()
+      Metric.allCases.flatMap(\.seriesNames) + ["up"] + rules.producedNames + Set(runs.flatMap(\.scraped)).sorted()
     let selectors = expressions.flatMap(\.selectors)
     if let name = selectors.map(\.metric).first(where: { !$0.isEmpty && !known.contains($0) }) {
       return "the metric \(name) does not exist" + suggestion(for: name, among: known)
@@ -102,14 +104,14 @@ package struct RehearsalReport: Encodable {
     guard !hasFired else { return nil }
     let pending = rules.rules[rule].pending + (expressions.map(\.lag).max() ?? .zero)
     if runs.allSatisfy({ $0.duration <= pending }) {
-      return "it waits for \(Units.text(pending)), which no run exceeds; see --shorten"
+      return "the rule waits for \(Units.text(pending)), which no run exceeds; see --shorten"
     }
     if let window = expressions.flatMap(\.windows).min(), runs.allSatisfy({ window <= $0.interval }) {
-      return "its window of \(Units.text(window)) has too few samples; set a shorter telemetry.interval"
+      return "the rule's window of \(Units.text(window)) has too few samples; set a shorter telemetry.interval"
         + (runs.allSatisfy(\.scraped.isEmpty) ? "" : " and metrics.every")
     }
-    // An alert that never fired has no series, and neither may a recording rule with a condition.
-    let required = selectors.filter { !$0.metric.hasPrefix("ALERTS") && !rules.ownNames.contains($0.text) }
+    // An alert that never fired has no series, and a recording rule with a condition may have none either.
+    let required = selectors.filter { !$0.metric.hasPrefix("ALERTS") && !rules.producedNames.contains($0.text) }
     return required.last { selector in
       !runs.contains { $0.matched.contains(selector.text) }
     }.map {
@@ -125,8 +127,8 @@ package struct RehearsalReport: Encodable {
       return rows.isEmpty ? "" : isMarkdown ? "**\(title)**\n\n\(table.markdown)\n" : "\(title)\n\(table.text)\n"
     }
     let responses = faults.flatMap { fault in
-      fault.alerts.enumerated().map { place, response in
-        (place == 0 ? [fault.scenario, fault.fault] : ["", ""])
+      fault.alerts.enumerated().map { index, response in
+        (index == 0 ? [fault.scenario, fault.fault] : ["", ""])
           + [response.alert, Self.share(response.share), Self.time(response.median_delay_ns)]
       }
     }
@@ -136,7 +138,7 @@ package struct RehearsalReport: Encodable {
         "\($0.missed_harmful)",
       ]
     }
-    let judged = alerts.filter(\.counts).map { alert in
+    let evaluated = alerts.filter(\.counts).map { alert in
       let more = alert.false_in.count > 3 ? " and \(alert.false_in.count - 3) more" : ""
       return [
         alert.alert, "\(alert.incidents)", alert.median_delay_ns.map(Self.time) ?? "",
@@ -146,14 +148,14 @@ package struct RehearsalReport: Encodable {
     }
     return [
       section(
-        "Faults that fired alerts", ["scenario", "fault", "alert", "of incidents", "median delay"], responses),
+        "Faults that fired alerts", ["scenario", "fault", "alert", "detection rate", "median delay"], responses),
       section(
-        "Incidents without an alert" + (judged.count < alerts.count ? " that could be judged" : ""),
+        "Incidents without an alert" + (evaluated.count < alerts.count ? " (evaluated alerts only)" : ""),
         ["scenario", "fault", "incidents", "share", "with failed operations"], misses),
       section(
-        "Alerts", ["alert", "incidents", "median delay", "runs with a false alert", "their scenarios"], judged),
+        "Alerts", ["alert", "incidents", "median delay", "runs with a false alert", "in scenarios"], evaluated),
       section(
-        "Alerts that could not be judged", ["alert", "reason"],
+        "Alerts that could not be evaluated", ["alert", "reason"],
         alerts.compactMap { alert in alert.not_judged.map { [alert.alert, $0] } }),
       conclusion,
     ].joined()
@@ -161,26 +163,26 @@ package struct RehearsalReport: Encodable {
 
   private var conclusion: String {
     func sum(_ count: (Fault) -> Int) -> UInt64 { UInt64(faults.map(count).reduce(0, +)) }
-    let unjudged = alerts.count { !$0.counts }
-    guard unjudged == 0 || unjudged < alerts.count else {
-      return "No alert could be judged, so nothing is known about the incidents.\n"
+    let unevaluated = alerts.count { !$0.counts }
+    guard unevaluated == 0 || unevaluated < alerts.count else {
+      return "No alert could be evaluated, so incident coverage is unknown.\n"
     }
     let misses =
-      "No alert \(unjudged > 0 ? "that could be judged " : "")fired for \(HumanFormat.count(sum(\.missed))) of them; \(HumanFormat.count(sum(\.missed_harmful))) of those had failed operations."
+      "No \(unevaluated > 0 ? "evaluated " : "")alert fired for \(HumanFormat.count(sum(\.missed))) of them; \(HumanFormat.count(sum(\.missed_harmful))) of those had failed operations."
     var lines = [
       "\(HumanFormat.count(UInt64(runs), "run")) had \(HumanFormat.count(sum(\.incidents), "incident"))."
     ]
     if sum(\.incidents) > 0 {
-      lines[0] += " " + (sum(\.missed) > 0 ? misses : "None of them was without an alert.")
+      lines[0] += " " + (sum(\.missed) > 0 ? misses : "Every incident had an alert.")
     }
     if sum(\.covered) > 0 {
       lines.append(
-        "For \(HumanFormat.count(sum(\.covered))), only the alert of an earlier incident was firing.")
+        "For \(HumanFormat.count(sum(\.covered))) of them, only an earlier incident's alert was firing.")
     }
     if faults_without_effect > 0 {
-      lines.append("Not counted: \(HumanFormat.count(UInt64(faults_without_effect), "fault")) without an effect.")
+      lines.append("Not counted: \(HumanFormat.count(UInt64(faults_without_effect), "fault")) with no effect.")
     }
-    return (lines + ["Intervals in parentheses have 95 % confidence.\n"]).joined(separator: "\n")
+    return (lines + ["Parentheses show 95 % confidence intervals.\n"]).joined(separator: "\n")
   }
 
   private static func share(_ share: Estimate) -> String {
@@ -189,7 +191,7 @@ package struct RehearsalReport: Encodable {
     return "\(HumanFormat.percent(share.value * 100)) (\(Int(low))–\(Int(high)))"
   }
 
-  /// A few values give no interval.
+  /// Formats a duration estimate, omitting the interval if there were too few samples for one.
   private static func time(_ time: Estimate) -> String {
     let texts = [time.value, time.low, time.high].compactMap { $0.map { HumanFormat.duration(Int64($0)) } }
     guard texts.count == 3 else { return texts[0] }

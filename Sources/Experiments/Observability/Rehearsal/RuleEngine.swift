@@ -6,11 +6,11 @@ import FaultlineTelemetry
 import FaultlineWorld
 import Foundation
 
-/// Evaluates rules on the metrics of a run with `promtool test rules`, which contains Prometheus' own query engine and rule
-/// manager. That command prints only results that differ from the expected ones, so every query here expects no result.
+/// Evaluates rules against a run's metrics using `promtool test rules`, which embeds the Prometheus query engine
+/// and rule manager. That command prints only unexpected results, so every query declares an empty expected result.
 package struct RuleEngine: Sendable {
   package struct Evaluation: Sendable {
-    /// By their beginning. `rule` is an index into the rule set.
+    /// The fired alerts, ordered by start time. `rule` is an index into the rule set.
     package var firings: [(rule: Int, alert: FiringAlert)] = []
     /// The selectors that matched a series.
     package var matched: Set<String> = []
@@ -22,38 +22,40 @@ package struct RuleEngine: Sendable {
   private let promtool: ExternalTool
   private let selectors: [RuleExpression.Selector]
 
+  /// Loads a Prometheus rule file and validates it with `promtool`.
+  ///
   /// - Throws: if `promtool` is missing, or rejects the rules.
   package init(path: String, shortenedBy divisor: Int64, isInterrupted: @escaping @Sendable () -> Bool) throws {
     let text = try SourceText.read(path: path)
     promtool = try ExternalTool(
-      "promtool", advice: "it evaluates the rules, and comes with Prometheus (Debian package prometheus)",
+      "promtool", installHint: "install Prometheus (Debian package prometheus) to evaluate the rules",
       isInterrupted: isInterrupted)
     let check = try promtool.run(files: ["rules.yml": Array(text.utf8)]) {
       ["check", "rules", "--lint=none", "\($0)/rules.yml"]
     }
     guard check.status == 0 else {
-      throw ObservabilityError.badInput("\(path): \(Self.complaint(in: check.output))")
+      throw ObservabilityError.badInput("\(path): \(Self.errorMessage(in: check.output))")
     }
     rules = try RuleSet(text, file: path, shortenedBy: divisor)
     selectors = Set(rules.rules.flatMap(\.expression.selectors)).sorted { $0.text < $1.text }
   }
 
-  private static func complaint(in output: String) -> String {
+  private static func errorMessage(in output: String) -> String {
     let lines = (output.components(separatedBy: output.contains("got:") ? " err: " : "FAILED:").last ?? "").split(
       separator: "\n"
     ).prefix(2)
     return String(lines.map { $0.replacing(/^\s*(\S*rules.yml: )?/, with: "") }.joined(separator: " ").prefix(600))
   }
 
-  /// Evaluates all rules at each multiple of the interval between the samples.
+  /// Evaluates all rules at every multiple of the sampling interval.
   package func evaluate(_ source: TelemetrySource, every interval: Nanoseconds) throws -> Evaluation {
     let times = source.recording.metrics.times.map(\.nanoseconds)
     let steps = times.filter { $0 % interval.count == 0 }.map { Nanoseconds($0) }
     let firing = #"count by (alertname, \#(RuleSet.indexLabel), instance) (ALERTS{alertstate="firing"})"#
-    // The series of a run exist from its beginning, and those of rules at any time.
+    // A run's series exist from the start, but series produced by rules can appear at any time.
     let end = steps.last ?? .zero
     let searches = selectors.map { selector -> (String, Nanoseconds) in
-      guard rules.ownNames.contains(selector.metric) || !source.recording.exported.series.isEmpty else {
+      guard rules.producedNames.contains(selector.metric) || !source.recording.exported.series.isEmpty else {
         return ("count(\(selector.text))", .zero)
       }
       return ("count(last_over_time(\(selector.text)[\((end + interval).promQL)]))", end)
@@ -67,14 +69,14 @@ package struct RuleEngine: Sendable {
     writeSeries(of: source, at: steps, into: &test)
     test.append("  promql_expr_test:\n")
     for (query, time) in queries {
-      test.append(text: "  - {expr: \(Spelling.quoted(query + " or vector(0)")), eval_time: \(time.promQL)}\n")
+      test.append(text: "  - {expr: \(CanonicalYAML.quoted(query + " or vector(0)")), eval_time: \(time.promQL)}\n")
     }
     let output = try promtool.run(files: ["rules.yml": Array(rules.yaml.utf8), "test.yml": test.bytes]) {
       ["test", "rules", "\($0)/test.yml"]
     }.output
     let results = output.split(separator: "\n").map { $0.drop { $0 == " " } }.filter { $0.hasPrefix("got:") }
     guard results.count == queries.count else {
-      throw ObservabilityError.badInput("Prometheus could not evaluate the rules: \(Self.complaint(in: output))")
+      throw ObservabilityError.badInput("Prometheus could not evaluate the rules: \(Self.errorMessage(in: output))")
     }
     var evaluation = Evaluation()
     evaluation.firings = firings(zip(steps, results).map { ($0.count, $1) }, end: times.last ?? 0)
@@ -83,13 +85,13 @@ package struct RuleEngine: Sendable {
     return evaluation
   }
 
-  /// Writes the series that the rules ask for, as Prometheus would have scraped them: a process that is down or paused does
-  /// not answer, so that `up` is 0 and its own series are stale.
+  /// Writes the series that the rules reference, as Prometheus would have scraped them. For a process that is down
+  /// or paused, `up` is 0 and its own series are stale.
   private func writeSeries(of source: TelemetrySource, at steps: [Nanoseconds], into text: inout TextBytes) {
     let names = Set(selectors.map(\.metric))
     func write(_ name: String, _ labels: String, _ value: (Int, inout TextBytes) -> Void) {
       guard names.contains(name) || names.contains("") else { return }
-      text.append(text: "  - series: \(Spelling.quoted("\(name){\(labels)}"))\n    values:")
+      text.append(text: "  - series: \(CanonicalYAML.quoted("\(name){\(labels)}"))\n    values:")
       for sample in steps.indices {
         text.append(" ")
         value(sample, &text)
@@ -104,26 +106,28 @@ package struct RuleEngine: Sendable {
       }
     }
     let all = source.recording.metrics.sorted
-    var answers: [Int: [Bool]] = [:]
+    var isResponsive: [Int: [Bool]] = [:]
     for (up, paused) in zip(all.filter { $0.metric == .processUp }, all.filter { $0.metric == .processPaused }) {
       guard let process = up.process else { continue }
       let values = zip(up.values, paused.values).map { $0 > $1 }
-      answers[process] = values
-      // Rules about `up` mean the server, if that is scraped.
+      isResponsive[process] = values
+      // If servers are scraped, `up` refers to those scrape targets instead.
       guard exported.targets.isEmpty else { continue }
       write("up", source.labelText(of: up)) { $1.append(values[$0] ? "1" : "0") }
     }
     for series in all {
       let isFromOutside = [.processUp, .processPaused, .processRestarts, .linkCut].contains(series.metric)
-      let answers = isFromOutside ? nil : series.process.flatMap { answers[$0] }
+      let isResponsive = isFromOutside ? nil : series.process.flatMap { isResponsive[$0] }
       for row in OpenMetricsText.rows(of: series, source) {
         write(row.name, row.labels) { sample, text in
-          if answers?[sample] ?? true { row.write(sample: sample, into: &text) } else { text.append("stale") }
+          if isResponsive?[sample] ?? true { row.write(sample: sample, into: &text) } else { text.append("stale") }
         }
       }
     }
   }
 
+  /// Parses `promtool` results into the intervals during which each alert fired.
+  ///
   /// - Parameter results: lines such as `got: {} 0E+00, {alertname="Down", instance="n1"} 1E+00`.
   private func firings(_ results: [(time: Int64, line: Substring)], end: Int64) -> [(rule: Int, alert: FiringAlert)]
   {
@@ -139,13 +143,13 @@ package struct RuleEngine: Sendable {
         let index = match.output.2.flatMap { Int($0) }
         guard let rule = rules.alerts.first(where: { index == nil ? rules.rules[$0].name == name : $0 == index })
         else { continue }
-        let place = earlier.removeValue(forKey: match.output.0) ?? firings.count
-        open[match.output.0] = place
-        guard place == firings.count else { continue }
+        let position = earlier.removeValue(forKey: match.output.0) ?? firings.count
+        open[match.output.0] = position
+        guard position == firings.count else { continue }
         let instance = match.output.3.map(String.init)
         firings.append((rule, FiringAlert(name: rules.title(of: rule), instance: instance, from: time, until: end)))
       }
-      for place in earlier.values { firings[place].alert.until = time }
+      for position in earlier.values { firings[position].alert.until = time }
     }
     return firings
   }

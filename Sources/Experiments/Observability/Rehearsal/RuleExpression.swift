@@ -1,9 +1,10 @@
 import FaultlinePrimitives
 
-/// What a rehearsal has to know about a valid PromQL expression. Prometheus parses and evaluates it; this only reads its tokens.
+/// The selectors and time ranges of a valid PromQL expression. Only tokenizes the expression; Prometheus parses and
+/// evaluates it.
 package struct RuleExpression: Sendable {
   package struct Selector: Hashable, Sendable {
-    /// Empty if it has only matchers.
+    /// The metric name, or an empty string if the selector has only label matchers.
     package let metric: String
     package let text: String
   }
@@ -11,17 +12,19 @@ package struct RuleExpression: Sendable {
   private static let labelLists = ["by", "without", "on", "ignoring", "group_left", "group_right"]
   private static let keywords = labelLists + ["and", "or", "unless", "bool", "offset", "atan2", "inf", "nan"]
 
-  /// The expression with shortened durations, and without comments.
+  /// The expression with durations scaled down and comments removed.
   package private(set) var text = ""
   package private(set) var selectors: [Selector] = []
-  /// The shortened ranges.
+  /// The range durations after scaling.
   package private(set) var windows: [Nanoseconds] = []
-  /// The longest offset or step of a subquery. A shorter run cannot influence that part of the expression.
+  /// The longest offset or subquery step. A shorter run cannot affect that part of the expression.
   package private(set) var lag = Nanoseconds.zero
-  /// An upper bound on how far into the past it reads.
-  package private(set) var memory = Nanoseconds.zero
+  /// An upper bound on how far back in time the expression reads.
+  package private(set) var lookback = Nanoseconds.zero
 
-  /// - Parameter divisor: by which ranges, steps of subqueries and offsets are divided.
+  /// Tokenizes a PromQL expression and scales down its durations.
+  ///
+  /// - Parameter divisor: the factor by which to divide ranges, subquery steps and offsets.
   package init(_ source: String, shortenedBy divisor: Int64) {
     // Strings, comments, numbers with their units, names, operators, and any other character.
     let token =
@@ -49,23 +52,25 @@ package struct RuleExpression: Sendable {
         let time = Self.duration(part, shortenedBy: divisor)
       {
         if parts.last == "[" { windows.append(time) } else { lag = max(lag, time) }
-        // Ranges stand side by side, while subqueries and offsets add to them.
+        // Only the longest plain range counts, whereas subqueries and offsets accumulate.
         if parts.last == "[", next == "]" {
           longest = max(longest, time)
         } else if parts.last != ":" {
-          memory = min(memory + time, Self.longest)
+          lookback = min(lookback + time, Self.longest)
         }
         part = time.promQL
       }
       parts.append(part)
     }
-    (text, memory) = (parts.joined(separator: " "), memory + longest)
+    text = parts.joined(separator: " ")
+    lookback = lookback + longest
   }
 
-  /// Ten years, which no run exceeds.
+  /// The cap on all durations: ten years, longer than any run.
   static let longest = Nanoseconds.seconds(315_360_000)
 
-  /// Reads a duration such as `1h30m`, or a number of seconds. The result is in whole milliseconds, rounded up.
+  /// Parses a duration such as `1h30m`, or a number of seconds, and divides it by `divisor`. Rounds up to whole
+  /// milliseconds.
   static func duration(_ text: String, shortenedBy divisor: Int64) -> Nanoseconds? {
     let units = ["ms": 1, "": 1e3, "s": 1e3, "m": 6e4, "h": 36e5, "d": 864e5, "w": 6048e5, "y": 31_536e6]
     let parts = text.matches(of: /([\d.]+)(ms|[smhdwy]|$)/)

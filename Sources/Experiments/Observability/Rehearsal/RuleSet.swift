@@ -8,8 +8,8 @@ package struct RuleSet: Sendable {
     let name: String
     let isAlert: Bool
     let expression: RuleExpression
-    /// `for` and `keep_firing_for`.
-    let pending, lingering: Nanoseconds
+    /// The rule's `for` and `keep_firing_for` durations.
+    let pending, keepFiringFor: Nanoseconds
     let labels: [String: String]
     let line: Int
 
@@ -20,34 +20,36 @@ package struct RuleSet: Sendable {
     }
   }
 
-  /// The label that tells alerts with the same name apart. Its value is the rule's index.
+  /// The label that distinguishes alerts with the same name. Its value is the rule's index.
   static let indexLabel = "faultline_rule"
 
   private(set) var rules: [Rule] = []
   /// The indices of the alerting rules.
   var alerts: [Int] { rules.indices.filter { rules[$0].isAlert } }
 
-  /// - Parameter divisor: by which all durations in the rules are divided.
+  /// Parses a Prometheus rule file.
+  ///
+  /// - Parameter divisor: the factor by which to divide all durations in the rules.
   package init(_ text: String, file: String, shortenedBy divisor: Int64 = 1) throws {
     func list(_ field: Field?) -> [Field] { (try? field?.list("a list")) ?? [] }
-    let root = try YAMLTree.read(text: text, file: file).map { Field(name: "rules", keyPlace: $0.place, value: $0) }
+    let root = try YAMLTree.read(text: text, file: file).map { Field(name: "rules", keyLocation: $0.location, value: $0) }
     for group in list(root?.inner("groups")) {
       if let field = group.inner("query_offset") ?? group.inner("limit") {
-        throw field.keyError("a rehearsal cannot apply this key; remove it")
+        throw field.keyError("this key is not supported in a rehearsal; remove it")
       }
       for rule in list(group.inner("rules")) {
-        func value(_ key: String) -> String { (try? rule.inner(key)?.text("a text")) ?? "" }
+        func value(_ key: String) -> String { (try? rule.inner(key)?.text("a string")) ?? "" }
         func duration(_ key: String) -> Nanoseconds {
           RuleExpression.duration(value(key), shortenedBy: divisor) ?? .zero
         }
         let labels = [group, rule].flatMap { $0.inner("labels")?.entries ?? [] }.map {
-          ($0.key, (try? $0.field.text("a text")) ?? "")
+          ($0.key, (try? $0.field.text("a string")) ?? "")
         }
         rules.append(
           Rule(
             name: value("alert") + value("record"), isAlert: !value("alert").isEmpty,
             expression: RuleExpression(value("expr"), shortenedBy: divisor), pending: duration("for"),
-            lingering: duration("keep_firing_for"), labels: Dictionary(labels) { $1 }, line: rule.value.place.line))
+            keepFiringFor: duration("keep_firing_for"), labels: Dictionary(labels) { $1 }, line: rule.value.location.line))
       }
     }
     guard !alerts.isEmpty else {
@@ -61,26 +63,26 @@ package struct RuleSet: Sendable {
       let (index, rule) = each
       var labels = rule.labels
       if rule.isAlert, title(of: index) != rule.name { labels[Self.indexLabel] = "\(index)" }
-      let durations = [("for", rule.pending), ("keep_firing_for", rule.lingering)].filter { $0.1 > .zero }
-      let pairs: Spelling.Pairs = [
-        (rule.isAlert ? "alert" : "record", Spelling.quoted(rule.name)),
-        ("expr", Spelling.quoted(rule.expression.text)),
+      let durations = [("for", rule.pending), ("keep_firing_for", rule.keepFiringFor)].filter { $0.1 > .zero }
+      let pairs: CanonicalYAML.Pairs = [
+        (rule.isAlert ? "alert" : "record", CanonicalYAML.quoted(rule.name)),
+        ("expr", CanonicalYAML.quoted(rule.expression.text)),
         ("labels", Format.texts.write(labels)),
       ]
-      return text + "  - \(Spelling.map(pairs + durations.map { ($0.0, $0.1.promQL) }))\n"
+      return text + "  - \(CanonicalYAML.map(pairs + durations.map { ($0.0, $0.1.promQL) }))\n"
     }
   }
 
-  /// The name of an alert, with its severity or its line if others have the same name.
+  /// Returns an alert's name, disambiguated by its severity or line number if the name is not unique.
   func title(of index: Int) -> String {
     let rule = rules[index]
-    let namesakes = rules.filter { $0.name == rules[index].name }
-    guard namesakes.count > 1 else { return rule.name }
-    let isUnique = namesakes.count { $0.labels["severity"] == rule.labels["severity"] } == 1
+    let sameName = rules.filter { $0.name == rules[index].name }
+    guard sameName.count > 1 else { return rule.name }
+    let isUnique = sameName.count { $0.labels["severity"] == rule.labels["severity"] } == 1
     return "\(rule.name) (\((isUnique ? rule.labels["severity"] : nil) ?? "line \(rule.line)"))"
   }
 
-  /// A rule, followed by those whose results it reads, directly or not.
+  /// Returns a rule followed by all rules that it transitively depends on.
   func closure(of index: Int) -> [Rule] {
     var found = [index]
     var next = 0
@@ -93,13 +95,13 @@ package struct RuleSet: Sendable {
     return found.map { rules[$0] }
   }
 
-  /// An upper bound on the time from an event until it makes the condition of a rule true.
-  func memory(of index: Int) -> Nanoseconds {
+  /// Returns an upper bound on the delay between an event and the rule's condition becoming true.
+  func lookback(of index: Int) -> Nanoseconds {
     closure(of: index).reduce(.zero - rules[index].pending) {
-      min($0 + $1.pending + $1.expression.memory, RuleExpression.longest)
+      min($0 + $1.pending + $1.expression.lookback, RuleExpression.longest)
     }
   }
 
   /// The names of the series that the rules themselves produce.
-  var ownNames: [String] { ["ALERTS", "ALERTS_FOR_STATE"] + rules.filter { !$0.isAlert }.map(\.name) }
+  var producedNames: [String] { ["ALERTS", "ALERTS_FOR_STATE"] + rules.filter { !$0.isAlert }.map(\.name) }
 }

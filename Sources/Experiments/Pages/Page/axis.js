@@ -1,4 +1,4 @@
-// A window of time that zooms and pans by wheel, pointer, touch and keys, and the helpers that drawings share.
+// A time axis that zooms and pans by wheel, pointer, touch and keyboard, and shared drawing utilities.
 
 const escapeText = (text) => String(text).replace(/[&<>"']/g, (c) => `&#${c.charCodeAt(0)};`);
 const round = (value) => Math.round(value * 10) / 10;
@@ -13,14 +13,14 @@ function duration(ns) {
   return `${sign}${Math.round(size)}\u00a0ns`;
 }
 
-// As exact as a window of this size needs.
+// Formats a time with the precision that a window of `span` ns needs.
 function moment(ns, span = 0) {
   const digits = span > 0 ? Math.max(0, Math.min(9, Math.ceil(-Math.log10(span / 1e9)) + 3)) : 6;
   return `${(ns / 1e9).toFixed(digits)}\u00a0s`;
 }
 
-function ticks(from, until, most) {
-  const rough = (until - from) / most, scale = 10 ** Math.floor(Math.log10(rough));
+function ticks(from, until, maxTicks) {
+  const rough = (until - from) / maxTicks, scale = 10 ** Math.floor(Math.log10(rough));
   const step = [1, 2, 5, 10].map((n) => n * scale).find((n) => n >= rough);
   const all = [];
   for (let at = Math.ceil(from / step) * step; at <= until; at += step) all.push(at);
@@ -28,21 +28,22 @@ function ticks(from, until, most) {
 }
 
 class Axis {
-  // `end`: ns of the run; `changed`: called after each change of the window.
+  // `end` is the run's duration in ns. `changed` is called whenever the window changes.
   constructor(end, from, until, changed) {
     Object.assign(this, { end, from, until, changed });
-    this.least = Math.min(end, 1000);
+    this.minSpan = Math.min(end, 1000);
   }
 
   get span() { return this.until - this.from; }
 
   set(from, until) {
-    const span = Math.min(this.end, Math.max(this.least, until - from));
+    const span = Math.min(this.end, Math.max(this.minSpan, until - from));
     const middle = (from + until) / 2;
-    let begin = until - from < this.least ? middle - span / 2 : from;
+    let begin = until - from < this.minSpan ? middle - span / 2 : from;
     begin = Math.max(0, Math.min(this.end - span, begin));
     if (begin === this.from && begin + span === this.until) return;
-    [this.from, this.until] = [begin, begin + span];
+    this.from = begin;
+    this.until = begin + span;
     this.changed();
   }
 
@@ -54,7 +55,7 @@ class Axis {
 
   x(time, plot) { return plot.left + ((time - this.from) / this.span) * plot.width; }
 
-  // The periods that are in the window, each with the left and the right end of what is drawn of it.
+  // Yields the periods in the window, each with its clipped left and right x coordinates.
   *visible(periods, plot) {
     for (const period of periods) {
       if (period.until < this.from || period.from > this.until) continue;
@@ -64,7 +65,8 @@ class Axis {
 
   time(x, plot) { return this.from + ((x - plot.left) / plot.width) * this.span; }
 
-  // - plot: () => { left, width } of the picture in its own pixels
+  // Installs the zoom, pan and click handlers.
+  // - plot: () => { left, width } of the chart in its own pixels
   // - click: (x, y, event)
   listen(host, plot, click) {
     const pointers = new Map();
@@ -74,7 +76,7 @@ class Axis {
       return [event.clientX - box.left, event.clientY - box.top];
     };
     host.addEventListener('wheel', (event) => {
-      // Without a key the page scrolls, unless the picture was chosen before.
+      // The wheel scrolls the page, unless a modifier key is down or the chart has focus.
       const meant = event.ctrlKey || event.metaKey || event.shiftKey || document.activeElement === host;
       const sideways = Math.abs(event.deltaX) > Math.abs(event.deltaY);
       if (!meant && !sideways) return;
@@ -96,7 +98,8 @@ class Axis {
         this.pan((before[0] - now[0]) / width);
       } else if (pointers.size === 2) {
         const other = [...pointers].find(([id]) => id !== event.pointerId)[1];
-        const [was, is] = [Math.abs(before[0] - other[0]), Math.abs(now[0] - other[0])];
+        const was = Math.abs(before[0] - other[0]);
+        const is = Math.abs(now[0] - other[0]);
         if (was > 8 && is > 8) this.zoom(was / is, this.time((now[0] + other[0]) / 2, plot()));
       }
       pointers.set(event.pointerId, now);
@@ -109,7 +112,7 @@ class Axis {
     for (const type of ['pointerup', 'pointercancel', 'lostpointercapture']) host.addEventListener(type, up);
   }
 
-  // Whether the key was one of the axis's.
+  // Handles a navigation key. Returns false for any other key.
   key(key) {
     const moves = {
       ArrowLeft: () => this.pan(-0.2), ArrowRight: () => this.pan(0.2), '+': () => this.zoom(0.5), '=': () => this.zoom(0.5),
@@ -120,7 +123,7 @@ class Axis {
     return true;
   }
 
-  // The scale below a picture.
+  // Renders the ticks and labels below a chart.
   draw(plot, y) {
     const { all, step } = ticks(this.from, this.until, Math.max(2, plot.width / 110));
     return all.map((at) => {
@@ -136,19 +139,19 @@ const LABELS = 92, RIGHT = 14;
 const svg = (width, height, label, parts) => `<svg width="${width}" height="${height}" viewBox="0 0 ${width} ${
   height}" role="img" aria-label="${escapeText(label)}">${parts.join('')}</svg>`;
 
-// A picture of the processes over a window of time.
-class Picture {
-  constructor(run, axis, look, id) {
-    Object.assign(this, { run, axis, look, host: element(id) });
+// The base class for charts of the processes over a time window.
+class Chart {
+  constructor(run, axis, inspector, id) {
+    Object.assign(this, { run, axis, inspector, host: element(id) });
     axis.listen(this.host, () => this.plot, (x, y, event) => this.click(x, y, event.target));
   }
 
   get plot() { return { left: LABELS, width: Math.max(100, this.host.clientWidth - LABELS - RIGHT) }; }
 
-  // Violations and the chosen moment, as lines from top to bottom.
-  // - y: where the line of a process is; undefined where it is not drawn
+  // Renders violations and the selected time as vertical lines.
+  // - y: returns the y coordinate of a process, or undefined if it is hidden
   marks(top, bottom, size, y) {
-    const { run, axis, plot, look } = this, parts = [];
+    const { run, axis, plot, inspector } = this, parts = [];
     const isShown = (at) => at !== null && at >= axis.from && at <= axis.until;
     const line = (at, kind, title) => {
       if (isShown(at)) parts.push(`<path class="${kind}" d="M${round(axis.x(at, plot))} ${top}V${bottom}"><title>${escapeText(title)}</title></path>`);
@@ -159,7 +162,7 @@ class Picture {
       if (middle === undefined || !isShown(violation.at)) continue;
       parts.push(`<path class="violation-mark" d="M${round(axis.x(violation.at, plot)) - size} ${middle - size}l${2 * size} ${2 * size}m0 -${2 * size}l-${2 * size} ${2 * size}"/>`);
     }
-    line(look.time, 'cursor', `the chosen moment, ${moment(look.time)}`);
+    line(inspector.time, 'cursor', `the selected time, ${moment(inspector.time)}`);
     return parts;
   }
 }

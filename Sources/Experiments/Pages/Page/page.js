@@ -1,16 +1,16 @@
-// The page: what belongs together is drawn together.
+// The entry point of the HTML report: creates the views, keeps them in sync, and handles input.
 
 async function open() {
   const began = performance.now();
   const run = new Run(await unpack());
-  const look = new Look(run);
+  const inspector = new Inspector(run);
   const redraw = (draw) => {
-    let asked = false;
+    let isScheduled = false;
     return () => {
-      if (asked) return;
-      asked = true;
+      if (isScheduled) return;
+      isScheduled = true;
       requestAnimationFrame(() => {
-        asked = false;
+        isScheduled = false;
         const start = performance.now();
         draw();
         document.body.dataset.drawn = String(Math.round(performance.now() - start));
@@ -19,28 +19,28 @@ async function open() {
   };
   const whole = new Axis(run.end, 0, run.end, redraw(() => timeline.draw()));
   const near = new Axis(run.end, run.focus[0], run.focus[1], redraw(() => { if (spacetime) spacetime.draw(); timeline.draw(); }));
-  look.axis = near;
-  const timeline = new Timeline(run, whole, look, 'timeline');
-  const spacetime = run.hasTrace ? new Spacetime(run, near, look, 'spacetime') : null;
-  const topology = element('topology') && new Topology(run, look);
+  inspector.axis = near;
+  const timeline = new Timeline(run, whole, inspector, 'timeline');
+  const spacetime = run.hasTrace ? new Spacetime(run, near, inspector, 'spacetime') : null;
+  const topology = element('topology') && new Topology(run, inspector);
   const all = () => { timeline.draw(); spacetime?.draw(); topology?.draw(); };
-  look.changed = redraw(all);
+  inspector.changed = redraw(all);
   all();
-  drawOrder(run, look);
-  listen(run, look, whole, near, spacetime);
+  drawOrder(run, inspector);
+  listen(run, inspector, whole, near, spacetime);
   let width = innerWidth;
   addEventListener('resize', redraw(() => {
     if (innerWidth === width) return;
     width = innerWidth;
     all();
-    drawOrder(run, look);
+    drawOrder(run, inspector);
   }));
   const subject = run.processes.indexOf(run.subject);
-  if (subject >= 0 && run.moment >= 0) look.choose(subject, run.moment);
+  if (subject >= 0 && run.moment >= 0) inspector.choose(subject, run.moment);
   document.body.dataset.ready = String(Math.round(performance.now() - began));
 }
 
-function listen(run, look, whole, near, spacetime) {
+function listen(run, inspector, whole, near, spacetime) {
   const axes = { timeline: whole, spacetime: near };
   const faults = run.faults.flatMap(({ strikes }) => strikes).sort((a, b) => a.from - b.from);
   const commands = {
@@ -62,9 +62,9 @@ function listen(run, look, whole, near, spacetime) {
       const { key } = event;
       if (axis.key(key)) { /* moved */ } else if (key === 'f') commands.focus(axis);
       else if (key === ']') commands.fault(axis);
-      else if (key === 'n' || key === 'p') walk(run, look, near, spacetime, key === 'n' ? 1 : -1);
-      else if (key === 'ArrowDown' || key === 'ArrowUp') stride(run, look, near, key === 'ArrowDown' ? 1 : -1);
-      else if (key === 'Escape') { look.clear(); look.changed(); } else return;
+      else if (key === 'n' || key === 'p') stepMessage(run, inspector, near, spacetime, key === 'n' ? 1 : -1);
+      else if (key === 'ArrowDown' || key === 'ArrowUp') stepProcess(run, inspector, near, key === 'ArrowDown' ? 1 : -1);
+      else if (key === 'Escape') { inspector.clear(); inspector.changed(); } else return;
       event.preventDefault();
     });
   }
@@ -73,46 +73,46 @@ function listen(run, look, whole, near, spacetime) {
     const { step, follow, entry } = (target.closest('button') || { dataset: {} }).dataset;
     if (step) {
       const [process, event] = step.split(',').map(Number);
-      look.step(process, event);
-      look.reveal(run.timeOf(event), run.timeOf(event));
+      inspector.step(process, event);
+      inspector.reveal(run.timeOf(event), run.timeOf(event));
     } else if (follow) {
-      look.follow(Number(follow));
-      look.reveal(run.sent[follow - 1], run.endsAt(Number(follow)));
-    } else if (entry) look.followEntry(Number(entry));
+      inspector.follow(Number(follow));
+      inspector.reveal(run.sent[follow - 1], run.endsAt(Number(follow)));
+    } else if (entry) inspector.followEntry(Number(entry));
   });
   document.addEventListener('click', ({ target }) => {
     const { goto, process } = (target.closest('[data-goto]') || { dataset: {} }).dataset;
     if (!goto) return;
-    if (process) look.process = run.processes.indexOf(process);
+    if (process) inspector.process = run.processes.indexOf(process);
     near.set(Number(goto) - near.span / 2, Number(goto) + near.span / 2);
-    if (look.process !== null) look.choose(look.process, Number(goto));
+    if (inspector.process !== null) inspector.choose(inspector.process, Number(goto));
     (element('spacetime') || element('timeline')).scrollIntoView({ block: 'center' });
   });
   if (!spacetime) return;
   element('show-clients').addEventListener('change', ({ target }) => { spacetime.clients = target.checked; spacetime.draw(); });
   element('rows').addEventListener('input', ({ target }) => { spacetime.filter = target.value; spacetime.draw(); });
   element('operation').addEventListener('change', ({ target }) => {
-    if (target.value !== '') look.followOperation(Number(target.value));
+    if (target.value !== '') inspector.followOperation(Number(target.value));
   });
 }
 
-// The next message of the window, or the one before.
-function walk(run, look, near, spacetime, way) {
+// Selects the next or previous message in the window.
+function stepMessage(run, inspector, near, spacetime, direction) {
   if (!spacetime || !spacetime.shown.length) return;
-  const place = spacetime.shown.indexOf(look.message);
-  const next = place < 0 ? (way > 0 ? 0 : spacetime.shown.length - 1) : Math.max(0, Math.min(spacetime.shown.length - 1, place + way));
-  look.follow(spacetime.shown[next]);
+  const index = spacetime.shown.indexOf(inspector.message);
+  const next = index < 0 ? (direction > 0 ? 0 : spacetime.shown.length - 1) : Math.max(0, Math.min(spacetime.shown.length - 1, index + direction));
+  inspector.follow(spacetime.shown[next]);
 }
 
-// The next process, at the same moment.
-function stride(run, look, near, way) {
-  const next = look.process === null ? 0 : Math.max(0, Math.min(run.processes.length - 1, look.process + way));
-  look.choose(next, look.time === null ? (near.from + near.until) / 2 : look.time);
+// Selects the next or previous process at the same time.
+function stepProcess(run, inspector, near, direction) {
+  const next = inspector.process === null ? 0 : Math.max(0, Math.min(run.processes.length - 1, inspector.process + direction));
+  inspector.choose(next, inspector.time === null ? (near.from + near.until) / 2 : inspector.time);
 }
 
 open().catch((error) => {
-  const place = element('broken');
-  place.hidden = false;
-  place.textContent = `This page cannot be drawn here: ${error.message}. The sentences and tables are whole; for the pictures it needs a browser of 2023 or later.`;
+  const banner = element('broken');
+  banner.hidden = false;
+  banner.textContent = `The charts cannot be rendered: ${error.message}. The text and tables are complete. The charts need a browser from 2023 or later.`;
   throw error;
 });

@@ -1,4 +1,4 @@
-// The data of the run in columns. Events and messages are numbered from 1.
+// Decodes and indexes the columnar data of a run. Events and messages are numbered from 1.
 
 const element = (id) => document.getElementById(id);
 
@@ -83,12 +83,12 @@ class Run {
     });
   }
 
-  // MARK: what follows from the columns
+  // MARK: Derived data
 
   index() {
     const { at, event, process, detail, cause, sentIn, took, to, changeIn, changeOf, askedIn, answered } = this.column;
     const { laneOf, pieceFrom, pieceUntil } = this.column;
-    // What the lane of each process shows: pieces of four strips, ordered by time.
+    // Each process's lane has four strips of segments, ordered by time.
     this.lanes = this.processes.map(() => ({ role: [], clock: [], disk: [], output: [] }));
     for (let i = 0; i < laneOf.length; i++) {
       this.lanes[laneOf[i]][this.text('strip', i)].push({
@@ -107,10 +107,10 @@ class Run {
       if (!took[i]) continue;
       const end = this.endIn[i] = sentIn[i] + took[i] - 1;
       this.ended[i] = at[end - 1];
-      // What an arrival is of stands with its message.
+      // The process, message number and cause of an arrival are stored with its message.
       if (took[i] > 1 && event[end - 1] === 0) [process[end - 1], detail[end - 1], cause[end - 1]] = [to[i] + 1, i + 1, sentIn[i]];
     }
-    // For a window: blocks of messages, each with the latest arrival of it and all before.
+    // For window queries: the running maximum of the arrival times, per block of 256 messages.
     this.latest = [];
     for (let i = 0, latest = 0; i < sentIn.length; i++) {
       latest = Math.max(latest, this.endsAt(i + 1));
@@ -126,7 +126,7 @@ class Run {
     this.syncs = this.writes();
   }
 
-  // Syncs by process: from when to when, and whether they had ended.
+  // Returns the disk sync intervals of each process. Unfinished ones are marked `open`.
   writes() {
     const { at, event, process, cause, openSyncIn, openSyncOf } = this.column, syncs = this.processes.map(() => []);
     for (let i = 0; i < event.length; i++) {
@@ -140,7 +140,7 @@ class Run {
 
   endsAt(message) { return this.ended[message - 1]; }
 
-  // Messages that were under way at some time within a window: [first, last], numbered from 1.
+  // Returns the range [first, last] of messages in flight during a window, numbered from 1.
   messagesIn(from, until) {
     let block = 0;
     while (block < this.latest.length && this.latest[block] < from) block++;
@@ -150,7 +150,7 @@ class Run {
     return [first, last];
   }
 
-  // All that a process shows after everything up to an event.
+  // Returns the state variables of a process after an event.
   state(process, event) {
     const state = new Map();
     for (const row of this.changesOf[process]) {
@@ -161,20 +161,20 @@ class Run {
     return state;
   }
 
-  // The last event up to a moment in which a process had a part.
+  // Returns the last event of a process at or before a time, or 0.
   stepBefore(process, time) {
     const steps = this.steps[process], place = search(steps.length, (i) => this.timeOf(steps[i]) > time);
     return place ? steps[place - 1] : 0;
   }
 
-  // Messages that left in an event.
+  // Returns the messages sent during an event.
   sentDuring(event) {
     const first = lower(this.column.sentIn, event) + 1, found = [];
     for (let m = first; m <= this.sent.length && this.column.sentIn[m - 1] === event; m++) found.push(m);
     return found;
   }
 
-  // What an event led to.
+  // Returns the events directly caused by an event.
   effects(event) {
     if (!this.children) {
       const { cause } = this.column, starts = new Uint32Array(cause.length + 2);
@@ -189,7 +189,7 @@ class Run {
 
   isTimer(event) { return this.column.event[event - 1] === 1; }
 
-  // The chain of events that led to one, itself first; a timer is where it begins.
+  // Returns the causal chain of an event, from the event itself back to a timer or the root cause.
   causes(event) {
     const chain = [];
     for (let e = event; e; e = this.column.cause[e - 1]) {
@@ -199,7 +199,7 @@ class Run {
     return chain;
   }
 
-  // Everything that an event led to, itself included, but for what timers did later; at most so many.
+  // Returns an event and its transitive effects, excluding timers, up to `limit` events.
   consequences(event, limit) {
     const found = [event];
     for (let i = 0; i < found.length; i++) {
@@ -214,7 +214,7 @@ class Run {
 
   kindOf(message) { return this.kinds[this.column.kind[message - 1]]; }
 
-  // { delivered, waited, lost (a reason or ''), copy, held, fault (or null) }
+  // Decodes a message's outcome. `lost` is the drop reason or '', and `fault` may be null.
   fate(message) {
     const fate = this.column.fate[message - 1], plain = fate & 31, fault = this.column.fault[message - 1];
     return {
@@ -224,7 +224,7 @@ class Run {
   }
 }
 
-// The first place that is reached, as are all after it; the length where there is none.
+// Binary search: returns the first index that satisfies a monotonic predicate, or `length`.
 function search(length, isReached) {
   let low = 0, high = length;
   while (low < high) {
@@ -234,6 +234,6 @@ function search(length, isReached) {
   return low;
 }
 
-// The first place whose value is not below another, and the first whose value is above it.
+// The lower and upper bounds of a value in a sorted array.
 const lower = (values, value) => search(values.length, (i) => values[i] >= value);
 const upper = (values, value) => search(values.length, (i) => values[i] > value);

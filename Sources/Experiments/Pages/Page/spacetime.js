@@ -1,13 +1,13 @@
-// Message by message: a line for each process, time to the right, a stroke for each message from where it left to where it
-// arrived. Where there are too many for that, they are counted.
+// The space-time diagram: a horizontal line per process and an arrow per message. Falls back to histograms if there
+// are too many messages.
 
-const MOST_DRAWN = 1500, MOST_ROWS = 40;
+const MAX_MESSAGES = 1500, MAX_ROWS = 40;
 
-class Spacetime extends Picture {
-  constructor(run, axis, look, id) {
-    super(run, axis, look, id);
+class Spacetime extends Chart {
+  constructor(run, axis, inspector, id) {
+    super(run, axis, inspector, id);
     this.hidden = new Set();
-    // Without messages between nodes, those of clients are all there is.
+    // Show clients if the nodes exchange no messages with each other.
     const { from, to } = run.column;
     this.clients = (run.lanes.some(({ output }, p) => p >= run.nodes && output.length) && run.processes.length <= 12)
       || !from.some((sender, i) => sender < run.nodes && to[i] < run.nodes);
@@ -32,17 +32,17 @@ class Spacetime extends Picture {
     });
   }
 
-  // Those that are drawn: nodes, clients where they are wanted or have a part in what is lit.
+  // Selects the rows to render: nodes, plus clients if they are enabled or on the highlighted path.
   chooseRows() {
-    const { run, look } = this, words = this.filter.toLowerCase().split(/[\s,]+/).filter(Boolean);
-    let rows = run.processes.map((_, p) => p).filter((p) => p < run.nodes || this.clients || look.lit.processes.has(p));
+    const { run, inspector } = this, words = this.filter.toLowerCase().split(/[\s,]+/).filter(Boolean);
+    let rows = run.processes.map((_, p) => p).filter((p) => p < run.nodes || this.clients || inspector.lit.processes.has(p));
     if (words.length) rows = rows.filter((p) => words.includes(run.processes[p].toLowerCase()));
     const all = rows.length;
-    if (rows.length > MOST_ROWS) {
-      const concerned = new Set([look.process, ...look.lit.processes]);
+    if (rows.length > MAX_ROWS) {
+      const concerned = new Set([inspector.process, ...inspector.lit.processes]);
       for (const { node } of run.violations) concerned.add(run.processes.indexOf(node));
       for (const { strikes } of run.faults) for (const { hosts } of strikes) if (hosts.length < 8) hosts.forEach((h) => concerned.add(h));
-      rows = [...rows.filter((p) => concerned.has(p)), ...rows.filter((p) => !concerned.has(p))].slice(0, MOST_ROWS).sort((a, b) => a - b);
+      rows = [...rows.filter((p) => concerned.has(p)), ...rows.filter((p) => !concerned.has(p))].slice(0, MAX_ROWS).sort((a, b) => a - b);
     }
     this.left = all - rows.length;
     this.rows = rows;
@@ -55,30 +55,30 @@ class Spacetime extends Picture {
     const { kind, from, to } = run.column, [first, last] = run.messagesIn(axis.from, axis.until);
     const isDrawn = this.filters(), shown = [];
     let inWindow = 0;
-    // Where there are too many, who counts them finds out how many.
-    for (let m = first; m <= last && inWindow <= MOST_DRAWN; m++) {
+    // Stop at the limit; `counts` then computes the exact total.
+    for (let m = first; m <= last && inWindow <= MAX_MESSAGES; m++) {
       if (!isDrawn.kind[kind[m - 1]] || !isDrawn.process[from[m - 1]] || !isDrawn.process[to[m - 1]]) continue;
       if (run.sent[m - 1] < axis.from && run.endsAt(m) < axis.from) continue;
-      if (++inWindow <= MOST_DRAWN) shown.push(m);
+      if (++inWindow <= MAX_MESSAGES) shown.push(m);
     }
     let counted = '';
-    if (inWindow > MOST_DRAWN) [inWindow, counted] = this.counts(first, last, isDrawn);
+    if (inWindow > MAX_MESSAGES) [inWindow, counted] = this.counts(first, last, isDrawn);
     const width = host.clientWidth, bottom = 22 + (this.rows.length - 1) * this.gap + 20, height = bottom + 26;
     const parts = [this.conditions(), this.lines()];
-    if (inWindow <= MOST_DRAWN) parts.push(this.syncs(), ...shown.map((m) => this.message(m))); else parts.push(counted);
+    if (inWindow <= MAX_MESSAGES) parts.push(this.syncs(), ...shown.map((m) => this.message(m))); else parts.push(counted);
     const middle = (process) => (this.rowOf.has(process) ? this.y(process) : undefined);
     parts.push(...this.marks(4, bottom, 7, middle), this.litEvents(), axis.draw(plot, bottom));
     host.innerHTML = svg(width, height, `${count(inWindow)} messages between ${this.rows.length} processes from ${
       moment(axis.from, axis.span)} to ${moment(axis.until, axis.span)}`, parts);
-    this.shown = inWindow <= MOST_DRAWN ? shown : [];
-    const rest = this.left ? ` ${this.left} of ${this.left + this.rows.length} processes are not drawn; name those you want above.` : '';
+    this.shown = inWindow <= MAX_MESSAGES ? shown : [];
+    const rest = this.left ? ` ${this.left} of ${this.left + this.rows.length} processes are hidden; use the filter above.` : '';
     const clients = this.clients || run.nodes === run.processes.length ? '' : ' between nodes';
     element('spacetime-window').textContent = `${moment(axis.from, axis.span)} to ${moment(axis.until, axis.span)}: ${
-      count(inWindow)} ${inWindow === 1 ? 'message' : 'messages'}${clients}${inWindow > MOST_DRAWN
-      ? `, counted by process and time; zoom in to fewer than ${count(MOST_DRAWN)} to see each` : ''}.${rest}`;
+      count(inWindow)} ${inWindow === 1 ? 'message' : 'messages'}${clients}${inWindow > MAX_MESSAGES
+      ? `, counted by process and time; zoom in to fewer than ${count(MAX_MESSAGES)} to see each` : ''}.${rest}`;
   }
 
-  // By number, since there may be a million messages to ask about.
+  // Returns the filters as lookup tables, because they may be applied to a million messages.
   filters() {
     return {
       kind: Uint8Array.from(this.run.kinds, (_, kind) => (this.hidden.has(kind) ? 0 : 1)),
@@ -86,7 +86,7 @@ class Spacetime extends Picture {
     };
   }
 
-  // Who is down, paused or slow, behind the lines; faults as bands.
+  // Renders the background: process states such as down, paused or slow, and fault bands.
   conditions() {
     const { run, axis, plot } = this, parts = [];
     for (const process of this.rows) {
@@ -100,7 +100,7 @@ class Spacetime extends Picture {
       for (const [{ what, hosts }, a, b] of axis.visible(fault.strikes, plot)) {
         for (const host of hosts.filter((host) => this.rowOf.has(host))) {
           parts.push(`<rect class="fault" x="${round(a)}" y="${this.y(host) - 12}" width="${round(Math.max(2, b - a))}" height="24"><title>${
-            escapeText(`${what}; “${fault.name}”: ${fault.words} in all`)}</title></rect>`);
+            escapeText(`${what}; “${fault.name}”: ${fault.words} in total`)}</title></rect>`);
         }
       }
     }
@@ -109,33 +109,33 @@ class Spacetime extends Picture {
 
   lines() {
     const { run, plot } = this;
-    return this.rows.map((process) => `<text class="label${this.look.process === process ? ' chosen' : ''}" x="4" y="${
+    return this.rows.map((process) => `<text class="label${this.inspector.process === process ? ' chosen' : ''}" x="4" y="${
       this.y(process) + 4}">${escapeText(run.processes[process])}</text><path class="life" d="M${plot.left} ${
       this.y(process)}h${plot.width}"/>`).join('');
   }
 
-  // Writes on their way to the disk, as bars below the line.
+  // Renders disk syncs as bars below each process's line.
   syncs() {
     const { run, axis, plot } = this, parts = [];
     for (const process of this.rows) {
       const y = this.y(process) + 7;
       for (const [{ from, until, open }, a, b] of axis.visible(run.syncs[process], plot)) {
         parts.push(`<rect class="sync${open ? ' open' : ''}" x="${round(a)}" y="${y}" width="${Math.max(1.5, round(b - a))}" height="4"><title>${
-          escapeText(`${run.processes[process]} syncs its disk from ${moment(from)}${open ? ', which had not ended when the run did' : ` for ${duration(until - from)}`}`)}</title></rect>`);
+          escapeText(`${run.processes[process]} syncs its disk from ${moment(from)}${open ? ', unfinished at the end of the run' : ` for ${duration(until - from)}`}`)}</title></rect>`);
       }
     }
     return parts.join('');
   }
 
   message(m) {
-    const { run, axis, plot, look } = this, { from, to } = run.column, fate = run.fate(m);
+    const { run, axis, plot, inspector } = this, { from, to } = run.column, fate = run.fate(m);
     const x1 = axis.x(run.sent[m - 1], plot), y1 = this.y(from[m - 1]), y2 = this.y(to[m - 1]);
     let x2 = axis.x(run.endsAt(m), plot), end = y2;
-    // What is lost as it leaves, or leaves as the run ends, gets a stub, so that it can be seen where it was going.
+    // A message that is dropped immediately, or sent as the run ends, gets a stub that shows its direction.
     const isStub = (fate.lost || fate.underWay) && x2 - x1 < 6;
     if (isStub) { end = y1 + (y2 - y1) * 0.4; x2 = x1 + 6; }
     const kind = fate.lost ? 'lost' : fate.underWay ? 'under-way' : fate.held ? 'held' : fate.copy ? 'copy' : fate.fault ? 'affected' : 'delivered';
-    const lit = look.lit.messages.has(m) ? ' lit' : look.lit.messages.size ? ' dim' : '';
+    const lit = inspector.lit.messages.has(m) ? ' lit' : inspector.lit.messages.size ? ' dim' : '';
     const [a, b] = clip(x1, y1, x2, end, plot.left, plot.left + plot.width + (isStub ? 8 : 0));
     if (!a) return '';
     const stroke = `M${round(a[0])} ${round(a[1])}L${round(b[0])} ${round(b[1])}`;
@@ -149,7 +149,7 @@ class Spacetime extends Picture {
       escapeText(describe(run, m))}</title></g>`;
   }
 
-  // Left, arrived and lost, by process and time, and how many messages that is. Looks at each: there may be a million.
+  // Returns the message count and histograms of sent, received and lost messages. May scan a million messages.
   counts(first, last, isDrawn) {
     const { run, axis, plot } = this, { from, to, kind, fate } = run.column, { sent, ended } = run, bins = Math.floor(plot.width / 4);
     const all = run.processes.map((_, p) => (isDrawn.process[p] ? new Float64Array(bins * 3) : null));
@@ -181,13 +181,13 @@ class Spacetime extends Picture {
       }
       paths.forEach((d, what) => { if (d) parts.push(`<path class="counted ${names[what]}" d="${d}"/>`); });
     }
-    return [inWindow, `${parts.join('')}<text class="note" x="${plot.left}" y="10">up: left, down: arrived, crossed: lost; at most ${
+    return [inWindow, `${parts.join('')}<text class="note" x="${plot.left}" y="10">up: sent, down: received, red: lost; at most ${
       count(most)} in ${duration(axis.span / bins)}</text>`];
   }
 
   litEvents() {
-    const { run, axis, plot, look } = this, parts = [];
-    for (const event of look.lit.events) {
+    const { run, axis, plot, inspector } = this, parts = [];
+    for (const event of inspector.lit.events) {
       const process = run.column.process[event - 1] - 1, at = run.timeOf(event);
       if (!this.rowOf.has(process) || at < axis.from || at > axis.until) continue;
       parts.push(`<circle class="lit-event" cx="${round(axis.x(at, plot))}" cy="${this.y(process)}" r="4"/>`);
@@ -197,28 +197,28 @@ class Spacetime extends Picture {
 
   click(x, y, target) {
     const message = target.closest && target.closest('[data-message]');
-    if (message) return this.look.follow(Number(message.dataset.message));
+    if (message) return this.inspector.follow(Number(message.dataset.message));
     const row = Math.round((y - 22) / this.gap), process = this.rows[row];
-    this.look.choose(process === undefined ? null : process, this.axis.time(x, this.plot));
+    this.inspector.choose(process === undefined ? null : process, this.axis.time(x, this.plot));
   }
 }
 
-// A stroke cut to the picture: its two ends, or nothing.
+// Clips a line to the chart. Returns its endpoints, or nulls if it is outside.
 function clip(x1, y1, x2, y2, left, right) {
   if (x2 < left || x1 > right) return [null, null];
   const at = (x) => [x, x2 === x1 ? y1 : y1 + ((x - x1) / (x2 - x1)) * (y2 - y1)];
   return [x1 < left ? at(left) : [x1, y1], x2 > right ? at(right) : [x2, y2]];
 }
 
-// `AppendEntries n1 → n2 at 1.2 s: term 3, …; lost by “cut n1”`
+// Describes a message: its kind, endpoints, send time, content and outcome.
 function describe(run, m) {
   const { from, to } = run.column, words = run.text('words', m - 1), fate = run.fate(m);
   const took = duration(run.endsAt(m) - run.sent[m - 1]);
-  let what = fate.underWay ? 'still under way at the end' : fate.lost ? `lost after ${took}: ${fate.lost.replace('_', ' ')}` : `arrived after ${took}`;
-  if (fate.waited) what += ' and waited there, for the process stood still or was busy';
-  if (fate.held) what += ', held back on its way';
-  if (fate.copy) what = `a copy that the network made, ${what}`;
-  if (fate.fault) what += `, under “${fate.fault.name}”`;
+  let what = fate.underWay ? 'still in flight at the end' : fate.lost ? `lost after ${took}: ${fate.lost.replace('_', ' ')}` : `arrived after ${took}`;
+  if (fate.waited) what += ' and was queued, because the process was paused or busy';
+  if (fate.held) what += ', held in transit';
+  if (fate.copy) what = `a network duplicate, ${what}`;
+  if (fate.fault) what += `, affected by “${fate.fault.name}”`;
   return `${run.kindOf(m)} ${run.processes[from[m - 1]]} → ${run.processes[to[m - 1]]} at ${moment(run.sent[m - 1])}${
     words ? `: ${words}` : ''}; ${what}`;
 }

@@ -1,12 +1,12 @@
 // The whole run: availability, outcomes and latency of the clients' operations, and below them a lane for each process.
 
 const ROW = 26;
-// Where the bars of operations and of latency stand, and where lanes begin below them.
+// The y coordinates of the operation bars, the latency bars and the first lane.
 const OPERATIONS = 90, LATENCY = 154, LANES = 168;
 
-class Timeline extends Picture {
+class Timeline extends Chart {
   click(x, y) {
-    this.look.choose(this.run.rows[Math.floor((y - this.lanesAt) / ROW)] ?? null, this.axis.time(x, this.plot));
+    this.inspector.choose(this.run.rows[Math.floor((y - this.lanesAt) / ROW)] ?? null, this.axis.time(x, this.plot));
   }
 
   draw() {
@@ -23,9 +23,9 @@ class Timeline extends Picture {
     if (run.alerts) parts.push(this.alerts(alerts, alertsAt));
     const middle = (process) => (run.rows.includes(process) ? this.lanesAt + run.rows.indexOf(process) * ROW + ROW / 2 : undefined);
     parts.push(...this.marks(this.lanesAt - 8, bottom, 6, middle), axis.draw(plot, bottom));
-    for (const [, left, right] of axis.visible([this.look.axis], plot)) {
+    for (const [, left, right] of axis.visible([this.inspector.axis], plot)) {
       parts.push(`<rect class="window" x="${round(left)}" y="${this.lanesAt - 4}" width="${
-        Math.max(2, round(right - left))}" height="${bottom - this.lanesAt + 8}"><title>shown message by message</title></rect>`);
+        Math.max(2, round(right - left))}" height="${bottom - this.lanesAt + 8}"><title>window of the message diagram</title></rect>`);
     }
     host.innerHTML = svg(width, height, `Lanes of ${run.processes.length} processes over ${duration(run.end)}, with ${run.faults.length} faults.`, parts);
     element('timeline-window').textContent =
@@ -72,31 +72,32 @@ class Timeline extends Picture {
     const label = (y, name, note) => `<text class="label" x="4" y="${y - 28}">${name}</text><text class="note" x="4" y="${y - 13}">${note}</text>`;
     return `${label(OPERATIONS, 'operations', `${count(most)} at most`)}${label(LATENCY, 'latency', `to ${duration(longest)}`)}<path class="base" d="M${
       plot.left} ${OPERATIONS + 0.5}h${plot.width}M${plot.left} ${LATENCY + 0.5}h${plot.width}"/>${parts.join('')}${
-      stride > 1 ? `<text class="note" x="${plot.left}" y="${OPERATIONS + 15}">latencies of each ${stride}th operation</text>` : ''}`;
+      stride > 1 ? `<text class="note" x="${plot.left}" y="${OPERATIONS + 15}">latencies of every ${stride}th operation</text>` : ''}`;
   }
 
-  // The share of operations asked at a time that succeeded, from nothing at the foot to all at the top.
+  // Renders the success rate of operations by invocation time, from 0 at the bottom to 100 % at the top.
   availability(bins, step) {
     const { plot } = this, foot = 36, size = 26, parts = [];
-    let [path, before, good, all] = ['', null, 0, 0];
+    let path = '', before = null, good = 0, all = 0;
     bins.forEach(({ counts }, i) => {
-      const asked = counts[0] + counts[1] + counts[2] + counts[3];
-      if (!asked) { before = null; return; }
-      [good, all] = [good + counts[0], all + asked];
-      const x = round(plot.left + i * step), y = round(foot - (counts[0] / asked) * size);
+      const invoked = counts[0] + counts[1] + counts[2] + counts[3];
+      if (!invoked) { before = null; return; }
+      good += counts[0];
+      all += invoked;
+      const x = round(plot.left + i * step), y = round(foot - (counts[0] / invoked) * size);
       path += before === null ? `M${x} ${y}` : y === before ? '' : `H${x}V${y}`;
       path += `H${round(plot.left + (i + 1) * step)}`;
       before = y;
       parts.push(`<rect class="hit-area" x="${x}" y="${foot - size}" width="${Math.max(1, round(step))}" height="${size}"><title>${
-        percent(counts[0], asked)} of ${count(asked)} succeeded</title></rect>`);
+        percent(counts[0], invoked)} of ${count(invoked)} succeeded</title></rect>`);
     });
-    return `<text class="label" x="4" y="24">availability</text><text class="note" x="4" y="39">${all ? `${percent(good, all)} here` : 'nothing asked'}</text><path class="base" d="M${
+    return `<text class="label" x="4" y="24">availability</text><text class="note" x="4" y="39">${all ? `${percent(good, all)} here` : 'no requests'}</text><path class="base" d="M${
       plot.left} ${foot + 0.5}h${plot.width}M${plot.left} ${foot - size - 0.5}h${plot.width}"/>${parts.join('')}<path class="availability" d="${path}"/>`;
   }
 
   lane(process, y) {
     const { run, axis, plot } = this, { role, clock, disk, output } = run.lanes[process], name = run.processes[process], parts = [];
-    const chosen = this.look.process === process ? ' chosen' : '';
+    const chosen = this.inspector.process === process ? ' chosen' : '';
     parts.push(`<text class="label${chosen}" x="4" y="${y + 17}">${escapeText(name)}</text>`);
     parts.push(`<path class="base" d="M${plot.left} ${y + ROW - 0.5}h${plot.width}"/>`);
     let crowd = null;
@@ -134,7 +135,7 @@ class Timeline extends Picture {
     return parts.join('');
   }
 
-  // The stronger, the more of the time the disk held writes that were not synced.
+  // Renders the disk strip. Its opacity shows the fraction of time with unsynced writes.
   disk(pieces, name, y) {
     const { axis, plot } = this, bins = Math.ceil(plot.width / 3), held = new Float64Array(bins), size = axis.span / bins, parts = [];
     for (const piece of pieces) {
@@ -145,12 +146,12 @@ class Timeline extends Picture {
     }
     for (let bin = 0; bin < bins;) {
       const level = Math.ceil((held[bin] / size) * 4);
-      let [end, sum] = [bin, 0];
+      let end = bin, sum = 0;
       while (end < bins && Math.ceil((held[end] / size) * 4) === level) sum += held[end++];
       if (level > 0) {
         const words = `${percent(sum, (end - bin) * size)} of the time`;
         parts.push(`<path class="disk level-${Math.min(4, level)}" d="M${round(plot.left + bin * 3)} ${y + ROW - 3}H${
-          round(Math.min(plot.left + plot.width, plot.left + end * 3))}"><title>${escapeText(`${name} has writes not synced yet, ${words}`)}</title></path>`);
+          round(Math.min(plot.left + plot.width, plot.left + end * 3))}"><title>${escapeText(`${name} has unsynced writes ${words}`)}</title></path>`);
       }
       bin = end;
     }
@@ -174,12 +175,12 @@ class Timeline extends Picture {
     return parts.join('');
   }
 
-  // Faults, across the lanes that they touch.
+  // Renders faults as bands across the affected lanes.
   bands(bottom) {
     const { run, axis, plot } = this, parts = [], taken = [];
     for (const fault of run.faults) {
       for (const [{ from, until, what, hosts }, a, b] of axis.visible(fault.strikes, plot)) {
-        const title = `<title>${escapeText(`${what}: from ${moment(from)} to ${moment(until)}; “${fault.name}”: ${fault.words} in all`)}</title>`;
+        const title = `<title>${escapeText(`${what}: from ${moment(from)} to ${moment(until)}; “${fault.name}”: ${fault.words} in total`)}</title>`;
         run.rows.forEach((process, row) => {
           if (hosts.includes(process)) parts.push(`<rect class="fault" x="${round(a)}" y="${this.lanesAt + row * ROW}" width="${
             round(Math.max(2, b - a))}" height="${ROW - 1}">${title}</rect>`);

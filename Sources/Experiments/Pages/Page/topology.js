@@ -1,15 +1,15 @@
-// The nodes of a mesh and the links that have carried messages, at one moment.
+// Renders the nodes of a mesh, and the links that carried messages, at a selected time.
 
 // Above this number of nodes, the layout is a circle and names appear only under the pointer.
-const MOST_PLACED = 200;
+const MAX_LAYOUT_NODES = 200;
 
 class Topology {
-  constructor(run, look) {
-    Object.assign(this, { run, look, host: element('topology'), slider: element('topology-time'), followed: look.time });
+  constructor(run, inspector) {
+    Object.assign(this, { run, inspector, host: element('topology'), slider: element('topology-time'), followed: inspector.time });
     const { from, to } = run.column, links = new Set();
     for (let i = 0; i < from.length; i++) if (from[i] < run.nodes && to[i] < run.nodes) links.add(this.link(i));
     this.links = [...links].map((link) => [Math.floor(link / run.nodes), link % run.nodes]);
-    this.places = this.layout();
+    this.positions = this.layout();
     this.time = this.worstMoment();
     this.slider.addEventListener('input', () => {
       this.time = (this.slider.value / 1000) * run.end;
@@ -17,7 +17,7 @@ class Topology {
     });
   }
 
-  // A number that is the same for all messages between two nodes.
+  // Returns the ID of the undirected link that a message used.
   link(row) {
     const { from, to } = this.run.column;
     return Math.min(from[row], to[row]) * this.run.nodes + Math.max(from[row], to[row]);
@@ -28,16 +28,16 @@ class Topology {
     return pieces[search(pieces.length, (i) => pieces[i].from > time) - 1] ?? { kind: 'down', label: 'down' };
   }
 
-  // Of a hundred moments, the one at which the fewest nodes serve.
+  // Samples 100 times and returns the one with the fewest nodes in service.
   worstMoment() {
-    const nodes = this.places.map((_, node) => node);
+    const nodes = this.positions.map((_, node) => node);
     const missing = (time) => nodes.filter((node) => /idle|down|paused/.test(this.piece(node, time).kind)).length;
     const moments = Array.from({ length: 100 }, (_, i) => ((i + 0.5) / 100) * this.run.end);
     const counts = moments.map(missing);
     return moments[counts.lastIndexOf(Math.max(...counts))];
   }
 
-  // The number of links between each two nodes; nodes without a path count as far apart.
+  // Returns the hop count between each pair of nodes. Disconnected nodes count as far apart.
   distances() {
     const { nodes } = this.run, neighbors = Array.from({ length: nodes }, () => []);
     for (const [a, b] of this.links) { neighbors[a].push(b); neighbors[b].push(a); }
@@ -53,13 +53,13 @@ class Topology {
   // Begins with a circle, and then reduces the stress (Gansner, Koren and North, "Graph drawing by stress majorization", 2004).
   layout() {
     const { nodes } = this.run, turn = (2 * Math.PI) / nodes;
-    const places = Array.from({ length: nodes }, (_, i) => [Math.sin(i * turn), -Math.cos(i * turn)]);
-    if (nodes > MOST_PLACED || this.links.length * 4 > nodes * nodes) return places;
+    const positions = Array.from({ length: nodes }, (_, i) => [Math.sin(i * turn), -Math.cos(i * turn)]);
+    if (nodes > MAX_LAYOUT_NODES || this.links.length * 4 > nodes * nodes) return positions;
     const distances = this.distances();
     for (let pass = 0; pass < 100; pass++) {
-      places.forEach(([x, y], node) => {
-        let [sumX, sumY, weights] = [0, 0, 0];
-        places.forEach(([otherX, otherY], other) => {
+      positions.forEach(([x, y], node) => {
+        let sumX = 0, sumY = 0, weights = 0;
+        positions.forEach(([otherX, otherY], other) => {
           if (other === node) return;
           const wanted = distances[node][other], weight = wanted ** -2;
           const stretch = wanted / (Math.hypot(x - otherX, y - otherY) || 1);
@@ -67,10 +67,10 @@ class Topology {
           sumY += weight * (otherY + stretch * (y - otherY));
           weights += weight;
         });
-        if (weights) places[node] = [sumX / weights, sumY / weights];
+        if (weights) positions[node] = [sumX / weights, sumY / weights];
       });
     }
-    return places;
+    return positions;
   }
 
   lossyLinks() {
@@ -80,18 +80,18 @@ class Topology {
   }
 
   draw() {
-    const { run, look, host } = this;
-    if (look.time !== null && look.time !== this.followed) this.time = this.followed = look.time;
-    const width = Math.min(host.clientWidth, 640), height = 360, isSmall = run.nodes <= MOST_PLACED;
+    const { run, inspector, host } = this;
+    if (inspector.time !== null && inspector.time !== this.followed) this.time = this.followed = inspector.time;
+    const width = Math.min(host.clientWidth, 640), height = 360, isSmall = run.nodes <= MAX_LAYOUT_NODES;
     const radius = Math.max(2, Math.min(16, 90 / Math.sqrt(run.nodes)));
     const [x, y] = [width, height].map((size, axis) => {
-      const all = this.places.map((place) => place[axis]), low = Math.min(...all), span = Math.max(...all) - low || 1;
+      const all = this.positions.map((position) => position[axis]), low = Math.min(...all), span = Math.max(...all) - low || 1;
       return all.map((value) => round(24 + ((value - low) / span) * (size - 48)));
     });
     const lossy = this.lossyLinks();
     const parts = this.links.slice(0, 5000).map(([a, b]) =>
       `<path class="${lossy.has(a * run.nodes + b) ? 'stroke lost' : 'stroke'}" d="M${x[a]} ${y[a]}L${x[b]} ${y[b]}"/>`);
-    this.places.forEach((_, node) => {
+    this.positions.forEach((_, node) => {
       const { kind, label } = this.piece(node, this.time), name = escapeText(run.processes[node]);
       parts.push(`<circle class="lane ${escapeText(kind)}" cx="${x[node]}" cy="${y[node]}" r="${round(radius)}"><title>${
         name}: ${escapeText(label || 'up')}</title></circle>`);

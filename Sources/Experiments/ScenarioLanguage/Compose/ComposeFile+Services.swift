@@ -3,15 +3,17 @@ import FaultlinePrimitives
 import FaultlineSystem
 
 extension ComposeFile {
-  /// Each machine has an init process, and all ports are open to the other hosts.
-  private static let honored = """
+  /// The supported service keys. `init` and `expose` need no translation, because every machine has an init process
+  /// and all ports are open.
+  private static let supportedKeys = """
     image build command entrypoint environment env_file user working_dir hostname container_name volumes tmpfs configs secrets \
     healthcheck depends_on restart networks links deploy scale profiles labels init expose
     """.split(separator: " ").map(String.init)
 
-  /// The section `server` of one of the service's nodes.
+  /// Returns the `server` section for one replica of a service.
   mutating func server(for service: Service, replica: Int, images: Field?) throws(ScenarioError) -> Tree {
-    let (field, place) = (service.field, service.field.value.place)
+    let field = service.field
+    let location = field.value.location
     if let mode = field.inner("network_mode"), try mode.text("bridge") != "bridge" {
       throw mode.mismatch(expected: "bridge, because each service is a host of the simulated network")
     }
@@ -22,25 +24,25 @@ extension ComposeFile {
     if (try? field.inner("deploy")?.inner("mode")?.text(""))?.hasSuffix("job") == true {
       ignore("deploy.mode", in: service.name)
     }
-    ignore(keysOf: field, "", besides: Self.honored, in: service.name)
+    ignore(keysOf: field, "", besides: Self.supportedKeys, in: service.name)
     ignore(
       keysOf: field.inner("deploy"), "deploy.", besides: ["replicas", "mode", "restart_policy"], in: service.name)
     var keys = ["image": try image(of: service, images), "on_exit": try restartPolicy(of: service)]
     for (own, key) in ["user": "user", "workdir": "working_dir", "hostname": "hostname"] {
       keys[own] = field.given(key)?.value
     }
-    if let words = try field.given("entrypoint")?.words(&variables) { keys["entrypoint"] = Tree(words, at: place) }
+    if let words = try field.given("entrypoint")?.words(&variables) { keys["entrypoint"] = Tree(words, at: location) }
     if let words = try field.given("command")?.words(&variables), !words.isEmpty {
-      keys["command"] = Tree(words, at: place)
+      keys["command"] = Tree(words, at: location)
     }
     keys["environment"] = try environment(of: field)
     keys["depends_on"] = try dependencies(of: service)
     keys["health"] = try health(of: service)
     if isJob(service), keys.removeValue(forKey: "health") != nil { ignore("healthcheck", in: service.name) }
-    if keys["health"] == nil { keys["ready"] = Tree(["any_port_or": Tree("20s", at: place)], at: place) }
+    if keys["health"] == nil { keys["ready"] = Tree(["any_port_or": Tree("20s", at: location)], at: location) }
     try addNames(of: service, replica: replica, to: &keys)
     try addVolumes(of: service, to: &keys)
-    var server = Tree(keys, at: place)
+    var server = Tree(keys, at: location)
     guard let own = field.inner("x-faultline") else { return server }
     if own.inner("ready") != nil { server = server.without("ready") }
     server.merge(own.value)
@@ -57,12 +59,12 @@ extension ComposeFile {
       let command = "`docker build -t \(reference ?? service.name)\(file) \(context)`"
       guard own != nil else {
         throw build.keyError(
-          "Faultline builds no images; run \(command), and add `image: \(service.name)` or --set images.\(service.name)=\(service.name)"
+          "Faultline does not build images; run \(command), and add `image: \(service.name)` or --set images.\(service.name)=\(service.name)"
         )
       }
-      ignore("build", in: "\(service.name): make its image with \(command)")
+      ignore("build", in: "\(service.name): build its image with \(command)")
     }
-    guard let own else { throw service.field.error("there is no `image`; it is required") }
+    guard let own else { throw service.field.error("the required key `image` is missing") }
     return own.value
   }
 
@@ -70,15 +72,15 @@ extension ComposeFile {
     let policy = service.field.inner("deploy")?.inner("restart_policy")
     ignore(keysOf: policy, "deploy.restart_policy.", besides: ["condition"], in: service.name)
     guard let field = policy?.inner("condition") ?? service.field.given("restart") else {
-      return Tree(policy == nil ? "finish" : "restart", at: service.field.value.place)
+      return Tree(policy == nil ? "finish" : "restart", at: service.field.value.location)
     }
     let expected = "no, always, on-failure or unless-stopped"
     let parts = try field.text(expected).split(separator: ":")
-    if parts.count > 1 { ignore("the count of restart", in: service.name) }
+    if parts.count > 1 { ignore("the restart count", in: service.name) }
     switch parts.first {
-    case "no", "none": return Tree("finish", at: field.value.place)
-    case "on-failure": return Tree("retry", at: field.value.place)
-    case "always", "unless-stopped", "any": return Tree("restart", at: field.value.place)
+    case "no", "none": return Tree("finish", at: field.value.location)
+    case "on-failure": return Tree("retry", at: field.value.location)
+    case "always", "unless-stopped", "any": return Tree("restart", at: field.value.location)
     default: throw field.mismatch(expected: expected)
     }
   }
@@ -87,24 +89,24 @@ extension ComposeFile {
     var values: [String: String] = [:]
     for file in service.given("env_file")?.elements ?? [] {
       let path = try (file.inner("path") ?? file).hostPath()
-      guard CommandWords.exists(path) || file.inner("required")?.isFalse != true else { continue }
+      guard CommandResolver.exists(path) || file.inner("required")?.isFalse != true else { continue }
       values.merge(try variables.references(inFile: path)) { $1 }
     }
     for (name, value) in try service.given("environment")?.pairs() ?? [:] {
       let (key, assigned) = variables.assignment(name)
-      values[key] = value.isNothing ? assigned : try service.element(value).text("a text")
+      values[key] = value.isNull ? assigned : try service.element(value).text("a string")
     }
-    return Tree(values.mapValues { Tree($0.asScenarioString, at: service.value.place) }, at: service.value.place)
+    return Tree(values.mapValues { Tree($0.asScenarioString, at: service.value.location) }, at: service.value.location)
   }
 
   private mutating func dependencies(of service: Service) throws(ScenarioError) -> Tree {
     let words = [
       "service_started": "started", "service_healthy": "ready", "service_completed_successfully": "finished",
     ]
-    let field = service.field.given("depends_on") ?? service.field.element(Tree([:], at: service.field.value.place))
+    let field = service.field.given("depends_on") ?? service.field.element(Tree([:], at: service.field.value.location))
     var awaited = try field.pairs()
     for link in try service.field.given("links")?.texts() ?? [] {
-      awaited.merge([String(link.prefix { $0 != ":" }): Tree([:], at: field.value.place)]) { own, _ in own }
+      awaited.merge([String(link.prefix { $0 != ":" }): Tree([:], at: field.value.location)]) { own, _ in own }
     }
     var conditions: [String: Tree] = [:]
     for (name, value) in awaited.sorted(by: { $0.key < $1.key }) {
@@ -118,12 +120,13 @@ extension ComposeFile {
         ignore("depends_on.\(name), which does not start", in: service.name)
       }
       let condition = try terms.inner("condition")?.word(of: words.keys.sorted())
-      for node in other.nodes { conditions[node] = Tree(words[condition ?? ""] ?? "started", at: value.place) }
+      for node in other.nodes { conditions[node] = Tree(words[condition ?? ""] ?? "started", at: value.location) }
     }
-    return Tree(conditions, at: field.value.place)
+    return Tree(conditions, at: field.value.location)
   }
 
-  /// The check runs more often than the file says, so that a short run shows when a service has recovered.
+  /// Translates a service's health check. The check runs more often than configured, so that a short run can
+  /// observe the recovery.
   private mutating func health(of service: Service) throws(ScenarioError) -> Tree? {
     guard let check = service.field.given("healthcheck"), check.inner("disable")?.isFalse ?? true else {
       return nil
@@ -136,9 +139,9 @@ extension ComposeFile {
     case ("NONE", _): return nil
     case ("CMD", let rest): words = rest
     case ("CMD-SHELL", let rest): words = ["/bin/sh", "-c"] + rest
-    default: throw test.mismatch(expected: "a text, or a list that begins with CMD, CMD-SHELL or NONE")
+    default: throw test.mismatch(expected: "a string, or a list that begins with CMD, CMD-SHELL or NONE")
     }
-    var keys = ["command": Tree(words, at: test.value.place)]
+    var keys = ["command": Tree(words, at: test.value.location)]
     if let timeout = check.inner("timeout") {
       let time = (try? timeout.positiveDuration()) ?? .seconds(60)
       if time <= .seconds(5) {
@@ -147,7 +150,7 @@ extension ComposeFile {
         ignore("healthcheck.timeout above 5s", in: service.name)
       }
     }
-    return Tree(keys, at: test.value.place)
+    return Tree(keys, at: test.value.location)
   }
 
   private mutating func addNames(of service: Service, replica: Int, to keys: inout [String: Tree])
@@ -167,13 +170,13 @@ extension ComposeFile {
         String($0.dropFirst(service.name.count + 1))
       }
     }
-    keys["aliases"] = Tree(Set(aliases).subtracting(service.nodes).sorted(), at: service.field.value.place)
+    keys["aliases"] = Tree(Set(aliases).subtracting(service.nodes).sorted(), at: service.field.value.location)
   }
 
   private mutating func addVolumes(of service: Service, to keys: inout [String: Tree]) throws(ScenarioError) {
     var temporary = try service.field.given("tmpfs")?.texts().map { String($0.prefix { $0 != ":" }) } ?? []
     if try service.field.given("tmpfs")?.texts() ?? [] != temporary {
-      ignore("the options of tmpfs", in: service.name)
+      ignore("tmpfs options", in: service.name)
     }
     var volumes: [Tree] = []
     for volume in service.field.given("volumes")?.elements ?? [] {
@@ -185,7 +188,7 @@ extension ComposeFile {
       } else if ["/etc/localtime", "/etc/timezone"].contains(parts.first) {
         ignore("the volume \(parts[0])", in: service.name)
       } else {
-        volumes.append(Tree(parts.joined(separator: ":"), at: volume.value.place))
+        volumes.append(Tree(parts.joined(separator: ":"), at: volume.value.location))
       }
     }
     for (kind, directory) in [("configs", "/"), ("secrets", "/run/secrets/")] {
@@ -193,19 +196,19 @@ extension ComposeFile {
         ignore(keysOf: use, kind + ".", besides: ["source", "target"], in: service.name)
         let name = try (use.inner("source") ?? use).text("a name")
         guard let file = top(kind)?.inner(name)?.inner("file") else {
-          throw use.error("expected \(kind).\(name).file, because only files can be \(kind) here")
+          throw use.error("expected \(kind).\(name).file, because only file-based \(kind) are supported")
         }
-        let source = absolutePath(try file.text("a path"), in: file.value.place.directory)
+        let source = absolutePath(try file.text("a path"), in: file.value.location.directory)
         if kind == "secrets" { variables.secretFiles.insert(source) }
         let target = try use.inner("target")?.text("a path") ?? name
-        volumes.append(Tree("\(source):\(target.hasPrefix("/") ? "" : directory)\(target):ro", at: use.value.place))
+        volumes.append(Tree("\(source):\(target.hasPrefix("/") ? "" : directory)\(target):ro", at: use.value.location))
       }
     }
-    keys["volumes"] = Tree(place: service.field.value.place, content: .list(volumes))
-    keys["tmpfs"] = Tree(temporary, at: service.field.value.place)
+    keys["volumes"] = Tree(location: service.field.value.location, content: .list(volumes))
+    keys["tmpfs"] = Tree(temporary, at: service.field.value.location)
   }
 
-  /// The source if it has one, the target, and `ro` if it is read-only.
+  /// Splits a volume into its source (if any), its target, and `ro` if it is read-only.
   private func parts(of volume: Field) throws(ScenarioError) -> [String] {
     guard let target = try volume.inner("target")?.text("a path") else {
       let parts = try volume.text("SOURCE:TARGET, or a map with `target`").split(separator: ":").map(String.init)
@@ -219,43 +222,46 @@ extension ComposeFile {
   }
 }
 
-/// Compose has several forms for most values.
+/// Accessors for Compose values, most of which have several syntactic forms.
 extension Field {
-  fileprivate func given(_ key: String) -> Field? { inner(key).flatMap { $0.value.isNothing ? nil : $0 } }
+  fileprivate func given(_ key: String) -> Field? { inner(key).flatMap { $0.value.isNull ? nil : $0 } }
   var elements: [Field] { (try? list("")) ?? [self] }
   fileprivate var isFalse: Bool { ["false", "no", "off"].contains(try? text("").lowercased()) }
 
   func texts() throws(ScenarioError) -> [String] { try elements.map(Format<String>.text.read) }
 
-  /// A map, or a list of `name=value` and `name`.
+  /// Parses a map, or a list of `name=value` and `name` entries.
   func pairs() throws(ScenarioError) -> [String: Tree] {
     if let entries { return Dictionary(entries.map { ($0.key, $0.field.value) }) { $1 } }
     var pairs: [String: Tree] = [:]
-    for element in try value.isNothing ? [] : list("a map or a list") {
+    for element in try value.isNull ? [] : list("a map or a list") {
       let text = try element.text("NAME=value")
       let name = String(text.prefix { $0 != "=" })
       let content = Tree.Content.text(String(text.dropFirst(name.count + 1)), plain: name == text)
-      pairs[name] = Tree(place: element.value.place, content: content)
+      pairs[name] = Tree(location: element.value.location, content: content)
     }
     return pairs
   }
 
-  /// A text is split as a shell would split it, but no shell runs.
+  /// Returns the arguments of a command. A string is split by shell quoting rules, without running a shell.
   fileprivate func words(_ variables: inout ComposeVariables) throws(ScenarioError) -> [String] {
     guard case .text(let text, _) = value.content else { return try texts().map(\.asScenarioString) }
-    var (words, word, quote, rest) = (
-      [String](), String?.none, Character?.none, variables.exposingSeparators(in: text)[...]
-    )
+    var words: [String] = []
+    var word: String?
+    var quote: Character?
+    var rest = variables.exposingSeparators(in: text)[...]
     while let character = rest.popFirst() {
       switch character {
       case quote: quote = nil
       case "\\" where quote != "'": word = (word ?? "") + (rest.popFirst().map(String.init) ?? "")
-      case "'" where quote == nil, "\"" where quote == nil: (quote, word) = (character, word ?? "")
+      case "'" where quote == nil, "\"" where quote == nil:
+        quote = character
+        word = word ?? ""
       case _ where quote == nil && character.isWhitespace: words += exchange(&word, with: nil).map { [$0] } ?? []
       default: word = (word ?? "") + String(character)
       }
     }
-    guard quote == nil else { throw mismatch(expected: "a command whose quotation marks are closed") }
+    guard quote == nil else { throw mismatch(expected: "a command with balanced quotes") }
     return (words + (word.map { [$0] } ?? [])).map(\.asScenarioString)
   }
 }

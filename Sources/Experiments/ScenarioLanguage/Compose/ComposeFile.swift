@@ -2,30 +2,30 @@ import FaultlineLanguage
 import FaultlineSystem
 import FaultlineWorkloads
 
-/// Translates a Compose file (The Compose Specification, compose-spec.io) into a scenario of servers. The values keep their places, so
-/// that the reader of scenarios reports errors in the Compose file.
+/// Translates a Compose file (The Compose Specification, compose-spec.io) into a server scenario. Values keep their
+/// source locations, so that the scenario reader reports errors against the Compose file.
 ///
-/// The places also tell `TrustBoundary` that the values are untrusted.
+/// The source locations also tell `TrustBoundary` that the values are untrusted.
 struct ComposeFile {
   struct Service {
     let name: String
     let field: Field
-    /// One for each replica.
+    /// The node names, one per replica.
     var nodes: [String] = []
   }
 
   private let tree: Tree
   var variables = ComposeVariables()
   private(set) var services: [Service] = []
-  /// The keys that have no effect, with their services.
+  /// The ignored Compose keys, each with the services that use it.
   private var ignored: [String: [String]] = [:]
 
   init(_ file: Tree) throws(ScenarioError) {
-    if case let environment = file.place.directory + ".env", CommandWords.exists(environment),
-      !CommandWords.exists(environment + "/.")
+    if case let environment = file.location.directory + ".env", CommandResolver.exists(environment),
+      !CommandResolver.exists(environment + "/.")
     {
       try variables.add(
-        file: Field(name: ".env", keyPlace: file.place, value: Tree(".env", at: file.place)).hostPath())
+        file: Field(name: ".env", keyLocation: file.location, value: Tree(".env", at: file.location)).hostPath())
     }
     tree = try variables.expand(file)
     let known = ["services", "version", "name", "volumes", "networks", "configs", "secrets", "x-faultline"]
@@ -38,19 +38,19 @@ struct ComposeFile {
     try readServices(fields.required("services"))
     for (kind, driver) in [("volumes", "local"), ("networks", "bridge"), ("configs", ""), ("secrets", "")] {
       for (name, field) in top(kind)?.entries ?? [] {
-        let isUsual = (try? field.inner("driver")?.text("")) == driver
+        let isDefault = (try? field.inner("driver")?.text("")) == driver
         ignore(
-          keysOf: field, kind + ".", besides: ["name", "labels", "file"] + (isUsual ? ["driver"] : []), in: name)
+          keysOf: field, kind + ".", besides: ["name", "labels", "file"] + (isDefault ? ["driver"] : []), in: name)
       }
     }
   }
 
   func top(_ key: String) -> Field? {
-    tree.whole.inner(key).map { Field(name: key, keyPlace: $0.keyPlace, value: $0.value) }
+    tree.whole.inner(key).map { Field(name: key, keyLocation: $0.keyLocation, value: $0.value) }
   }
 
   var project: String {
-    let directory = absolutePath(".", in: tree.place.directory).split(separator: "/").last?.lowercased()
+    let directory = absolutePath(".", in: tree.location.directory).split(separator: "/").last?.lowercased()
     return variables.values["COMPOSE_PROJECT_NAME"] ?? (try? top("name")?.text("")) ?? directory ?? ""
   }
 
@@ -81,7 +81,7 @@ struct ComposeFile {
     }
   }
 
-  /// The service with the keys of the one that it extends.
+  /// Resolves `extends` by merging a service into its base service.
   private mutating func extended(_ service: Field, among others: Field, depth: Int = 0) throws(ScenarioError)
     -> Field
   {
@@ -91,23 +91,23 @@ struct ComposeFile {
       let path = try file.hostPath()
       let read = try YAMLTree.read(text: SourceText.read(path: path), file: path)?.whole.inner("services")
       others = others.element(
-        try variables.expand(read?.value ?? Tree([:], at: file.value.place), at: ["services"]))
+        try variables.expand(read?.value ?? Tree([:], at: file.value.location), at: ["services"]))
     }
     guard depth < 8, let named = others.inner(try (link.inner("service") ?? link).text("the name of a service"))
     else {
-      throw link.error("expected a service that exists, and that does not extend this one")
+      throw link.error("expected an existing service that does not extend this one")
     }
     let base = try extended(named, among: others, depth: depth + 1)
     var merged = base.value
     merged.merge(service.value.without("extends"))
     if let old = try base.inner("environment")?.pairs(), let new = try service.inner("environment")?.pairs() {
-      try merged.set("environment", at: merged.place, to: Tree(old.merging(new) { $1 }, at: merged.place))
+      try merged.set("environment", at: merged.location, to: Tree(old.merging(new) { $1 }, at: merged.location))
     }
     for key in ["volumes", "depends_on", "env_file", "tmpfs"] {
       guard case .list(let old)? = base.inner(key)?.value.content,
         case .list(let new)? = service.inner(key)?.value.content
       else { continue }
-      try merged.set(key, at: merged.place, to: Tree(place: merged.place, content: .list(old + new)))
+      try merged.set(key, at: merged.location, to: Tree(location: merged.location, content: .list(old + new)))
     }
     return service.element(merged)
   }
@@ -130,18 +130,18 @@ struct ComposeFile {
     }
   }
 
-  /// The keys of `x-faultline`.
+  /// Returns the scenario keys under `x-faultline`.
   func additions() throws(ScenarioError) -> Tree {
-    guard let field = top("x-faultline") else { return Tree([:], at: tree.place) }
+    guard let field = top("x-faultline") else { return Tree([:], at: tree.location) }
     guard field.entries != nil else {
-      throw field.mismatch(expected: "a map with keys of a scenario, such as `workload`")
+      throw field.mismatch(expected: "a map of scenario keys, such as `workload`")
     }
     return field.value
   }
 
   /// - Parameter directory: the directory that clients see as `/scenario`.
   mutating func scenario(with additions: Tree, directory: Tree) throws(ScenarioError) -> Tree {
-    let place = tree.place
+    let location = tree.location
     let images = additions.whole.inner("images")
     if let images {
       let names = services.map(\.name) + services.compactMap { try? $0.field.inner("image")?.text("") }
@@ -151,25 +151,25 @@ struct ComposeFile {
     for service in services {
       for (index, node) in service.nodes.enumerated() {
         let server = try server(for: service, replica: index + 1, images: images)
-        nodes.append(Tree(["name": Tree(node, at: server.place), "server": server], at: server.place))
+        nodes.append(Tree(["name": Tree(node, at: server.location), "server": server], at: server.location))
       }
     }
-    var shared = ["folder": directory, "notes": Tree(notes, at: place)]
+    var shared = ["folder": directory, "notes": Tree(notes, at: location)]
     shared["client"] = additions.whole.inner("client")?.value
     let cluster = [
-      "program": Tree("server", at: place), "server": Tree(shared, at: place),
-      "nodes": Tree(place: place, content: .list(nodes)),
+      "program": Tree("server", at: location), "server": Tree(shared, at: location),
+      "nodes": Tree(location: location, content: .list(nodes)),
     ]
     let hasHealthChecks = nodes.contains { $0.whole.inner("server")?.inner("health") != nil }
     var scenario = try defaults(workload: additions.whole.inner("workload"), hasHealthChecks: hasHealthChecks)
-    scenario.merge(Tree(["cluster": Tree(cluster, at: place)], at: place))
-    if let sources = variables.sources(usedIn: scenario) { scenario.merge(Tree(["variables": sources], at: place)) }
+    scenario.merge(Tree(["cluster": Tree(cluster, at: location)], at: location))
+    if let sources = variables.sources(usedIn: scenario) { scenario.merge(Tree(["variables": sources], at: location)) }
     for (key, field) in additions.without("images", "client").whole.entries ?? [] {
       if key.contains(".") {
-        try scenario.set(key, at: field.keyPlace, to: field.value)
+        try scenario.set(key, at: field.keyLocation, to: field.value)
       } else {
         scenario.merge(
-          Tree(place: place, content: .map([.init(key: key, place: field.keyPlace, value: field.value)])))
+          Tree(location: location, content: .map([.init(key: key, location: field.keyLocation, value: field.value)])))
       }
     }
     return scenario
@@ -177,19 +177,20 @@ struct ComposeFile {
 
   private func defaults(workload: Field?, hasHealthChecks: Bool) throws(ScenarioError) -> Tree {
     let type = try? workload?.inner("type")?.text("")
-    let usual = ScenarioReader.defaultExpectations(for: AnyWorkload.all.first { $0.name == type })
-    let expectations = usual.map(ExpectationTerms.text) + (hasHealthChecks ? ["{recovers: {within: 30s}}"] : [])
+    let defaultChecks = ScenarioReader.defaultExpectations(for: AnyWorkload.all.first { $0.name == type })
+    let expectations = defaultChecks.map(ExpectationParameters.text) + (hasHealthChecks ? ["{recovers: {within: 30s}}"] : [])
     let spared = services.filter(isSpared).flatMap(\.nodes)
     let sparesSome = !spared.isEmpty && spared.count < services.flatMap(\.nodes).count
     let text = """
-      {faultline: 1, name: \(Spelling.word(Self.name(like: project, limit: 64))), \
-      duration: \(hasHealthChecks && workload == nil ? 80 : 30)s, expect: \(Spelling.list(expectations))\
-      \(sparesSome ? ", hunt: {spare: \(Spelling.list(spared.map(Spelling.word)))}" : "")}
+      {faultline: 1, name: \(CanonicalYAML.word(Self.name(like: project, limit: 64))), \
+      duration: \(hasHealthChecks && workload == nil ? 80 : 30)s, expect: \(CanonicalYAML.list(expectations))\
+      \(sparesSome ? ", hunt: {spare: \(CanonicalYAML.list(spared.map(CanonicalYAML.word)))}" : "")}
       """
-    return try YAMLTree.read(text: text, file: tree.place.file) ?? tree
+    return try YAMLTree.read(text: text, file: tree.location.file) ?? tree
   }
 
-  /// A service for whose end another one waits is over before the first fault.
+  /// Whether a service is exempt from faults: either by label, or because it is a job that finishes before the
+  /// first fault.
   private func isSpared(_ service: Service) -> Bool {
     isJob(service) || (try? service.field.inner("labels")?.pairs())?["com.antithesis.exclude_from_faults"] != nil
   }
@@ -208,12 +209,12 @@ struct ComposeFile {
     if !variables.unset.isEmpty {
       notes.append("these variables have no value: \(variables.unset.sorted().joined(separator: ", "))")
     }
-    let overrides = ["yaml", "yml"].map { tree.place.file.replacing(/\.ya?ml$/, with: "") + ".override.\($0)" }
-    notes += overrides.filter(CommandWords.exists).map { _ in
-      "its override file is not read; `docker compose config` merges the two"
+    let overrides = ["yaml", "yml"].map { tree.location.file.replacing(/\.ya?ml$/, with: "") + ".override.\($0)" }
+    notes += overrides.filter(CommandResolver.exists).map { _ in
+      "the override file is not read; `docker compose config` merges the two"
     }
     let networks = services.map { Set(((try? $0.field.inner("networks")?.pairs()) ?? [:]).keys) }
-    if Set(networks).count > 1 { notes.append("all services are on one network, whatever their `networks` say") }
+    if Set(networks).count > 1 { notes.append("all services are on one network, regardless of their `networks`") }
     return notes
   }
 }

@@ -7,18 +7,18 @@ import Foundation
 /// In commands and environments, a variable becomes a marked `VariableReference`, so that the scenario does not contain its value.
 struct ComposeVariables {
   private(set) var values = ProcessInfo.processInfo.environment
-  /// Those that were used without a value or a default.
+  /// The variables that were used but have neither a value nor a default.
   private(set) var unset: Set<String> = []
   var secretFiles: Set<String> = []
   private var dotenv: String?
   private var envFiles: [String] = []
-  /// By the text of the reference.
+  /// The references and their values, keyed by reference text.
   private var referenced: [String: (reference: VariableReference, value: String)] = [:]
 
-  /// The keys of a service that are only passed on to its processes.
+  /// The service keys whose values are only passed through to processes.
   private static let concealedKeys = [["command"], ["entrypoint"], ["environment"], ["healthcheck", "test"]]
 
-  /// The environment counts before the file.
+  /// Loads a `.env` file. Variables from the process environment take precedence.
   mutating func add(file: String) throws(ScenarioError) {
     dotenv = file
     values.merge(try read(file: file)) { own, _ in own }
@@ -36,7 +36,7 @@ struct ComposeVariables {
     referenced.values.reduce(text) { $0.replacingBytes(of: $1.reference.marked, with: $1.value) }
   }
 
-  /// The variables of an env file.
+  /// Returns a reference for each variable in an env file.
   mutating func references(inFile path: String) throws(ScenarioError) -> [String: String] {
     let index = envFiles.firstIndex(of: path) ?? envFiles.count
     if index == envFiles.count { envFiles.append(path) }
@@ -56,8 +56,8 @@ struct ComposeVariables {
     return (name, conceal(value, as: VariableReference(name: name)))
   }
 
-  /// Compose splits a command line after interpolation, so the spaces and quotes in a value count. This replaces the reference
-  /// to such a value with references to its words.
+  /// Replaces each reference to a value containing spaces or quotes with references to its words. Compose splits a
+  /// command line after interpolation, so these characters are significant.
   mutating func exposingSeparators(in commandLine: String) -> String {
     var result = commandLine
     for (reference, value) in referenced.values where reference.file == nil && reference.word == nil {
@@ -77,18 +77,18 @@ struct ComposeVariables {
 
   /// The value of the scenario key `variables`; nil if the scenario needs none.
   func sources(usedIn scenario: Tree) -> Tree? {
-    let text = Spelling.flow(scenario)
+    let text = CanonicalYAML.flow(scenario)
     let used = referenced.keys.filter { reference in text.withCString { strstr($0, "${\(reference)}") != nil } }
     guard !used.isEmpty || !secretFiles.isEmpty else { return nil }
     let lists = ["references": used.sorted(), "env_files": envFiles, "secret_files": secretFiles.sorted()]
-    var keys = lists.mapValues { Tree($0, at: scenario.place) }
-    keys["dotenv"] = dotenv.map { Tree($0, at: scenario.place) }
-    return Tree(keys, at: scenario.place)
+    var keys = lists.mapValues { Tree($0, at: scenario.location) }
+    keys["dotenv"] = dotenv.map { Tree($0, at: scenario.location) }
+    return Tree(keys, at: scenario.location)
   }
 
   // MARK: Interpolation
 
-  /// Reads lines such as `NAME=value`. A value in quotation marks can have several lines.
+  /// Parses `NAME=value` lines. A quoted value can span several lines.
   mutating func read(file: String) throws(ScenarioError) -> [String: String] {
     let outer = values
     defer { values = outer }
@@ -102,21 +102,22 @@ struct ComposeVariables {
         rest = rest[comment.range.upperBound...]
         continue
       }
-      let place = Place(file: file, line: 1 + text.utf8[..<rest.startIndex].count { $0 == 10 })
+      let location = FileLocation(file: file, line: 1 + text.utf8[..<rest.startIndex].count { $0 == 10 })
       guard let (line, key, single, double, plain) = rest.prefixMatch(of: assignment)?.output else {
-        throw ScenarioError(at: place, "found \(quoted(String(rest.prefix { $0 != "\n" }))); expected NAME=value")
+        throw ScenarioError(at: location, "found \(quoted(String(rest.prefix { $0 != "\n" }))); expected NAME=value")
       }
       rest = rest[line.endIndex...]
       let name = String(key)
       found[name] = single.map(String.init) ?? outer[name]
       let unescaped = double?.replacing(/\\(["\\nt$])/) { ["n": "\n", "t": "\t", "$": "$$"][$0.1] ?? $0.1 }
-      if let text = unescaped ?? plain { found[name] = try expand(text, at: place) }
+      if let text = unescaped ?? plain { found[name] = try expand(text, at: location) }
       values[name] = outer[name] ?? found[name]
     }
     return found
   }
 
-  /// `x-faultline` has the placeholders of scenarios, and other extensions count only where an alias has copied them.
+  /// Interpolates variables in a tree. Skips `x-` extensions: `x-faultline` uses scenario placeholders, and the
+  /// others matter only where an alias copies them.
   ///
   /// - Parameter keys: the path to the tree in its file.
   mutating func expand(_ tree: Tree, at keys: [String] = []) throws(ScenarioError) -> Tree {
@@ -124,7 +125,7 @@ struct ComposeVariables {
     switch tree.content {
     case .text(let text, _) where text.contains("$"):
       let conceals = keys.first == "services" && Self.concealedKeys.contains { keys.dropFirst(2).starts(with: $0) }
-      tree.content = .text(try expand(text[...], at: tree.place, conceals: conceals), plain: false)
+      tree.content = .text(try expand(text[...], at: tree.location, conceals: conceals), plain: false)
     case .text: break
     case .list(var elements):
       for index in elements.indices { elements[index] = try expand(elements[index], at: keys) }
@@ -138,7 +139,7 @@ struct ComposeVariables {
     return tree
   }
 
-  private mutating func expand(_ text: Substring, at place: Place, conceals: Bool = false, depth: Int = 0)
+  private mutating func expand(_ text: Substring, at location: FileLocation, conceals: Bool = false, depth: Int = 0)
     throws(ScenarioError) -> String
   {
     var result = ""
@@ -152,42 +153,42 @@ struct ComposeVariables {
           open += character == "{" ? 1 : character == "}" ? -1 : 0
           return open == 0
         }
-        guard let end, depth < 16 else { throw Self.malformed("$\(rest)", at: place) }
-        result += try value(of: rest[..<end].dropFirst(), at: place, conceals: conceals, depth: depth)
+        guard let end, depth < 16 else { throw Self.malformed("$\(rest)", at: location) }
+        result += try value(of: rest[..<end].dropFirst(), at: location, conceals: conceals, depth: depth)
         rest = rest[end...].dropFirst()
       } else if case let name = Self.name(in: rest), !name.isEmpty {
-        result += try value(of: name, at: place, conceals: conceals, depth: depth)
+        result += try value(of: name, at: location, conceals: conceals, depth: depth)
         rest = rest[name.endIndex...]
       } else {
         result += "$"
         rest = rest.trimmingPrefix("$")
       }
       guard result.utf8.count <= 1 << 20 else {
-        throw ScenarioError(at: place, "the text is longer than 1 MiB with its variables")
+        throw ScenarioError(at: location, "the string is longer than 1 MiB after interpolation")
       }
     }
     return result + rest
   }
 
-  /// - Parameter body: what stands between the braces.
-  private mutating func value(of body: Substring, at place: Place, conceals: Bool, depth: Int) throws(ScenarioError)
+  /// - Parameter body: the text between the braces.
+  private mutating func value(of body: Substring, at location: FileLocation, conceals: Bool, depth: Int) throws(ScenarioError)
     -> String
   {
     let name = String(Self.name(in: body))
-    guard !name.isEmpty else { throw Self.malformed("${\(body)}", at: place) }
+    guard !name.isEmpty else { throw Self.malformed("${\(body)}", at: location) }
     let value = values[name]
     let modifier = body.dropFirst(name.count)
     let isMissing = value == nil || modifier.first == ":" && value == ""
     let operation = modifier.trimmingPrefix(":")
     switch (operation.first, isMissing) {
     case ("-", true), ("+", false):
-      return try expand(operation.dropFirst(), at: place, conceals: conceals, depth: depth + 1)
+      return try expand(operation.dropFirst(), at: location, conceals: conceals, depth: depth + 1)
     case ("?", true):
       throw ScenarioError(
-        at: place, "the variable \(name) has no value: \(quoted(String(operation.dropFirst()), limit: 200))")
+        at: location, "the variable \(name) has no value: \(quoted(String(operation.dropFirst()), limit: 200))")
     case (nil, true): unset.insert(name)
     case (nil, _), ("-", _), ("+", _), ("?", _): break
-    default: throw Self.malformed("${\(body)}", at: place)
+    default: throw Self.malformed("${\(body)}", at: location)
     }
     return conceals ? conceal(value ?? "", as: VariableReference(name: name)) : value ?? ""
   }
@@ -196,8 +197,8 @@ struct ComposeVariables {
     text.prefix { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") && text.first?.isNumber == false }
   }
 
-  private static func malformed(_ text: String, at place: Place) -> ScenarioError {
+  private static func malformed(_ text: String, at location: FileLocation) -> ScenarioError {
     ScenarioError(
-      at: place, "found \(quoted(text)); expected a variable such as ${NAME:-default}, or $$ for a dollar sign")
+      at: location, "found \(quoted(text)); expected a variable such as ${NAME:-default}, or $$ for a dollar sign")
   }
 }

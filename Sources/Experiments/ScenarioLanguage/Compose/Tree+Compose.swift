@@ -2,35 +2,39 @@ import FaultlineLanguage
 import FaultlineSystem
 
 extension Tree {
-  /// A file with the name of a Compose file must not get the rights of a scenario.
+  /// Whether the tree is a Compose file, by content or by file name. A file named like a Compose file must never
+  /// get the privileges of a scenario.
   var isCompose: Bool {
-    let name = place.file.pathParts.last ?? ""
+    let name = location.file.pathParts.last ?? ""
     return name.hasPrefix("compose.") || name.hasPrefix("docker-compose")
       || whole.inner("services") != nil && whole.inner("faultline") == nil
   }
-  var whole: Field { Field(name: "", keyPlace: place, value: self) }
+  var whole: Field { Field(name: "", keyLocation: location, value: self) }
 
-  /// Turns a Compose file, or a scenario that names one, into a plain scenario. Returns the settings that are left to apply.
+  /// Converts a Compose file, or a scenario that references one, into a plain scenario. Returns the settings that
+  /// remain to be applied.
   mutating func importCompose(_ settings: [(key: String, value: String)]) throws(ScenarioError) -> [(
     key: String, value: String
   )] {
     guard isCompose || whole.inner("compose") != nil else { return settings }
     var file = self
-    var own = Tree([:], at: place)
-    var directory = Tree(".", at: place)
+    var own = Tree([:], at: location)
+    var directory = Tree(".", at: location)
     if !isCompose, let named = whole.inner("compose") {
-      let field = Field(name: "compose", keyPlace: named.keyPlace, value: named.value)
+      let field = Field(name: "compose", keyLocation: named.keyLocation, value: named.value)
       let path = try field.inputPath("the path of a Compose file")
       guard var read = try YAMLTree.read(text: SourceText.read(path: path), file: path), read.isCompose else {
         throw field.mismatch(expected: "a file with `services`")
       }
-      try read.admit(isNamedByUser: TrustBoundary.current.trusts(named.value.place))
-      (file, own) = (read, without("compose"))
+      try read.admit(isNamedByUser: TrustBoundary.current.trusts(named.value.location))
+      file = read
+      own = without("compose")
       // The scenario's directory may be the user's home, so it is only granted if the user's own commands need it.
-      let usesDirectory = Spelling.flow(own).contains(/[^\w.]\/scenario(?![\w.-])/)
-      directory = Tree(".", at: usesDirectory ? named.value.place : read.place)
+      let usesDirectory = CanonicalYAML.flow(own).contains(/[^\w.]\/scenario(?![\w.-])/)
+      directory = Tree(".", at: usesDirectory ? named.value.location : read.location)
     }
-    // The defaults of the other keys depend on these. A setting that also has another key keeps its position.
+    // These keys are applied first, because other defaults depend on them. A combined setting with any other key is
+    // applied in order.
     func isEarly(_ key: String) -> Bool {
       key.split(separator: "+").allSatisfy { path in
         ["images", "workload", "client"].contains(path.prefix { $0 != "." })
@@ -46,24 +50,24 @@ extension Tree {
 
   // MARK: Building
 
-  init(_ text: String, at place: Place) { self.init(place: place, content: .text(text, plain: false)) }
-  init(_ texts: [String], at place: Place) {
-    self.init(place: place, content: .list(texts.map { Tree($0, at: place) }))
+  init(_ text: String, at location: FileLocation) { self.init(location: location, content: .text(text, plain: false)) }
+  init(_ texts: [String], at location: FileLocation) {
+    self.init(location: location, content: .list(texts.map { Tree($0, at: location) }))
   }
 
-  init(_ values: [String: Tree], at place: Place) {
+  init(_ values: [String: Tree], at location: FileLocation) {
     let entries = values.sorted { $0.key < $1.key }.map {
-      Entry(key: $0.key, place: $0.value.place, value: $0.value)
+      Entry(key: $0.key, location: $0.value.location, value: $0.value)
     }
-    self.init(place: place, content: .map(entries))
+    self.init(location: location, content: .map(entries))
   }
 
   func without(_ keys: String...) -> Tree {
     guard case .map(let entries) = content else { return self }
-    return Tree(place: place, content: .map(entries.filter { !keys.contains($0.key) }))
+    return Tree(location: location, content: .map(entries.filter { !keys.contains($0.key) }))
   }
 
-  /// Maps get the keys of both, and anything else is replaced.
+  /// Merges `other` into this tree. Maps are merged recursively, and all other values are replaced.
   mutating func merge(_ other: Tree) {
     guard case .map(var entries) = content, case .map(let more) = other.content else { return self = other }
     for entry in more {

@@ -3,24 +3,24 @@ import FaultlinePrimitives
 import FaultlineSystem
 import Foundation
 
-/// Stands for the value of a variable in a scenario.
+/// A placeholder for the value of a variable in a scenario.
 ///
 /// `env:NAME` is from the environment or `.env`, and `env2:NAME` is from the second env file. `env:NAME:3` is the third word of
 /// a value that a command line splits.
 struct VariableReference {
-  /// Takes the place of `${` until the literal text around a reference has been escaped. No source file can contain it.
+  /// A stand-in for `${` until the literal text around a reference is escaped. No source file can contain it.
   static let marker = "\u{10FFF8}"
 
-  /// Counts from 1; nil for the environment.
+  /// The 1-based index of the env file; nil for the environment.
   var file: Int?
   let name: String
-  /// Counts from 1; nil for the whole value.
+  /// The 1-based index of a word in the value; nil for the whole value.
   var word: Int?
 
   var text: String { "env\(file.map { "\($0)" } ?? ""):\(name)\(word.map { ":\($0)" } ?? "")" }
   var marked: String { Self.marker + text + "}" }
 
-  /// The parts of a value between the characters that have a meaning in a command line.
+  /// Splits a value at whitespace, quotes and backslashes, which are significant in a command line.
   static func words(of value: String) -> [Substring] { value.split { $0.isWhitespace || "'\"\\".contains($0) } }
 }
 
@@ -34,36 +34,37 @@ extension VariableReference {
 }
 
 extension String {
-  /// An interpolated string of a Compose file, in the syntax of a scenario.
-  var asScenarioString: String { withoutPlaceholders.replacingBytes(of: VariableReference.marker, with: "${") }
+  /// This interpolated Compose string, converted to scenario syntax.
+  var asScenarioString: String { escapingPlaceholders.replacingBytes(of: VariableReference.marker, with: "${") }
 }
 
 /// The scenario key `variables`.
 extension Secrets {
   private static let path = Format<String>(
-    read: { field throws(ScenarioError) in try field.hostPath() }, write: Spelling.quoted,
+    read: { field throws(ScenarioError) in try field.hostPath() }, write: CanonicalYAML.quoted,
     schema: ["type": "string"])
 
-  static let keys = Section("Where the values of references such as `${env:TOKEN}` come from.", Sources()) {
+  static let keys = Section("The value sources for references such as `${env:TOKEN}`.", Sources()) {
     Key("references", \.references, .list("references"), "The references that the scenario uses.")
-    Key("dotenv", \.dotenv, path, "The file with the variables that the environment does not have.")
+    Key("dotenv", \.dotenv, path, "The fallback file for variables that are not set in the environment.")
     Key("env_files", \.envFiles, .list("paths", path.read), "The files for `env1:NAME`, `env2:NAME` and so on.")
       .written { !$0.envFiles.isEmpty }
     Key("secret_files", \.secretFiles, .list("paths", path.read), "Files whose lines are masked in the output.")
       .written { !$0.secretFiles.isEmpty }
     Key(
-      "checksum", ["type": "string"], "Changes with the values, so that stored results are not reused for others.")
+      "checksum", ["type": "string"], "A hash of the values, which prevents the reuse of stale results.")
   }
 
-  /// In bytes. Searching the output for each line of a larger file would be slow, so only its start is masked.
-  private static let largestMaskedFile = 64 << 10
+  /// The number of bytes to mask at the start of a secret file. Searching the output for every line of a large file
+  /// would be slow.
+  private static let maxMaskedBytes = 64 << 10
 
-  /// Reads the current values.
+  /// Resolves the references in `variables` to their current values.
   init(reading field: Field) throws(ScenarioError) {
     self.init()
     sources = try Self.keys.read(field)
     var variables = ComposeVariables()
-    if let path = sources.dotenv, CommandWords.exists(path) { try variables.add(file: path) }
+    if let path = sources.dotenv, CommandResolver.exists(path) { try variables.add(file: path) }
     var tables = [variables.values]
     for path in sources.envFiles { tables.append(try variables.read(file: path)) }
     for text in sources.references {
@@ -90,17 +91,17 @@ extension Secrets {
     }
     for path in sources.secretFiles {
       let data = try? ConfinedPath(path, below: "/").open(O_RDONLY | O_NONBLOCK).read(
-        upToCount: Self.largestMaskedFile)
+        upToCount: Self.maxMaskedBytes)
       mask(String(decoding: data ?? Data(), as: UTF8.self))
     }
   }
 
-  /// nil if the scenario has no secrets.
+  /// The `variables` section as YAML; nil if the scenario has no secrets.
   var written: String? {
     guard sources != Sources() else { return nil }
     var digest = Digest()
     for (reference, value) in values.sorted(by: <) { digest.fold(bytes: Array("\(reference)=\(value)".utf8)) }
-    let checksum = Spelling.quoted(String(digest.hexadecimal.prefix(8)))
-    return Spelling.map(Self.keys.write(sources) + [(key: "checksum", value: checksum)])
+    let checksum = CanonicalYAML.quoted(String(digest.hexadecimal.prefix(8)))
+    return CanonicalYAML.map(Self.keys.write(sources) + [(key: "checksum", value: checksum)])
   }
 }

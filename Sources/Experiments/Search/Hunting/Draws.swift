@@ -1,6 +1,6 @@
 import FaultlinePrimitives
 
-/// The random choices of one run of a hunt, in order.
+/// A deterministic sequence of random values for one hunt run.
 struct Draws {
   private static let purpose = Purpose(900, "hunt")
   private let choices: Choices
@@ -30,7 +30,7 @@ struct Draws {
     return weights.count - 1
   }
 
-  /// Each doubling of the range is as likely as the others.
+  /// Returns a roughly log-uniform value: each doubling within the range is equally likely.
   mutating func logarithmic(_ range: ClosedRange<Int>) -> Int {
     let doublings = Int.bitWidth - (range.upperBound / range.lowerBound).leadingZeroBitCount
     while true {
@@ -40,7 +40,7 @@ struct Draws {
     }
   }
 
-  /// It has two significant digits, so that a finding is easy to read.
+  /// Returns a log-uniform duration, truncated to two significant digits to keep findings readable.
   mutating func time(_ least: Nanoseconds, _ most: Nanoseconds) -> Nanoseconds {
     let low = max(1, Int(least.count))
     let drawn = logarithmic(low...max(low, Int(most.count)))

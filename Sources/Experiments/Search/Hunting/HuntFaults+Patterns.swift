@@ -2,35 +2,37 @@ import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarios
 
-/// A few faults that together test one mechanism of a system. Random faults seldom form these, and many of them at once leave a
-/// cluster no time to give a wrong answer. Most reported failures need one isolated node and at most three events ("An Analysis of
-/// Network-Partitioning Failures in Cloud Systems", Alquraan et al., 2018).
+/// A small combination of faults that tests one mechanism of a system. Random faults rarely form these patterns,
+/// and too many at once leave a cluster no time to return a wrong response. Most reported failures need one
+/// isolated node and at most three events ("An Analysis of Network-Partitioning Failures in Cloud Systems",
+/// Alquraan et al., 2018).
 enum FaultPattern: CaseIterable {
-  /// Clients stand still for longer than their leases.
+  /// Clients are paused for longer than their leases.
   case pausedClients
-  /// A node is damaged, and then all nodes start from their disks.
+  /// A node's files are corrupted, and then all nodes restart from disk.
   case damagedRestart
-  /// All nodes lose their power together.
+  /// All nodes lose power simultaneously.
   case outage
-  /// The leader is cut off from the nodes but not from the clients, and its clock may go back or run slow.
+  /// The leader is partitioned from its peers but not from clients, and its clock may jump back or run slow.
   case deposedLeader
-  /// One node misses some writes, a second one loses its power, and these two then form a quorum.
+  /// One node misses some writes, a second one loses power, and these two then form a quorum.
   case forgetfulQuorum
-  /// A node gets everything late, and still serves.
+  /// A node receives peer messages late but keeps serving requests.
   case slowReplica
-  /// The leader or its disk stands still, and then goes on as if nothing had happened.
+  /// The leader is paused or its disk stalls, and it then resumes with stale state.
   case stalledLeader
   /// The power fails soon after an action of the scenario.
   case interruptedAction
-  /// The leader becomes slow, stands still while it is replaced, and then gets the answers to its last messages, from each node at
-  /// another time.
-  case lateAnswers
+  /// The leader slows down, is paused until it is replaced, and then receives the responses to its last messages at
+  /// staggered times.
+  case lateResponses
 
-  /// How often it is drawn. Some have many more ways to go than others, and a lease under drift fails only at one edge.
+  /// Returns the selection weight. Patterns with many possible outcomes weigh more, as do leases under clock drift,
+  /// which fail only at a boundary.
   func weight(at point: HuntPoint) -> Double {
     switch self {
     case .deposedLeader where point.drift > 0: 12
-    case .pausedClients, .damagedRestart, .lateAnswers: 4
+    case .pausedClients, .damagedRestart, .lateResponses: 4
     case .deposedLeader: 3
     case .outage, .forgetfulQuorum: 2
     case .slowReplica, .stalledLeader, .interruptedAction: 1
@@ -41,9 +43,9 @@ enum FaultPattern: CaseIterable {
 
   func isPossible(at point: HuntPoint) -> Bool {
     let has = { point.kinds.contains($0) }
-    let nodes = point.calm.cluster.nodes.count
+    let nodes = point.baseline.cluster.nodes.count
     return switch self {
-    case .pausedClients: has(.pause) && point.clientsHoldState && point.calm.workload?.clients ?? 0 > 1
+    case .pausedClients: has(.pause) && point.clientsHoldState && point.baseline.workload?.clients ?? 0 > 1
     case .damagedRestart: has(.damage) && has(.crash)
     case .outage: (has(.power) || has(.crash)) && !point.plan.sparesMajority
     case .deposedLeader: has(.partition) && nodes > 1
@@ -51,55 +53,57 @@ enum FaultPattern: CaseIterable {
     case .slowReplica: has(.latency) && nodes > 1
     case .stalledLeader: has(.pause) && nodes > 1
     case .interruptedAction: has(.power) && !point.plan.actions.isEmpty
-    case .lateAnswers: has(.latency) && has(.pause) && nodes > 2
+    case .lateResponses: has(.latency) && has(.pause) && nodes > 2
     }
   }
 }
 
 extension HuntFaults {
-  /// Draws the pattern as often as it fits into the run.
+  /// Adds the pattern as many times as it fits into the run.
   ///
-  /// - Parameter isLong: whether it is to outlast any timeout that a run can show.
+  /// - Parameter isLong: whether the faults should outlast any timeout that fits into the run.
   mutating func draw(_ pattern: FaultPattern, isLong: Bool) {
-    let usual = timeout.map { min(span * 3 / 4, draws.time($0 * 2, $0 * 4)) } ?? draws.time(pace, pace * 2)
-    let length = isLong ? draws.time(span / 2, span * 3 / 4) : usual
+    let defaultLength = timeout.map { min(span * 3 / 4, draws.time($0 * 2, $0 * 4)) } ?? draws.time(timeScale, timeScale * 2)
+    let length = isLong ? draws.time(span / 2, span * 3 / 4) : defaultLength
     self.pattern = pattern
     var start = window.lowerBound + draws.time(length / 16, length / 4)
-    // A minority that is chosen before the run seldom has the leader. The leader alone is one too, but only once.
-    if point.plan.sparesMajority, mayStrikeLeader, [.deposedLeader, .stalledLeader].contains(pattern) {
+    // A preselected minority rarely contains the leader. The leader alone is also a minority, but only if targeted
+    // once.
+    if point.plan.sparesMajority, canTargetLeader, [.deposedLeader, .stalledLeader].contains(pattern) {
       _ = add(pattern, to: "leader", at: start, for: length)
       return
     }
-    while start < window.upperBound - length / 4, faults.count < mostFaults {
+    while start < window.upperBound - length / 4, faults.count < maxFaults {
       let rest = draws.time(length / 8, length)
-      let taken = add(pattern, to: hasLeader ? "leader" : nil, at: start, for: length)
+      let taken = add(pattern, to: canTargetLeaderRepeatedly ? "leader" : nil, at: start, for: length)
       start = start + max(Nanoseconds(1), taken + rest)
     }
     let last = faults.last { $0.action.hasPrefix("power") || $0.action.hasPrefix("crash") }
-    if pattern.losesData, let last { mayStopClients(at: last.begins) }
+    if pattern.losesData, let last { maybeStopClients(at: last.begins) }
   }
 
-  /// Returns how long it takes.
+  /// Adds one instance of a pattern and returns its duration.
   ///
-  /// - Parameter leader: its selector; nil if any node has to take its place.
+  /// - Parameter leader: the leader selector; nil to use a random node instead.
   private mutating func add(
     _ pattern: FaultPattern, to leader: String?, at start: Nanoseconds, for length: Nanoseconds
   ) -> Nanoseconds {
     let node = draws.one(of: victims)
-    let all = Spelling.list(victims)
+    let all = CanonicalYAML.list(victims)
     let leader = leader ?? node
     let downtime = draws.time(length / 500, length / 20)
     switch pattern {
-    case .pausedClients: append(pauseOfClients, on: node, at: start, for: length)
+    case .pausedClients: append(clientPauseAction, on: node, at: start, for: length)
     case .damagedRestart:
       append(text(of: .damage, on: node, lasting: .zero), on: node, at: start + length, for: .zero)
       append("crash: \(all)", on: node, at: start + length, for: downtime)
     case .outage:
       var action = "\(point.kinds.contains(.power) ? "power" : "crash"): \(all)"
       var delay = Nanoseconds.zero
-      // With slow syncs, an answer that does not wait for its sync is likely to be out at any moment.
+      // Slow syncs make it likely that the power fails between a premature acknowledgment and its sync.
       if point.isReal, Set(point.kinds).isSuperset(of: [.disk, .power]), draws.happens(onceIn: 2) {
-        (action, delay) = (action + ", keeps: nothing", length / 12)
+        action += ", keeps: nothing"
+        delay = length / 12
         append(
           "disk: {nodes: \(all), sync: \(Units.text(min(delay, .milliseconds(100))))}", on: node, at: start,
           for: delay)
@@ -108,8 +112,8 @@ extension HuntFaults {
       return delay + downtime
     case .deposedLeader:
       let cuts = ["isolate: \(leader)", "from: \(leader), to: others", "from: others, to: \(leader)"]
-      // An outage is most likely if a part of the messages still arrives.
-      let cut = cuts[draws.index(weighted: [point.longestOutage == nil ? 3 : 1, 1, 1])]
+      // One-way partitions are the most likely to cause an outage.
+      let cut = cuts[draws.index(weighted: [point.maxOutage == nil ? 3 : 1, 1, 1])]
       append("partition: {\(cut)}", on: leader, at: start, for: length)
       guard point.kinds.contains(.clock) else { break }
       if point.drift > 0 { addDrift(on: leader, at: start, for: length) }
@@ -119,29 +123,29 @@ extension HuntFaults {
       var informed = victims.filter { $0 != node }
       let behind = (0..<informed.count / 2).map { _ in informed.remove(at: draws.below(informed.count)) }
       let turn = start + length / 2
-      append("partition: {isolate: \(Spelling.list(behind))}", on: behind[0], at: start, for: length / 2)
+      append("partition: {isolate: \(CanonicalYAML.list(behind))}", on: behind[0], at: start, for: length / 2)
       append("power: \(node)", on: node, at: turn, for: downtime)
-      append("partition: {isolate: \(Spelling.list(informed))}", on: informed[0], at: turn, for: length)
+      append("partition: {isolate: \(CanonicalYAML.list(informed))}", on: informed[0], at: turn, for: length)
       return length + length / 2
     case .slowReplica:
       let delay = Units.text(draws.time(length / 100, length / 5))
       append("latency: {from: others, to: \(node), add: \(delay)}", on: node, at: start, for: length)
     case .stalledLeader:
-      let isOfDisk = point.kinds.contains(.disk) && draws.happens(onceIn: 2)
-      let action = isOfDisk ? "disk: {nodes: \(leader), stall: true}" : "pause: \(leader)"
+      let stallsDisk = point.kinds.contains(.disk) && draws.happens(onceIn: 2)
+      let action = stallsDisk ? "disk: {nodes: \(leader), stall: true}" : "pause: \(leader)"
       append(action, on: leader, at: start, for: length)
     case .interruptedAction:
       add(.action(draws.one(of: point.plan.actions)), on: node, at: start)
       let delay = draws.time(length / 200, length / 4)
       append("power: \(all)", on: node, at: (faults.last?.begins ?? start) + delay, for: downtime)
       return delay
-    case .lateAnswers: return addLateAnswers(to: leader, at: start, pausing: length)
+    case .lateResponses: return addLateResponses(to: leader, at: start, pausing: length)
     }
     return length
   }
 
-  /// Returns how long it takes.
-  private mutating func addLateAnswers(to leader: String, at start: Nanoseconds, pausing wanted: Nanoseconds)
+  /// Adds the `lateResponses` pattern and returns its duration.
+  private mutating func addLateResponses(to leader: String, at start: Nanoseconds, pausing wanted: Nanoseconds)
     -> Nanoseconds
   {
     let lead = draws.time(wanted / 6, wanted / 2)
@@ -151,10 +155,10 @@ extension HuntFaults {
     func delay(from senders: String, to receivers: String, by time: Nanoseconds) -> String {
       "latency: {from: \(senders), to: \(receivers), add: \(Units.text(time))}"
     }
-    // Slow rounds are likely to be open when the pause begins.
+    // Slow round trips are likely to be in flight when the pause begins.
     let slowness = draws.time(length / 16, length / 4)
     append(delay(from: leader, to: "others", by: slowness), on: leader, at: start, for: lead)
-    // The leader has some time before it hears from anybody, and the second delay adds to the first.
+    // The resumed leader runs for a while before it receives any message. The second delay adds to the first.
     let silence = length + draws.time(length / 100, length / 4)
     append(delay(from: "others", to: leader, by: silence), on: leader, at: stop, for: length)
     let spread = draws.time(length / 16, length / 3)

@@ -5,54 +5,55 @@ import FaultlineScenarios
 import FaultlineWorkloads
 import FaultlineWorld
 
-/// One point of a scenario's sweep, ready for the faults of a hunt.
+/// One point of a scenario's sweep, prepared for a hunt.
 package struct HuntPoint: Sendable {
-  /// As in `--set`; empty if the scenario has no sweep.
+  /// The point's settings in `--set` syntax; empty if the scenario has no sweep.
   package let settings: String
-  /// Without faults, and without the expectations that any fault may break.
-  package let calm: Scenario
-  /// Those that the program can have.
+  /// The scenario without faults, and without the expectations that arbitrary faults may violate.
+  package let baseline: Scenario
+  /// The enabled fault kinds that the program supports.
   package private(set) var kinds: [HuntPlan.Kind] = []
   package let plan: HuntPlan
-  /// Faults are drawn in it. Those at a site or a place can begin outside of it.
+  /// The interval in which faults are scheduled. Faults that target a site or have a trigger can start outside it.
   package let window: Range<Nanoseconds>
-  /// It changes with anything that decides which faults are allowed.
+  /// A hash of all settings that determine which faults are allowed.
   let rules: UInt64
   let context: FaultContext
-  /// The same scenario with threads that take turns at random; nil if its program has none.
+  /// The baseline scenario with random thread scheduling; nil if the program does not support it.
   private let shuffled: Scenario?
 
-  /// Whether its program does nothing without clients, and only `safety` is left to check. Such a scenario is not valid.
+  /// Whether the scenario is invalid because its program is idle without clients and only `safety` remains to be
+  /// checked.
   package var lacksWorkload: Bool {
-    calm.workload == nil && calm.cluster.program.about.client?.standard != nil && calm.expectations == [.safety]
+    baseline.workload == nil && baseline.cluster.program.about.client?.defaultWorkload != nil && baseline.expectations == [.safety]
   }
 
   /// Whether some runs have fewer keys, fewer writes or a shorter timeout than the scenario.
   package var changesWorkload: Bool { !workloadChanges.isEmpty }
 
-  /// Whether the hunt proves too little without a leader change.
+  /// Whether the hunt is inconclusive without a leader change.
   package var expectsFailover: Bool {
-    isReal && calm.cluster.nodes.count > 1 && calm.cluster.program.settings.findsLeader
-      && !calm.settle.skipped.contains(.failover)
+    isReal && baseline.cluster.nodes.count > 1 && baseline.cluster.program.settings.findsLeader
+      && !baseline.settle.skipped.contains(.failover)
   }
 
   var span: Nanoseconds { window.upperBound - window.lowerBound }
-  var isReal: Bool { calm.cluster.program.kind.usesRealProcesses }
-  var hasDatagrams: Bool { calm.network.base.transport == .datagram }
-  /// Whether a client relies on something between its operations, so that its own pauses matter.
-  var clientsHoldState: Bool { calm.workload?.operations.base is Lock }
-  /// The error of speed that the scenario allows for every clock, in parts per million.
-  var drift: Int64 { calm.clocks.exceptions.isEmpty ? calm.clocks.base.fastest : 0 }
-  var victims: [String] { calm.cluster.nodes.filter { !plan.spared.contains($0) } }
-  /// The longest outage that the majority, which the faults spare, may have. No fault acts on the clients if there is one.
-  var longestOutage: Nanoseconds? { calm.expectations.lazy.compactMap(\.longestOutage).first }
+  var isReal: Bool { baseline.cluster.program.kind.usesRealProcesses }
+  var hasDatagrams: Bool { baseline.network.base.transport == .datagram }
+  /// Whether clients hold state, such as a lock, between operations, so that pausing them matters.
+  var clientsHoldState: Bool { baseline.workload?.operations.base is Lock }
+  /// The clock drift that the scenario allows for every clock, in parts per million.
+  var drift: Int64 { baseline.clocks.exceptions.isEmpty ? baseline.clocks.base.fastest : 0 }
+  var victims: [String] { baseline.cluster.nodes.filter { !plan.spared.contains($0) } }
+  /// The maximum outage allowed when faults spare a majority. If it is set, no fault targets the clients.
+  var maxOutage: Nanoseconds? { baseline.expectations.lazy.compactMap(\.maxOutage).first }
   var workloadChanges: [WorkloadChange] { WorkloadChange.allCases.filter { $0.isPossible(at: self) } }
   var patterns: [FaultPattern] { FaultPattern.allCases.filter { $0.isPossible(at: self) } }
 
   package init(_ scenario: Scenario, settings: String) {
     self.settings = settings
     plan = scenario.hunt ?? HuntPlan()
-    let outages = plan.sparesMajority ? scenario.expectations.filter { $0.longestOutage != nil } : []
+    let outages = plan.sparesMajority ? scenario.expectations.filter { $0.maxOutage != nil } : []
     let plain = scenario.changed {
       $0.faults = []
       $0.choices = []
@@ -60,35 +61,37 @@ package struct HuntPoint: Sendable {
       $0.sweep = nil
       $0.expectations = $0.expectationsUnderAnyFault + outages
     }
-    calm = plain.setting("cluster.server.reuse_setup", to: "true") ?? plain
-    shuffled = calm.setting("cluster.server.threads", to: "random")
-    context = ScenarioReader.faultContext(of: calm)
-    window = Self.window(of: calm)
+    baseline = plain.setting("cluster.server.reuse_setup", to: "true") ?? plain
+    shuffled = baseline.setting("cluster.server.threads", to: "random")
+    context = ScenarioReader.faultContext(of: baseline)
+    window = Self.window(of: baseline)
     var digest = Digest()
-    digest.fold(bytes: Array("\(scenario.huntText) \(calm.cluster.nodes) \(window.upperBound.count)".utf8))
+    digest.fold(bytes: Array("\(scenario.huntText) \(baseline.cluster.nodes) \(window.upperBound.count)".utf8))
     rules = digest.words.low
-    var faults = HuntFaults(self, world: nil, Draws(Choices(seed: 0), trial: 0))
+    var faults = HuntFaults(self, environmentSeed: nil, Draws(Choices(seed: 0), trial: 0))
     kinds = plan.kinds.filter { faults.canDraw($0) }
   }
 
-  /// One of the scenario's actions, as a trial has it.
+  /// Formats a custom action as it is stored in a trial.
   func text(of action: PlannedFault.Branch) -> String {
     action.action.fault.written(context).map { "\($0.key): \($0.value)" }.joined(separator: ", ")
   }
 
-  /// Whether the clients can stop at this time, and still read everything at the end.
+  /// Whether the clients can stop at this time and still perform their final reads.
   func canStopClients(at time: Nanoseconds) -> Bool {
-    calm.workload?.hasFinalReads == true && window.contains(time) && longestOutage == nil
+    baseline.workload?.hasFinalReads == true && window.contains(time) && maxOutage == nil
   }
 
-  /// Later faults could not keep to a minority that a role has decided.
-  func canVary(_ trial: Trial) -> Bool {
+  /// Whether a trial can be mutated. A minority-only trial that targets `leader` cannot, because the leader may
+  /// change.
+  func canMutate(_ trial: HuntTrial) -> Bool {
     !plan.sparesMajority || trial.faults.allSatisfy { $0.subject != "leader" }
   }
 
-  func action(of fault: Trial.Fault) -> PlannedFault.Branch? { plan.actions.first { text(of: $0) == fault.action } }
+  func action(of fault: HuntTrial.Fault) -> PlannedFault.Branch? { plan.actions.first { text(of: $0) == fault.action } }
 
-  /// Clients have some time before the first fault, and the cluster has the time that it is given to recover after the last one.
+  /// Returns the fault window: from 5 % to 90 % of the workload, ending earlier by the recovery timeout and no
+  /// later than `healAt`.
   private static func window(of scenario: Scenario) -> Range<Nanoseconds> {
     let work = scenario.operationWindow ?? .zero..<(.zero + scenario.duration)
     let length = work.upperBound - work.lowerBound
@@ -104,11 +107,11 @@ package struct HuntPoint: Sendable {
     return (start - Instant.zero)..<(end - Instant.zero)
   }
 
-  /// The scenario with a seed, and on machines of other speeds. Slow syncs widen the time in which data is not durable, and equal
-  /// latencies let requests arrive together.
-  private func scenario(in world: UInt64) -> Scenario {
-    var draws = Draws(Choices(seed: world), trial: 0)
-    var scenario = draws.happens(onceIn: 3) ? shuffled ?? calm : calm
+  /// Returns the scenario with a random seed and random disk and network speeds. Slow syncs widen the window in
+  /// which data is not durable, and constant latencies make requests arrive together.
+  private func scenario(in environmentSeed: UInt64) -> Scenario {
+    var draws = Draws(Choices(seed: environmentSeed), trial: 0)
+    var scenario = draws.happens(onceIn: 3) ? shuffled ?? baseline : baseline
     scenario.seed = UInt64(draws.below(1_000_000_000))
     if plan.kinds.contains(.disk), draws.happens(onceIn: 2) {
       let sync = draws.time(.microseconds(500), .milliseconds(10))
@@ -119,7 +122,7 @@ package struct HuntPoint: Sendable {
       scenario.network.base.latency =
         draws.happens(onceIn: 2) ? .constant(latency / 4) : .uniform(latency / 20, latency)
     }
-    // Copies and late datagrams matter in any election or recovery, and not only during a fault of the links.
+    // Duplicated and reordered datagrams matter in any election or recovery, not only during link faults.
     if plan.kinds.contains(.link), hasDatagrams, !plan.sparesMajority, !draws.happens(onceIn: 4) {
       let longest = draws.time(span / 300, span / 30)
       scenario.network.base.duplication = Ratio(UInt64(draws.logarithmic(1...8)), 100)
@@ -129,43 +132,43 @@ package struct HuntPoint: Sendable {
     return scenario
   }
 
-  /// Faults that the program cannot have are left out. The reader of scenarios decides that.
-  package func scenario(of trial: Trial) -> Scenario {
-    var scenario = trial.world.map(scenario(in:)) ?? calm
+  /// Builds the scenario for a trial, omitting faults that the scenario reader rejects for this program.
+  package func scenario(of trial: HuntTrial) -> Scenario {
+    var scenario = trial.environmentSeed.map(scenario(in:)) ?? baseline
     guard let lastEnd = trial.faults.map(\.ends).max() else { return scenario }
     let ordered = trial.faults.sorted { ($0.at, $0.id) < ($1.at, $1.id) }
     let faults = ordered.compactMap { fault in
       (try? ScenarioReader.fault(text: fault.text, context)).map { (drawn: fault, planned: $0) }
     }
-    let delays = Delays(faults.map { ($0.drawn.begins..<$0.drawn.ends, $0.planned) })
+    let delays = DelayBounds(faults.map { ($0.drawn.begins..<$0.drawn.ends, $0.planned) })
     let aftermath = max(Self.longestStretch(of: trial.faults), delays.longest)
-    scenario.expectations = calm.expectations.map { expectation in
+    scenario.expectations = baseline.expectations.map { expectation in
       switch expectation {
       case .recovers(let bound, let operations): .recovers(within: bound + aftermath, of: operations)
       case .converges(let bound): .converges(within: bound + aftermath)
       default: expectation
       }
     }
-    // A run has little more to show when the cluster has had its time after the last fault.
-    let margin = max(span / 6, calm.workload?.timeout ?? .zero)
+    // Shorten the run, which reveals little once the cluster has had time to recover from the last fault.
+    let margin = max(span / 6, baseline.workload?.timeout ?? .zero)
     let unused = max(.zero, window.upperBound - max(lastEnd, window.lowerBound) - margin)
-    let needed = scenario.expectations == calm.expectations ? .zero : aftermath
+    let needed = scenario.expectations == baseline.expectations ? .zero : aftermath
     scenario.moveEnd(by: .milliseconds((needed - unused).count / 1_000_000))
     if let stop = trial.clientsStop { scenario.stopClients(at: .zero + stop.wrappedValue) }
     for change in trial.workloadChanges ?? [] where workloadChanges.contains(change) { change.apply(to: &scenario) }
     scenario.faults = faults.map { fault, planned in
       var planned = planned
-      // One that began later would leave no time for the recovery and the final reads.
+      // Limit the trigger wait, because a later fault would leave no time for recovery and final reads.
       let wait = max(fault.begins, window.upperBound - unused - fault.length) - fault.at
-      planned.place?.patience = .milliseconds(wait.count / 1_000_000 + 1)
+      planned.trigger?.timeout = .milliseconds(wait.count / 1_000_000 + 1)
       return planned
     }
     return scenario
   }
 
-  /// Delayed messages and syncs, queues and the backoff of TCP outlast a fault, by up to the time for which faults have acted without
-  /// a break. That time is not the program's to answer for.
-  private static func longestStretch(of faults: [Trial.Fault]) -> Nanoseconds {
+  /// Returns the longest period of continuous faults. Delayed messages and syncs, queues and TCP backoff can
+  /// outlast the faults by this long, which must not count against the program.
+  private static func longestStretch(of faults: [HuntTrial.Fault]) -> Nanoseconds {
     var longest = Nanoseconds.zero
     var stretch = Nanoseconds.zero..<Nanoseconds.zero
     for fault in faults.sorted(by: { $0.begins < $1.begins }) {
@@ -178,7 +181,7 @@ package struct HuntPoint: Sendable {
 }
 
 extension Scenario.Expectation {
-  fileprivate var longestOutage: Nanoseconds? {
+  fileprivate var maxOutage: Nanoseconds? {
     guard case .measure(let expected) = self, expected.measure == .unavailability, expected.direction == .atMost,
       case .duration(let time) = expected.bound
     else { return nil }
@@ -187,7 +190,8 @@ extension Scenario.Expectation {
 }
 
 extension Scenario {
-  /// Without a workload, the times of the program's requests may depend on the duration, which therefore stays.
+  /// Shifts the end of the run. Does nothing without a workload or health checks, because the program's request
+  /// times may then depend on the duration.
   fileprivate mutating func moveEnd(by time: Nanoseconds) {
     guard workload != nil || cluster.program.processes?.hasHealthChecks == true else { return }
     duration = duration + time
@@ -197,19 +201,19 @@ extension Scenario {
     workload?.finalReads = old.finalReads.map { $0 + time }
   }
 
-  /// No operation then shows how long a recovery takes.
+  /// Stops the workload early and removes `recovers`, which can no longer be measured.
   fileprivate mutating func stopClients(at time: Instant) {
     guard let stop = workload?.stop else { return }
     workload?.stop = min(stop, time)
-    leaveOutRecovery()
+    removeRecoveryExpectation()
   }
 
-  mutating func leaveOutRecovery() {
+  mutating func removeRecoveryExpectation() {
     expectations.removeAll { if case .recovers = $0 { true } else { false } }
     if expectations.isEmpty { expectations = [.safety] }
   }
 
-  /// Returns nil if its program has no such key.
+  /// Returns the scenario with `key` set to `value`; nil if the program has no such key.
   fileprivate func setting(_ key: String, to value: String) -> Scenario? {
     try? ScenarioReader.read(text: ScenarioWriter.yaml(self), file: "", settings: [(key, value)])
   }

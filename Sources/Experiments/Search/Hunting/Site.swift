@@ -1,39 +1,45 @@
 import FaultlinePrimitives
 
-/// A behavior, with the moments at which one run has shown it. A hunt aims faults at these.
+/// A program behavior and its occurrences in one run. A hunt targets faults at these occurrences.
 struct Site: Codable, Sendable {
   enum Kind: String, Codable, CaseIterable {
     case call, line, function, progress
-    /// A node sends while a change of its disk is not synced.
+    /// A node sends a message while it has unsynced disk changes.
     case unsynced
-    /// A rare event with the magnitude of its count. It has no moments.
+    /// A rare event with the order of magnitude of its count. Its times are not recorded.
     case mark
   }
 
   struct Moment: Codable, Sendable {
-    /// nil if it belongs to no single node.
+    /// The node on which the behavior occurred; nil if it is not specific to one node.
     let node: String?
-    @Stored var at: Nanoseconds
-    /// It is the `nth` event of the site's place on this node from `since` on.
-    @Stored var since = Nanoseconds.zero
+    @CodableDuration var at: Nanoseconds
+    /// The time from which trigger events are counted. This occurrence is the `nth` such event on the node.
+    @CodableDuration var since = Nanoseconds.zero
     var nth = 1
   }
 
   let kind: Kind
   var behavior: UInt64
-  /// The keys of `when`, without the node and the count; nil if only its times are known.
-  var place: String?
+  /// The trigger as the YAML content of `when`, without node and count; nil if only times are known.
+  var trigger: String?
   var moments: [Moment] = []
-  /// Of `progress`. A site with a greater score replaces this one.
+  /// The score of a `progress` site. A site with a higher score replaces this one.
   var score: Double?
-  /// How often the run has shown it. `moments` has only a few of these times.
+  /// The number of occurrences in the run. `moments` holds only a sample of them.
   var count = 0
-  /// How likely a fault here is to matter, in relation to other sites.
+  /// The relative likelihood that a fault at this site exposes a bug.
   var priority: Double
+
+  private enum CodingKeys: String, CodingKey {
+    case kind, behavior
+    case trigger = "place"
+    case moments, score, count, priority
+  }
 }
 
 extension Site.Kind {
-  var usualPriority: Double {
+  var defaultPriority: Double {
     switch self {
     case .progress: 32
     case .unsynced: 16

@@ -2,19 +2,20 @@ import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineWorkloads
 
-/// A change of a scenario's workload with which a stale read is more likely to show.
+/// A workload mutation that makes stale reads more likely to be observed.
 ///
 /// No change adds a key, a function or a client, because the program need not support those.
 enum WorkloadChange: String, Codable, CaseIterable {
-  /// Each read follows a write of the same key.
+  /// Uses a single key, so that each read follows a write to the same key.
   case oneKey
-  /// There are a third as many writes, which hold up a client at a node that has lost its quorum.
+  /// Reduces writes to one third, because they block clients of a node that lost its quorum.
   case fewerWrites
-  /// Clients wait a fifth as long. Otherwise they can all be waiting in the short time in which two nodes lead.
+  /// Reduces the client timeout to one fifth. Otherwise all clients may be blocked during the brief period with two
+  /// leaders.
   case shortTimeout
 
   func isPossible(at point: HuntPoint) -> Bool {
-    guard let register = point.calm.workload?.operations.base as? Register, register.isGenerated else {
+    guard let register = point.baseline.workload?.operations.base as? Register, register.isGenerated else {
       return false
     }
     let functions = register.functions
@@ -23,8 +24,8 @@ enum WorkloadChange: String, Codable, CaseIterable {
     // A list or a set would grow larger than any in the scenario.
     case .oneKey: !functions.contains(.append) && !functions.contains(.add)
     case .fewerWrites: true
-    // Simulated clients have a timeout for each attempt, and an operation that is given up counts towards an outage.
-    case .shortTimeout: point.isReal && point.longestOutage == nil
+    // Simulated clients already have a per-attempt timeout, and a timed-out operation counts toward an outage.
+    case .shortTimeout: point.isReal && point.maxOutage == nil
     }
   }
 
@@ -33,25 +34,26 @@ enum WorkloadChange: String, Codable, CaseIterable {
     switch self {
     case .oneKey: workload.operations.base = Register(old.name, weights: old.weights, keys: .uniform(count: 1))
     case .fewerWrites:
-      // Rounding up keeps each function.
+      // Round up so that no operation type disappears.
       var weights = old.weights.map { ($0 + 2) / 3 }
       weights[Register.Kind.get.rawValue] += old.weights.reduce(0, +) - weights.reduce(0, +)
       workload.operations.base = Register(old.name, weights: weights, keys: old.distribution)
     case .shortTimeout:
       workload.timeout = max(Nanoseconds(1), workload.timeout / 5)
-      // A healthy cluster need not answer so soon.
-      scenario.leaveOutRecovery()
+      // Even a healthy cluster may not respond this quickly.
+      scenario.removeRecoveryExpectation()
     }
     scenario.workload = workload
   }
 }
 
 extension HuntFaults {
-  /// A loss shows best with many keys. Runs that aim at one keep the scenario's workload, and so do most runs with random faults.
+  /// Chooses random workload changes. Returns nil for data loss patterns, which need many keys, and for most runs
+  /// with random faults.
   mutating func drawWorkloadChanges() -> [WorkloadChange]? {
     guard pattern.map({ !$0.losesData }) ?? draws.happens(onceIn: 4) else { return nil }
-    // An answer that is late on purpose needs a client that still waits for it.
-    let useful = point.workloadChanges.filter { $0 != .shortTimeout || pattern != .lateAnswers }
+    // A deliberately delayed response needs a client that is still waiting.
+    let useful = point.workloadChanges.filter { $0 != .shortTimeout || pattern != .lateResponses }
     return useful.filter { _ in !draws.happens(onceIn: 3) }
   }
 }

@@ -3,7 +3,7 @@ import FaultlineResults
 import FaultlineSystem
 import Foundation
 
-/// Tells results, reports and logs from the files of a program.
+/// Distinguishes results, reports and logs from a program's input files.
 ///
 /// Python lists the directory of its script. Without this distinction, results written there would invalidate themselves.
 struct OutputPaths {
@@ -15,7 +15,7 @@ struct OutputPaths {
   private static let resultPrefixes = [
     "results.sqlite", ".results.sqlite", "trials-", "finding-", "cause-", "unrepeated-",
   ]
-  /// Programs that use these look them up by name, which is tracked separately.
+  /// Directories omitted from listings. Programs that use them look them up by name, which is tracked separately.
   private static let toolDirectories: Set = [".git", "__pycache__"]
   private static let maximumDepth = 4
   private static let junitHeaderSize = 256
@@ -36,7 +36,7 @@ struct OutputPaths {
     projectDirectories = Set([scenarioDirectory, "."].flatMap(spellings))
   }
 
-  /// Whether Faultline writes this path, so that it is no input even if a program reads it.
+  /// Returns true if Faultline writes this path. Such a path is not an input, even if a program reads it.
   func contains(_ path: String) -> Bool {
     if named.contains(path) { return !HostFile(path).isDirectory }
     var directory = ""

@@ -9,23 +9,23 @@ import Foundation
 
 /// The inputs of a scenario that are known before it runs.
 struct ScenarioInputs {
-  /// The variables with which runtimes find modules and libraries.
+  /// The environment variables that runtimes use to find modules and libraries.
   private static let searchPaths = [
     "PYTHONPATH", "NODE_PATH", "CLASSPATH", "RUBYLIB", "PERL5LIB", "LD_LIBRARY_PATH",
   ]
   private static let systemDirectories = [
     "/usr/bin", "/usr/sbin", "/usr/local/bin", "/bin", "/sbin", "/dev", "/proc",
   ]
-  /// The script of an untraced program may be in a directory of any size.
+  /// The maximum number of files tracked for an untraced program, whose directory may be arbitrarily large.
   private static let maximumUntracedFiles = 10_000
 
   private(set) var accesses: [FileAccess] = []
   private(set) var imageDigests: Set<String> = []
-  /// By description. They may contain secrets, so only their hashes are stored.
+  /// Non-file inputs, keyed by description. They may contain secrets, so only their hashes are persisted.
   private(set) var values: [String: String] = [:]
   private let outputs: OutputPaths
 
-  /// - Parameter points: the scenario at each point of its grid.
+  /// Collects the inputs of a scenario at every point of its grid.
   init(of points: [Scenario], in directory: String, outputs: OutputPaths) {
     self.outputs = outputs
     let programs = points.map(\.cluster.program)
@@ -53,7 +53,7 @@ struct ScenarioInputs {
     values["a setting or variable of the nodes"] = Self.digest(reflecting: settings).hexadecimal
   }
 
-  /// Hashes the strings and numbers in a value. A written scenario would not do, because it leaves out secrets.
+  /// Hashes the strings and numbers in a value. The serialized scenario cannot be used, because it omits secrets.
   private static func digest(reflecting value: Any) -> Digest {
     var digest = Digest()
     let mirror = Mirror(reflecting: value)
@@ -69,7 +69,7 @@ struct ScenarioInputs {
     return digest
   }
 
-  /// Adds one path, and returns the paths in it if it is a directory.
+  /// Records a path as an input. Returns its children if it is a directory.
   private mutating func add(_ path: String) -> [String] {
     let file = HostFile(path)
     accesses.append(.file(path, stamp: file.stamp))
@@ -86,12 +86,12 @@ struct ScenarioInputs {
 
   /// Adds what a program could load: the files in its command, their directories, and its search paths.
   private mutating func addUntraced(_ command: ProcessCommand) {
-    let files = command.words.filter { $0.hasPrefix("/") && CommandWords.exists($0) }
+    let files = command.arguments.filter { $0.hasPrefix("/") && CommandResolver.exists($0) }
     let targets = files.compactMap { resolvedPath($0) }
     var directories = targets.filter { !HostFile($0).isDirectory }.map(\.parentPath)
     directories.removeAll { Self.systemDirectories.contains(where: $0.isWithin) }
     // A command such as `python3 -m planner` finds its code in the working directory.
-    if directories.isEmpty || command.words.contains("-m") { directories.append(".") }
+    if directories.isEmpty || command.arguments.contains("-m") { directories.append(".") }
     directories += Self.searchPaths.flatMap {
       command.environment[$0]?.split(separator: ":").map(String.init) ?? []
     }
@@ -101,8 +101,8 @@ struct ScenarioInputs {
     while let path = queue.popFirst() {
       guard seen.insert(path).inserted else { continue }
       guard seen.count <= Self.maximumUntracedFiles else {
-        return Terminal.tell(
-          "warning: only \(Self.maximumUntracedFiles) files around \(files.last?.harmless ?? "") are checked for changes; move it to a smaller directory\n"
+        return Terminal.log(
+          "warning: only \(Self.maximumUntracedFiles) files around \(files.last?.sanitized ?? "") are checked for changes; move it to a smaller directory\n"
         )
       }
       // A policy that learns stores its state beside its code.

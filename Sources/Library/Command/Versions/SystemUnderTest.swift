@@ -5,11 +5,11 @@ import FaultlineResults
 import FaultlineScenarios
 import FaultlineSystem
 
-/// Decides for `sweep`, `hunt` and `crashes` whether results belong to the programs that are on the host now.
+/// Tracks the inputs of the programs under test, so that `sweep`, `hunt` and `crashes` can detect stale results.
 ///
-/// A run is deterministic, so its result stays valid until something changes that the run has looked at.
+/// A run is deterministic, so its result stays valid until one of its inputs changes.
 final class SystemUnderTest {
-  /// The prefix of the fingerprint of a file that programs may not read. A hash of its content must not be stored.
+  /// The fingerprint prefix for a file that programs may not read. Its content hash must not be stored.
   private static let denied = "denied "
 
   /// All inputs that are known so far.
@@ -17,13 +17,13 @@ final class SystemUnderTest {
   private let directory: [String]
   private let outputs: OutputPaths
   private let imageDigests: Set<String>
-  /// By absolute path, the stamp that each file of `version` must keep.
+  /// The expected stamp of each file in `version`, keyed by absolute path.
   private var stamps: [String: UInt64] = [:]
   /// Paths that the programs themselves may modify. A change invalidates stored results, but does not end the command.
   private var written: Set<String> = []
   private var fingerprints: [String: (stamp: UInt64, text: String)] = [:]
 
-  /// Returns nil if the scenario starts no process, and so depends on nothing but its text and Faultline.
+  /// Collects a scenario's inputs. Returns nil if it starts no processes and thus has no external inputs.
   ///
   /// - Parameters:
   ///   - points: the scenario at each point of its grid.
@@ -45,7 +45,7 @@ final class SystemUnderTest {
 
   /// Checks the version of stored results. If they are valid, their inputs become part of `version`.
   ///
-  /// - Returns: what has changed since they were stored; nil if nothing has.
+  /// - Returns: a description of what changed, or nil if the results are valid.
   func resume(from stored: SystemVersion) -> String? {
     var current = SystemVersion()
     var currentStamps: [String: UInt64] = [:]
@@ -67,7 +67,7 @@ final class SystemUnderTest {
     return nil
   }
 
-  /// Adds what runs have used, and checks that no input has changed. Call it before storing their results.
+  /// Records the runs' file accesses and checks that no input changed. Must be called before storing their results.
   ///
   /// - Returns: the inputs that are new in `version`.
   /// - Throws: `CommandError` if the runs may have seen different versions.
@@ -107,7 +107,7 @@ final class SystemUnderTest {
     new.files[key(of: path)] = fingerprint(of: path, isDenied: isDenied)
   }
 
-  /// Whether the file has appeared since a run listed its directory. New files that no run uses do not end a command.
+  /// Returns true if the file appeared after a run listed its directory. Unused new files do not abort the command.
   private func isNewEntry(_ path: String) -> Bool {
     guard let listing = version.listings[key(of: path.parentPath)], let name = path.pathParts.last,
       !listing.names.contains(name), !listing.outputs.contains(name), HostFile(path).exists
@@ -127,17 +127,18 @@ final class SystemUnderTest {
   private static func changed(_ input: String) -> CommandError {
     CommandError(
       .badInput,
-      "\(input.harmlessLine) has changed while the command was running; expected one version for all runs. Run the command again"
+      "\(input.sanitizedLine) changed while the command was running; expected one version for all runs. Run the command again"
     )
   }
 
   // MARK: Stored paths
 
-  /// Relative paths make a checkout in another place check its own files.
+  /// Returns the storage key of a path. Non-system paths are relative, so that a moved checkout checks its own
+  /// files.
   private func key(of path: String) -> String {
     let parts = path.pathParts
     let common = zip(parts, directory).prefix { $0 == $1 }.count
-    if common == 0, (CommandWords.software + ["/etc"]).contains(where: path.isWithin) { return path }
+    if common == 0, (CommandResolver.software + ["/etc"]).contains(where: path.isWithin) { return path }
     let relative = Array(repeating: "..", count: directory.count - common) + parts.dropFirst(common)
     return relative.isEmpty ? "." : relative.joined(separator: "/")
   }

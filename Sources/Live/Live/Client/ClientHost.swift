@@ -5,26 +5,30 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
 
-/// Runs the client program of the simulation, with its sessions, redirects and retries, against real nodes.
+/// Runs the simulator's client program, including its sessions, redirects and retries, against live nodes.
 final class ClientHost: Sendable {
   let host: RealHost<RaftKV>
   let links: [Link]
   private let tasks: [Task<Void, Never>]
 
+  /// Starts the client program and creates a link to each node.
+  ///
   /// - Parameters:
-  ///   - patience: the program's timeout for one attempt.
-  ///   - reply: is called on the host's thread.
+  ///   - attemptTimeout: the client program's timeout for one attempt.
+  ///   - reply: the completion callback, called on the host's thread.
   init(
-    _ host: RealHost<RaftKV>, _ access: ClusterAccess, _ credentials: Credentials, patience: Nanoseconds,
+    _ host: RealHost<RaftKV>, _ access: ClusterAccess, _ credentials: Credentials, attemptTimeout: Nanoseconds,
     reply: @escaping @Sendable (RequestID, KVOutcome) -> Void
   ) {
     let links = access.members.indices.map { node in
       var header = Batch.Header()
       header.to = NodeID(UInt32(node))
       header.cluster = access.fingerprint([header.to])
-      return Link(header, host, access, credentials, patience: patience)
+      return Link(header, host, access, credentials, attemptTimeout: attemptTimeout)
     }
-    (self.host, self.links, tasks) = (host, links, links.map { link in Task { await link.run() } })
+    self.host = host
+    self.links = links
+    tasks = links.map { link in Task { await link.run() } }
     host.start(Recovered(files: [], restarts: 0, isNewDisk: false)) { outputs in
       for case .send(let message, let to, let context) in outputs { links[to.host.index].add((message, context)) }
       for link in links { link.flush() }
@@ -33,7 +37,8 @@ final class ClientHost: Sendable {
         reply(request, outcome)
         replies += 1
       }
-      // Callers that were answered together send their next requests within moments. A batch costs far more than a request in it.
+      // Callers that complete together send their next requests at almost the same time. Wait briefly to batch
+      // them, because a batch costs far more than an additional request.
       if replies >= 4 { usleep(300) }
     }
   }

@@ -10,27 +10,29 @@ import FaultlineRaftKVProgram
 import SwiftProtobuf
 import Synchronization
 
-/// A client of a live cluster. It finds the leader, retries until its timeout, and writes in a session, so that each write is
-/// applied at most once. Tasks should share one client: their operations then share batches.
+/// A client for a live cluster. It discovers the leader, retries until the timeout, and uses a session so that each
+/// write is applied at most once. Share one client between tasks so that their operations are batched.
 ///
 /// ```swift
 /// let client = try LiveClient(configuration: "cluster/client.yaml")
 /// try await client.put(Array("color".utf8), Array("blue".utf8))
 /// ```
 ///
-/// All methods throw `LiveError`. An operation on keys ends with its outcome or its timeout, even if its task is canceled.
+/// All methods throw `LiveError`. Key-value operations ignore task cancellation and run until they complete or time
+/// out.
 public final class LiveClient: Sendable {
-  /// What a read may return.
+  /// The consistency level of a read.
   public enum Consistency: String, CaseIterable, Sendable {
-    /// The latest write. The leader confirms with a majority that it still leads.
+    /// Reads the latest write. The leader confirms its leadership with a majority first.
     case linearizable
-    /// The same without the confirmation, if clocks err by no more than `raft.clock_error`.
+    /// Reads the latest write without contacting a majority, provided that clock error is within
+    /// `raft.clock_error`.
     case lease
-    /// The latest write, from any node, which asks the leader.
+    /// Reads the latest write from any node. The node requests the read index from the leader.
     case follower
-    /// From any node, and nothing older than this client has seen.
+    /// Reads from any node, but never returns state older than this client has already seen.
     case session
-    /// Whatever any node has applied.
+    /// Reads the applied state of any node, which may be out of date.
     case stale
 
     fileprivate var mode: ReadMode { ReadMode.allCases.first { "\($0.name)" == rawValue } ?? .readIndex }
@@ -38,21 +40,27 @@ public final class LiveClient: Sendable {
 
   /// One node's view of the cluster.
   public struct Status: Sendable {
-    /// The node's name, and `leader`, `follower`, `candidate` or `pre-candidate`.
+    /// The node's name and its role: `leader`, `follower`, `candidate` or `pre-candidate`.
     public let name, role: String
-    /// nil if the node knows no leader.
+    /// The leader's name, or nil if the node has no known leader.
     public let leader: String?
-    /// Its term, and the index of the last entry that it has applied.
+    /// The node's current term and the index of its last applied entry.
     public let term, applied: UInt64
-    /// The members, by the latest configuration in its log.
+    /// The cluster members according to the latest configuration in the node's log.
     public let voters, learners: [String]
     /// Whether a membership change is in progress, and whether the node has lost data.
     public let isChanging, isImpaired: Bool
 
     fileprivate init(_ status: StatusResponse) {
-      (name, role, leader) = (status.name, status.role, status.leader.isEmpty ? nil : status.leader)
-      (term, applied, voters, learners) = (status.term, status.applied, status.voters, status.learners)
-      (isChanging, isImpaired) = (status.changing, status.impaired)
+      name = status.name
+      role = status.role
+      leader = status.leader.isEmpty ? nil : status.leader
+      term = status.term
+      applied = status.applied
+      voters = status.voters
+      learners = status.learners
+      isChanging = status.changing
+      isImpaired = status.impaired
     }
   }
 
@@ -69,10 +77,12 @@ public final class LiveClient: Sendable {
   private let operations = Operations()
   private let connections = Mutex<[NodeID: any Connection]>([:])
 
+  /// Creates a client from a configuration file.
+  ///
   /// - Parameters:
-  ///   - configuration: the path of a client's or a node's file.
-  ///   - timeout: the time for each call with all its attempts, from a millisecond to an hour.
-  /// - Throws: if the file or the credentials that it names are invalid.
+  ///   - configuration: the path of a client or node configuration file.
+  ///   - timeout: the timeout for each call, including retries. Clamped to between 1 ms and 1 hour.
+  /// - Throws: if the configuration file or the credentials it refers to are invalid.
   public convenience init(configuration: String, timeout: Duration = .seconds(5)) throws {
     try self.init(ClusterAccess(path: configuration), timeout: timeout)
   }
@@ -86,7 +96,7 @@ public final class LiveClient: Sendable {
     let settings = RaftKVSettings(servers: access.members.count, timeout: self.timeout, calls: policy)
     let host = RealHost(
       RaftKV(client: NodeID(.random(in: 0 ... .max)), settings: settings), seed: .random(in: 0 ... .max))
-    program = ClientHost(host, access, credentials, patience: policy.attemptTimeout) {
+    program = ClientHost(host, access, credentials, attemptTimeout: policy.attemptTimeout) {
       [operations] request, outcome in
       operations.state.withLock { $0.waiting.removeValue(forKey: request) }?.resume(returning: outcome)
     }
@@ -94,7 +104,7 @@ public final class LiveClient: Sendable {
       while true {
         try await Task.sleep(for: .seconds(1))
         _ = try? credentials.reload()
-        _ = await credentials.closeDistrustedConnections()
+        _ = await credentials.closeUntrustedConnections()
       }
     }
   }
@@ -110,7 +120,7 @@ public final class LiveClient: Sendable {
 
   // MARK: Keys and values
 
-  /// Returns the value of a key of 1 to 4,096 bytes; nil if it is absent.
+  /// Returns the value for a key, or nil if the key does not exist. Keys are 1 to 4,096 bytes long.
   public func get(_ key: [UInt8], _ consistency: Consistency = .linearizable) async throws(LiveError) -> [UInt8]? {
     if case .value(let value) = try await perform(.get(KVKey(key), consistency.mode)) { value } else { nil }
   }
@@ -120,38 +130,43 @@ public final class LiveClient: Sendable {
     _ = try await perform(.put(KVKey(key), value))
   }
 
-  /// Removes a key if it is there.
+  /// Deletes a key if it exists.
   public func delete(_ key: [UInt8]) async throws(LiveError) { _ = try await perform(.delete(KVKey(key))) }
 
-  /// Stores a value if the key has the expected one, where nil means that it is absent. Returns whether it had.
+  /// Stores `new` if the current value equals `expected`, where nil means that the key does not exist. Returns true
+  /// if the value was stored.
   public func compareAndSet(_ key: [UInt8], expected: [UInt8]?, new: [UInt8]) async throws(LiveError) -> Bool {
     try await perform(.compareAndSet(KVKey(key), expected: expected, new: new)) == .done
   }
 
-  /// Returns one linearizable page of the keys with a prefix, in the order of their bytes, and whether more follow.
+  /// Performs a linearizable prefix scan. Returns one page of key-value pairs in byte order, and whether more
+  /// follow.
   ///
   /// - Parameters:
   ///   - after: the last key of the previous page.
-  ///   - limit: from 1 to 10,000.
+  ///   - limit: the maximum number of pairs, from 1 to 10,000.
   public func scan(
     prefix: [UInt8] = [], after: [UInt8]? = nil, limit: Int = 100
   ) async throws(LiveError) -> (pairs: [(key: [UInt8], value: [UInt8])], hasMore: Bool) {
-    var request = ScanRequest.with { ($0.prefix, $0.limit) = (Data(prefix), UInt32(clamping: limit)) }
+    var request = ScanRequest.with {
+      $0.prefix = Data(prefix)
+      $0.limit = UInt32(clamping: limit)
+    }
     if let after { request.after = Data(after) }
-    let response: ScanResponse = try await callLeader(.scan, request, .harmless)
+    let response: ScanResponse = try await callLeader(.scan, request, .readOnly)
     return (response.pairs.map { (Array($0.key), Array($0.value)) }, response.more)
   }
 
   private func perform(_ operation: KVOperation) async throws(LiveError) -> KVOutcome.Result {
-    // A node would refuse the whole batch.
+    // Validate locally, because one invalid request makes the node reject the whole batch.
     guard !operation.key.bytes.isEmpty else { throw LiveError(.invalidArgument, "the key is empty") }
-    if let problem = operation.excess(maxValue: access.maxValue) { throw LiveError(.tooLarge, problem) }
+    if let problem = operation.sizeLimitError(maxValue: access.maxValue) { throw LiveError(.tooLarge, problem) }
     let outcome = await withCheckedContinuation { continuation in
-      // The program gets its requests in the order of their numbers.
+      // Submit under the lock so that the program receives requests in ID order.
       operations.state.withLock { state in
         state.last += 1
         state.waiting[RequestID(state.last)] = continuation
-        program.host.give(.request(RequestID(state.last), operation))
+        program.host.submit(.request(RequestID(state.last), operation))
       }
     }
     if outcome.kind == .ok { return outcome.result }
@@ -164,49 +179,54 @@ public final class LiveClient: Sendable {
     let time = HumanFormat.duration(timeout.count)
     if isUncertain {
       return LiveError(
-        .deadlineExceeded, "no outcome within \(time), and the change may still be applied" + reasons)
+        .deadlineExceeded, "timed out after \(time); the change may still be applied" + reasons)
     }
     return failures.compactMap(\.self).first { $0.code == .unauthenticated || $0.code == .permissionDenied }
-      ?? LiveError(.unavailable, "no leader has answered within \(time)" + reasons)
+      ?? LiveError(.unavailable, "no leader responded within \(time)" + reasons)
   }
 
-  // MARK: The cluster
+  // MARK: Cluster administration
 
-  /// Asks one node, once.
+  /// Requests the status of one node, without retries.
   public func status(of node: String) async throws(LiveError) -> Status {
     Status(try await call(.status, StatusRequest(), at: access.node(named: node), timeout: policy.attemptTimeout))
   }
 
-  /// Makes nodes voters, makes them learners or removes them, and returns when that is committed. New voters must run.
+  /// Adds voters, adds learners or removes members, and returns once the change is committed. New voters must be
+  /// running.
   public func changeMembership(add: [String] = [], learn: [String] = [], remove: [String] = [])
     async throws(LiveError) -> Status
   {
     Status(
       try await callLeader(
-        .membership, MembershipRequest.with { ($0.add, $0.learn, $0.remove) = (add, learn, remove) }, .risky))
+        .membership, MembershipRequest.with {
+          $0.add = add
+          $0.learn = learn
+          $0.remove = remove
+        }, .nonIdempotent))
   }
 
-  /// Abandons a change that waits for new voters. They stay learners.
+  /// Abandons a membership change that is waiting for new voters to catch up. Those nodes remain learners.
   public func abandonMembershipChange() async throws(LiveError) -> Status {
-    Status(try await callLeader(.membership, MembershipRequest.with { $0.abandon = true }, .risky))
+    Status(try await callLeader(.membership, MembershipRequest.with { $0.abandon = true }, .nonIdempotent))
   }
 
-  /// Makes another node the leader: by default the voter with the longest log.
+  /// Transfers leadership to another node, by default the voter with the longest log.
   public func transferLeadership(to node: String? = nil) async throws(LiveError) -> Status {
-    Status(try await callLeader(.transfer, TransferRequest.with { $0.to = node ?? "" }, .risky))
+    Status(try await callLeader(.transfer, TransferRequest.with { $0.to = node ?? "" }, .nonIdempotent))
   }
 
   private func callLeader<Response: Message>(
-    _ method: Method, _ request: some Message, _ nature: Call.Nature
+    _ method: Method, _ request: some Message, _ idempotency: Call.Idempotency
   ) async throws(LiveError) -> Response {
-    var (attempts, node, failures) = (
-      Call(deadline: .monotonic + timeout), NodeID(0), nodes.map { _ in LiveError?.none }
-    )
+    var attempts = Call(deadline: .monotonic + timeout)
+    var node = NodeID(0)
+    var failures = nodes.map { _ in LiveError?.none }
     while .monotonic < attempts.deadline, !Task.isCancelled {
-      attempts.ask(at: .monotonic, policy)
+      attempts.beginAttempt(at: .monotonic, policy)
       var kind = Call.Failure.unreachable
       do {
-        // A command may take long, and is not repeated once it may have arrived. So it only goes to a node that answers.
+        // Probe the node first, because a command can be slow and is not retried once it may have been delivered.
         _ = try await status(of: nodes[node.index])
         kind = .closed
         return try await call(
@@ -217,11 +237,11 @@ public final class LiveClient: Sendable {
         let leader = error.leader.flatMap { try? access.node(named: $0) }
         node = leader ?? NodeID((node.rawValue + 1) % UInt32(nodes.count))
         let next = attempts.fail(
-          error.code == .connectionLost ? kind : .refused, nature, elsewhere: leader != nil, policy)
+          error.code == .connectionLost ? kind : .refused, idempotency, canRetryNow: leader != nil, policy)
         if next == .giveUp { break }
-        if next == .rest {
+        if next == .backOff {
           try? await Task.sleep(for: attempts.pause(policy).sample().duration)
-          attempts.rest(until: .monotonic)
+          attempts.backOff(until: .monotonic)
         }
       }
     }
@@ -249,7 +269,7 @@ public final class LiveClient: Sendable {
 }
 
 extension Nanoseconds {
-  /// Limits a caller's timeout to the range from a millisecond to an hour.
+  /// Converts a caller's timeout, clamping it to between 1 ms and 1 hour.
   init(timeout: Duration) {
     self.init(Int64(min(max(timeout, .milliseconds(1)), .seconds(3_600)) / .nanoseconds(1)))
   }

@@ -9,7 +9,10 @@ package struct Address: Hashable, Sendable, CustomStringConvertible {
   package var host: String
   package var port: Int
 
-  package init(_ host: String, _ port: Int) { (self.host, self.port) = (host, port) }
+  package init(_ host: String, _ port: Int) {
+    self.host = host
+    self.port = port
+  }
 
   package init?(_ text: String) {
     guard let found = text.wholeMatch(of: /(?:\[([0-9a-fA-F:.]+)\]|([A-Za-z0-9.-]+)):([0-9]+)/)?.output,
@@ -26,14 +29,14 @@ package struct Address: Hashable, Sendable, CustomStringConvertible {
   }
 }
 
-/// The addresses of a node. It serves both protocols, whichever its peers use.
+/// The gRPC and HTTP addresses of a node. A node always serves both protocols.
 package struct Addresses: Hashable, Sendable {
   package var grpc = Address("", 0)
   package var http = Address("", 0)
 
   static let keys = Section("The addresses of a node.", Addresses()) {
-    Key("grpc", \.grpc, .address, "The address for gRPC.").required
-    Key("http", \.http, .address, "The address for HTTP.").required
+    Key("grpc", \.grpc, .address, "The gRPC address.").required
+    Key("http", \.http, .address, "The HTTP address.").required
   }
 }
 
@@ -43,7 +46,7 @@ package enum TransportKind: String, CaseIterable, Sendable {
   package var title: String { self == .grpc ? "gRPC" : self == .http1 ? "HTTP/1.1" : "HTTP/2" }
 }
 
-/// What nodes and clients need to reach a cluster. It is the content of a client's file, and a part of a node's.
+/// The settings for connecting to a cluster: an entire client configuration file, or part of a node's.
 package struct ClusterAccess: Sendable {
   package struct Member: Sendable {
     package let name: String
@@ -53,10 +56,10 @@ package struct ClusterAccess: Sendable {
   struct TLSFiles: Sendable {
     var authority = "", certificate = "", key = ""
 
-    static let keys = Section("Mutual TLS. The files are PEM, and are read again when they change.", TLSFiles()) {
-      Key("ca", \.authority, .path, "The certificates of the trusted authorities.").required
+    static let keys = Section("Mutual TLS. The PEM files are reloaded when they change.", TLSFiles()) {
+      Key("ca", \.authority, .path, "The trusted CA certificates.").required
       Key(
-        "certificate", \.certificate, .path, "The own certificate chain. That of a node has its name as a DNS name."
+        "certificate", \.certificate, .path, "The certificate chain of this process. A node's certificate must include its name as a DNS name."
       ).required
       Key("key", \.key, .path, "The private key.").required
     }
@@ -80,55 +83,56 @@ package struct ClusterAccess: Sendable {
   }
 
   func node(named name: String) throws(LiveError) -> NodeID {
-    guard let place = names.firstIndex(of: name) else {
+    guard let index = names.firstIndex(of: name) else {
       throw LiveError(
         .invalidArgument, "the running configuration has no node \(quoted(name)); expected \(alternatives(names))")
     }
-    return NodeID(UInt32(place))
+    return NodeID(UInt32(index))
   }
 
-  /// Is equal on both sides of a connection if they agree on the name of the cluster and on those of these nodes.
+  /// Hashes the cluster name and the names of `nodes`, so that both ends of a connection can check that their
+  /// configurations agree.
   func fingerprint(_ nodes: [NodeID]) -> UInt64 {
     var digest = Digest()
     digest.fold(bytes: Array(([cluster] + nodes.map { names[$0.index] }).joined(separator: " ").utf8))
     return digest.words.low
   }
 
-  static let keys = Section("How to reach a cluster.", ClusterAccess()) {
-    Key("cluster", \.cluster, .name, "The name of the cluster. Nodes refuse the messages of another one.").required
+  static let keys = Section("Cluster connection settings.", ClusterAccess()) {
+    Key("cluster", \.cluster, .name, "The cluster name. Nodes reject messages from other clusters.").required
     Key(
       "members", \.members, .members,
-      "All nodes that are, were or will be members, each as `NAME: {grpc: HOST:PORT, http: HOST:PORT}`. The order is the same in all files, and new nodes go to the end."
+      "All past, current and future members, each as `NAME: {grpc: HOST:PORT, http: HOST:PORT}`. The order must be the same in all files; append new nodes at the end."
     ).required
     Key(
       "transport", \.transport, .word,
-      "The protocol of outgoing connections: `grpc`, `http1`, or `http2`, which needs `tls`.")
+      "The protocol for outgoing connections: `grpc`, `http1` or `http2` (requires `tls`).")
     Key("tls", \.tls, TLSFiles.keys.format, TLSFiles.keys.explanation).listing(TLSFiles.keys).otherwise("none")
     Key("spiffe", \.spiffe, SPIFFESettings.keys.format, SPIFFESettings.keys.explanation).listing(
       SPIFFESettings.keys
     ).otherwise("none").page("how-to/spire.md#live-nodes")
     Key(
       "token_file", \.tokenFile, .path,
-      "A file with a secret of at least 16 characters, which each call has as its bearer token.")
+      "A file containing a secret of at least 16 characters, sent as the bearer token of every request.")
     Key(
       "connection_timeout", \.connectionTimeout, .duration(.milliseconds(100) ... .seconds(60)),
-      "A connection is closed if an acknowledgment takes longer.")
+      "How long to wait for an acknowledgment before closing the connection.")
     Key(
       "max_backoff", \.maxBackoff, .duration(.milliseconds(10) ... .seconds(120)),
-      "The longest pause between attempts to connect.")
-    Key("max_value", \.maxValue, .size(1...4 << 20), "The maximum size of a value. A key has at most 4 KiB.")
+      "The maximum delay between connection attempts.")
+    Key("max_value", \.maxValue, .size(1...4 << 20), "The maximum size of a value. Keys are limited to 4 KiB.")
   } check: { access, fields throws(ScenarioError) in
     if access.tls != nil, let field = fields.optional("spiffe") {
       throw field.keyError("expected either `tls` or `spiffe`")
     }
     if access.transport == .http2, !access.usesTLS {
-      throw try fields.required("transport").error("HTTP/2 is negotiated by TLS; expected `tls` too, or http1")
+      throw try fields.required("transport").error("HTTP/2 requires TLS; expected a `tls` section, or http1")
     }
   }
 }
 
 extension ClusterAccess {
-  /// Reads the file of a client or of a node.
+  /// Reads a client or node configuration file.
   package init(path: String) throws(ScenarioError) { self = try Self.keys.read(NodeConfiguration.fields(of: path)) }
 }
 
@@ -142,16 +146,16 @@ extension Format<Address> {
       let expected = "an address such as 127.0.0.1:7101"
       guard let address = Address(try field.text(expected)) else { throw field.mismatch(expected: expected) }
       return address
-    }, write: { Spelling.quoted("\($0)") }, schema: ["type": "string"])
+    }, write: { CanonicalYAML.quoted("\($0)") }, schema: ["type": "string"])
 }
 
 extension Format<String> {
-  /// A relative path starts at the directory of the file.
+  /// A file path. Relative paths are resolved against the directory of the configuration file.
   static let path = Format(
     read: { field throws(ScenarioError) in
       let path = try field.text("a path")
-      return path.hasPrefix("/") ? path : field.keyPlace.directory + path
-    }, write: Spelling.quoted, schema: ["type": "string"])
+      return path.hasPrefix("/") ? path : field.keyLocation.directory + path
+    }, write: CanonicalYAML.quoted, schema: ["type": "string"])
 
   static let name = Format.text.checked { name, field throws(ScenarioError) in
     guard ScenarioReader.isName(name, limit: 64) else { throw field.mismatch(expected: "a name of a-z, 0-9 and -") }
@@ -170,7 +174,7 @@ extension Format<[ClusterAccess.Member]> {
         }
         return ClusterAccess.Member(name: name, addresses: try Addresses.keys.read(member))
       }
-    }, write: { $0.map { "\n  \(Spelling.word($0.name)): \(Addresses.keys.format.write($0.addresses))" }.joined() },
+    }, write: { $0.map { "\n  \(CanonicalYAML.word($0.name)): \(Addresses.keys.format.write($0.addresses))" }.joined() },
     schema: ["type": "object"])
 }
 #endif

@@ -7,26 +7,28 @@ import NIOSSL
 import Synchronization
 import X509
 
-/// The certificates and the token of a process, as their files or the Workload API last had them in a valid state.
+/// The most recent valid certificates and token of a process, loaded from files or from the Workload API.
 final class Credentials: Sendable {
   struct TLS: Sendable {
     typealias Security = @Sendable (_ node: String) throws -> HTTP2ClientTransport.Posix.TransportSecurity
 
-    /// The contents of the files with the authorities, the certificate and the key; empty for an SVID.
+    /// The contents of the CA, certificate and key files. Empty for an SVID.
     let files: [[UInt8]]
     private(set) var client, server: TLSConfiguration
     let grpcServer: NIOSSLContext
     let grpcClient: Security
-    /// nil if the TLS library judges the clients.
-    let check: PeerCheck?
-    /// The own DNS names.
+    /// The custom peer verifier, or nil if the TLS library verifies clients.
+    let check: PeerVerifier?
+    /// The DNS names in this process's certificate.
     let names: [String]
 
     init(
-      _ settings: TLSConfiguration, leaf: Certificate, files: [[UInt8]] = [], check: PeerCheck? = nil,
+      _ settings: TLSConfiguration, leaf: Certificate, files: [[UInt8]] = [], check: PeerVerifier? = nil,
       grpcClient: @escaping Security
     ) throws {
-      (client, server, names) = (settings, settings, leaf.dnsNames)
+      client = settings
+      server = settings
+      names = leaf.dnsNames
       self.files = files
       self.check = check
       self.grpcClient = grpcClient
@@ -39,24 +41,27 @@ final class Credentials: Sendable {
   private let access: ClusterAccess
   private let workload: WorkloadIdentity?
   private let current = Mutex<(tls: TLS?, token: Token?)>((nil, nil))
-  /// The open connections with TLS. `server` is the name of the node at the other end, if this process has opened it.
+  /// The open TLS connections. For an outgoing connection, `server` is the name of the remote node.
   private let connections = Mutex<[ObjectIdentifier: (channel: any Channel, server: String?)]>([:])
 
   var tls: TLS? { current.withLock { $0.tls } }
   var token: Token? { current.withLock { $0.token } }
 
   init(_ access: ClusterAccess) throws(LiveError) {
-    (self.access, workload) = (access, try access.spiffe.map(WorkloadIdentity.init))
+    self.access = access
+    workload = try access.spiffe.map(WorkloadIdentity.init)
     try reload()
   }
 
-  /// The names by which the holder of a verified certificate is authorized.
+  /// Returns the names in a verified certificate that are used for authorization.
   func names(in certificate: Certificate?) -> [String] {
     certificate.map { access.spiffe?.names(in: $0) ?? $0.dnsNames } ?? []
   }
 
-  /// - Returns: whether anything has changed.
-  /// - Throws: if a file is invalid, for example because a new certificate is there and its key is not yet. Nothing changes then.
+  /// Reloads the credentials, and returns true if they changed.
+  ///
+  /// - Throws: if a file is invalid, for example when a certificate was replaced before its key. The previous
+  ///   credentials stay in use.
   @discardableResult
   func reload() throws(LiveError) -> Bool {
     let token = try access.tokenFile.map(Token.init(file:))
@@ -69,7 +74,7 @@ final class Credentials: Sendable {
 
   // MARK: Open connections
 
-  /// Remembers a connection, so that it ends when the certificate of its peer expires or is revoked.
+  /// Tracks a connection so that it can be closed when the peer's certificate expires or is revoked.
   func watch(_ channel: any Channel, towards server: String? = nil) {
     guard tls != nil else { return }
     let id = ObjectIdentifier(channel)
@@ -77,33 +82,34 @@ final class Credentials: Sendable {
     channel.closeFuture.whenComplete { _ in self.connections.withLock { $0[id] = nil } }
   }
 
-  /// Judges a server whose handshake the TLS library has accepted, which knows neither SPIFFE IDs nor CRLs.
+  /// Verifies a server after a successful handshake, because the TLS library checks neither SPIFFE IDs nor CRLs.
   ///
-  /// - Precondition: it is called on the event loop of the channel.
+  /// - Precondition: must be called on the channel's event loop.
   func admit(_ channel: any Channel, towards server: String) throws {
     guard tls != nil else { return }
     let leaf = try? channel.pipeline.syncOperations.nioSSL_peerCertificate()
-    if let reason = leaf.map({ distrust(of: $0, server: server) }) ?? "it has shown no certificate" {
+    if let reason = leaf.map({ rejectionReason(of: $0, server: server) }) ?? "the peer presented no certificate" {
       channel.close(promise: nil)
       throw LiveError(.connectionLost, reason)
     }
     watch(channel, towards: server)
   }
 
-  /// Judges the peers of all open connections by the present time, bundles and CRLs. Returns why connections were closed.
-  func closeDistrustedConnections() async -> [String] {
+  /// Verifies the peers of all open connections against the current time, bundles and CRLs, and closes the
+  /// connections that fail. Returns the reasons.
+  func closeUntrustedConnections() async -> [String] {
     struct Peer: Hashable {
       let leaf: NIOSSLCertificate
       let server: String?
     }
     var verdicts: [Peer: String?] = [:]
     for (channel, server) in connections.withLock({ Array($0.values) }) {
-      // A handshake in progress is judged when it ends.
+      // A connection that is still in its handshake is verified when the handshake completes.
       guard let leaf = try? await channel.nioSSL_peerCertificate().get() else { continue }
       let peer = Peer(leaf: leaf, server: server)
-      let reason = verdicts[peer] ?? distrust(of: leaf, server: server)
+      let reason = verdicts[peer] ?? rejectionReason(of: leaf, server: server)
       verdicts[peer] = reason
-      // An orderly end of TLS would wait for the peer, so the socket is closed below it.
+      // A graceful TLS shutdown would wait for the peer, so close the underlying socket.
       if reason != nil { channel.eventLoop.execute { Self.abort(channel) } }
     }
     return verdicts.values.compactMap(\.self).sorted()
@@ -114,23 +120,23 @@ final class Credentials: Sendable {
     if let context { context.close(promise: nil) } else { channel.close(promise: nil) }
   }
 
-  /// Why the holder of a certificate is not trusted now; nil if it is.
-  private func distrust(of leaf: NIOSSLCertificate, server: String?) -> String? {
+  /// Returns the reason a certificate is not currently trusted, or nil if it is trusted.
+  private func rejectionReason(of leaf: NIOSSLCertificate, server: String?) -> String? {
     guard let check = tls?.check else {
-      return Date().timeIntervalSince1970 > Double(leaf.notValidAfter) ? "its certificate has expired" : nil
+      return Date().timeIntervalSince1970 > Double(leaf.notValidAfter) ? "the peer's certificate has expired" : nil
     }
     do {
       try check.check(leaf: leaf, server: server.flatMap { try access.spiffe?.id(ofNode: $0) })
       return nil
-    } catch { return "its certificate is refused: \(error)" }
+    } catch { return "the peer's certificate was rejected: \(error)" }
   }
 
   // MARK: Files
 
   private func readIfChanged(_ files: ClusterAccess.TLSFiles) throws(LiveError) -> TLS? {
-    let (authority, certificate, key) = try (
-      contents(files.authority), contents(files.certificate), contents(files.key)
-    )
+    let authority = try contents(files.authority)
+    let certificate = try contents(files.certificate)
+    let key = try contents(files.key)
     if tls?.files == [authority, certificate, key] { return nil }
     guard let roots = try? NIOSSLCertificate.fromPEMBytes(authority) else {
       throw LiveError(.invalidArgument, "\(files.authority): expected certificates in PEM")
@@ -173,7 +179,8 @@ package struct Token: Equatable, Sendable {
 
   var header: String { "Bearer \(secret)" }
 
-  /// Accepts the secret as a bearer token, or as the password of any user, which is what browsers can send.
+  /// Checks an Authorization header. The secret may be a bearer token or, for browsers, a Basic password with any
+  /// user name.
   func accepts(_ authorization: String?) -> Bool {
     guard let words = authorization?.split(separator: " "), words.count == 2 else { return false }
     let given: Data? =
@@ -182,7 +189,7 @@ package struct Token: Equatable, Sendable {
       case "basic": Data(base64Encoded: String(words[1]))?.drop { $0 != UInt8(ascii: ":") }.dropFirst()
       default: nil
       }
-    // The time that a comparison of hashes takes says nothing about the secret.
+    // Compare hashes so that timing reveals nothing about the secret.
     return given.map { SHA256.hash(data: $0) == SHA256.hash(data: Data(secret.utf8)) } ?? false
   }
 }

@@ -7,28 +7,33 @@ import FaultlineRaftHosting
 import SwiftASN1
 import X509
 
-/// The files of a new cluster on this machine: for each node `NAME.yaml` and the data directory `NAME`, and `client.yaml`.
+/// The files of a new local cluster: `client.yaml`, plus `NAME.yaml` and a data directory `NAME` for each node.
 package struct LocalCluster: Sendable {
   package let directory: String
   package private(set) var access = ClusterAccess()
   private let usesTLS: Bool
 
-  /// - Parameter first: the gRPC address of the first node. The others follow, and the ports for HTTP are 100 higher.
+  /// Creates the cluster's configuration files, data directories and any certificates.
+  ///
+  /// - Parameter first: the gRPC address of the first node. Other nodes use consecutive ports, and each HTTP port
+  ///   is the gRPC port plus 100.
   package init(
     creating directory: String, name: String, nodes: [String], voters: Int? = nil, at first: Address,
     _ transport: TransportKind,
     usesTLS: Bool
   ) throws {
-    (self.directory, self.usesTLS) = (directory, usesTLS || transport == .http2)
-    (access.cluster, access.transport) = (name, transport)
-    access.members = nodes.enumerated().map { place, name in
-      let port = first.port + place
+    self.directory = directory
+    self.usesTLS = usesTLS || transport == .http2
+    access.cluster = name
+    access.transport = transport
+    access.members = nodes.enumerated().map { index, name in
+      let port = first.port + index
       return .init(
         name: name, addresses: Addresses(grpc: Address(first.host, port), http: Address(first.host, port + 100)))
     }
-    // Real machines stall for longer than the 150 ms after which the nodes of a scenario begin an election.
+    // Real hosts can stall for longer than the 150 ms election timeout that scenarios use by default.
     let raft =
-      "raft: {election_timeout: 500ms..1s, heartbeat: 100ms, voters: \(Spelling.list(nodes.prefix(voters ?? .max).map(Spelling.word)))}\n"
+      "raft: {election_timeout: 500ms..1s, heartbeat: 100ms, voters: \(CanonicalYAML.list(nodes.prefix(voters ?? .max).map(CanonicalYAML.word)))}\n"
     for name in nodes {
       try DataDirectory<RaftRecord>.create("\(directory)/\(name)")
       try write(
@@ -40,7 +45,8 @@ package struct LocalCluster: Sendable {
     access = try ClusterAccess(path: directory + "/client.yaml")
   }
 
-  /// A cluster in a temporary directory. It has a random address in 127.0.0.0/8, so that clusters do not compete for ports.
+  /// Creates a cluster in a temporary directory. Uses a random address in 127.0.0.0/8 to avoid port conflicts
+  /// between clusters.
   static func temporary(in parent: String, name: String, nodes: [String], _ transport: TransportKind, usesTLS: Bool)
     throws -> LocalCluster
   {
@@ -53,7 +59,7 @@ package struct LocalCluster: Sendable {
 
   func remove() { try? FileManager.default.removeItem(atPath: directory) }
 
-  /// The part of a node's or client's file, with paths that are relative to the directory.
+  /// Returns the connection settings for a node or client, with paths relative to the cluster directory.
   func access(for name: String) -> ClusterAccess {
     var access = access
     if usesTLS { access.tls = .init(authority: "ca.pem", certificate: name + ".pem", key: name + ".key") }
@@ -64,7 +70,7 @@ package struct LocalCluster: Sendable {
     try Directory(creating: directory).replace(name, with: Array(text.replacing(" \n", with: "\n").utf8))
   }
 
-  /// Makes an authority, and certificates for a year.
+  /// Creates a CA and issues certificates that are valid for one year.
   private func issueCertificates() throws {
     let authorityKey = Certificate.PrivateKey(P256.Signing.PrivateKey())
     func issue(_ name: String, _ key: Certificate.PrivateKey, _ extensions: Certificate.Extensions) throws {
@@ -84,7 +90,7 @@ package struct LocalCluster: Sendable {
         identifier
       })
     for name in access.names + ["client"] {
-      // The address is for tools such as curl, which do not know the names of nodes.
+      // Include the IP address for tools such as curl, which cannot resolve node names.
       let address: [GeneralName] =
         name == "client" ? [] : [.ipAddress(ASN1OctetString(contentBytes: [127, 0, 0, 1]))]
       try issue(

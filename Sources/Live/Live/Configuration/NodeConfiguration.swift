@@ -5,9 +5,9 @@ import FaultlineRaftKVProgram
 import FaultlineScenarioLanguage
 import FaultlineTelemetry
 
-/// The content of a node's file.
+/// The contents of a node's configuration file.
 package struct NodeConfiguration: Sendable {
-  /// The maximum size of a batch in bytes. It has room for the largest request and the largest AppendEntries.
+  /// The maximum batch size in bytes, large enough for any client request or AppendEntries message.
   static let batchLimit = 16 << 20
 
   var name = ""
@@ -30,7 +30,7 @@ package struct NodeConfiguration: Sendable {
   var addresses: Addresses { listen ?? access.members[id.index].addresses }
   var voters: [NodeID] { raft.voters ?? access.members.indices.map { NodeID(UInt32($0)) } }
 
-  /// The table of all keys, in Markdown.
+  /// A Markdown table of all configuration keys.
   package static var table: String {
     (["| key | default | meaning |", "|---|---|---|"] + keys.rows.map(\.markdown)).map { $0 + "\n" }.joined()
   }
@@ -41,52 +41,52 @@ package struct NodeConfiguration: Sendable {
     Key("data", \.data, .path, "The data directory.").required
     Key(
       "listen", \.listen, Addresses.keys.format,
-      "The addresses to listen on. All but loopback need `tls` or `token_file`."
+      "The addresses to listen on. Non-loopback addresses require `tls` or `token_file`."
     )
     .otherwise("as in `members`")
     Key(
       "clients", \.clients, .names,
-      "The clients that are admitted besides the nodes: DNS names with `tls`, and IDs with `spiffe`."
+      "The clients allowed in addition to the nodes: DNS names with `tls`, or SPIFFE IDs with `spiffe`."
     ).otherwise("all")
     Key(
       "max_connections", \.maxConnections, .integer(16...1_000_000),
-      "Above this number, the oldest connection that has shown no credentials is closed.")
-    Key("compression", \.compresses, .flag, "Whether batches of entries are compressed from 4 KiB on.").otherwise(
+      "The connection limit. When it is exceeded, the oldest unauthenticated connection is closed.")
+    Key("compression", \.compresses, .flag, "Whether to compress log entry batches of 4 KiB or more.").otherwise(
       "off on loopback")
     Key(
       "record", \.record, .path,
       "A directory in which each incarnation records its inputs, including all keys and values.")
-    Key("record_limit", \.recordLimit, .size(1_024...3 << 30), "A recording ends at this size.")
-    Key("seed", \.seed, .integer(0 ... .max), "The seed of the election timeouts. It must differ between nodes.")
+    Key("record_limit", \.recordLimit, .size(1_024...3 << 30), "The size at which recording stops.")
+    Key("seed", \.seed, .integer(0 ... .max), "The random seed for election timeouts. It must differ between nodes.")
       .otherwise("random")
-    Key("otlp", \.otlp, .receiver, "The URL of a receiver of spans and metrics. Without it, no spans are recorded.")
-    Key("otlp_protocol", \.otlpProtocol, .word, "`http/protobuf`, `http/json` or `grpc`.")
-    Key("sampler", \.sampler, .sampler, "Which spans are recorded.").otherwise("as the caller, or all").page(
+    Key("otlp", \.otlp, .receiver, "The URL of an OTLP receiver for spans and metrics. If unset, no spans are recorded.")
+    Key("otlp_protocol", \.otlpProtocol, .word, "The OTLP protocol: `http/protobuf`, `http/json` or `grpc`.")
+    Key("sampler", \.sampler, .sampler, "Which spans are recorded.").otherwise("the caller's decision, or all").page(
       "reference/telemetry.md")
     Key(
       "propagation", \.propagators, .propagators,
-      "The formats in which the trace context of calls is read. The last one found counts.")
+      "The trace context formats accepted in requests. If several are present, the last one wins.")
     Key(
       "raft", \.raft, { RaftSettings.keys($0?.access.names ?? []).format },
-      "As `cluster.raft` in a scenario. `voters` are the voters with which the cluster began, and never change."
+      "Raft settings, like `cluster.raft` in a scenario. `voters` lists the initial voters and must never change."
     ).otherwise("as in a scenario").page("reference/scenarios.md")
   } check: { node, fields throws(ScenarioError) in
     try ClusterAccess.keys.check(&node.access, fields)
     _ = try fields.required("name").word(of: node.access.names)
     if !node.access.usesTLS, let clients = fields.optional("clients") {
-      throw clients.keyError("names need `tls`")
+      throw clients.keyError("client names require `tls`")
     }
     if !node.access.usesTLS, node.access.tokenFile == nil,
       let open = [node.addresses.grpc, node.addresses.http].first(where: { !$0.isLoopback })
     {
       throw try fields.required(node.listen == nil ? "members" : "listen")
-        .keyError("\(open) is not a loopback address; expected `tls` or `token_file` too")
+        .keyError("\(open) is not a loopback address; expected `tls` or `token_file` to be set")
     }
     guard let raft = fields.optional("raft") else { return }
-    if node.raft.randomises || node.raft.begin.term > 0 {
-      throw raft.error("`randomise` and `begin` are for scenarios")
+    if node.raft.randomizes || node.raft.begin.term > 0 {
+      throw raft.error("`randomise` and `begin` are only supported in scenarios")
     }
-    if max(node.raft.rules.limits.bytesPerMessage, node.raft.rules.limits.snapshotPiece) > 4 << 20 {
+    if max(node.raft.rules.limits.bytesPerMessage, node.raft.rules.limits.snapshotChunkBytes) > 4 << 20 {
       throw raft.error("expected at most 4MiB for `batch_size` and `snapshots.piece`")
     }
   }
@@ -94,7 +94,7 @@ package struct NodeConfiguration: Sendable {
   static func fields(of path: String) throws(ScenarioError) -> FieldReader {
     guard let tree = try YAMLTree.read(text: SourceText.read(path: path), file: path) else {
       throw ScenarioError(
-        at: Place(file: path), "the file is empty; expected a file as 'faultline-live init' writes it")
+        at: FileLocation(file: path), "the file is empty; expected a configuration as written by 'faultline-live init'")
     }
     return try FieldReader(tree, name: "", keys: keys.names, whole: "the configuration")
   }
@@ -108,7 +108,7 @@ extension Format<[String]> {
   fileprivate static let names = Format(
     read: { field throws(ScenarioError) in
       try field.list("a list of names").map { name throws(ScenarioError) in try name.text("a name") }
-    }, write: { Spelling.list($0.map(Spelling.quoted)) }, schema: ["type": "array"])
+    }, write: { CanonicalYAML.list($0.map(CanonicalYAML.quoted)) }, schema: ["type": "array"])
 }
 
 extension Format<String> {

@@ -5,20 +5,22 @@ import FaultlinePrimitives
 import FaultlineReports
 import FaultlineTelemetry
 
-/// Sends a node's spans every second, and its metrics every ten. The node does not depend on the receiver.
+/// Exports a node's spans every second and its metrics every 10 s. Export failures do not affect the node.
 struct NodeExporter {
   private let task: Task<Void, Never>
 
-  /// - Returns: nil if the node has no receiver.
+  /// Starts exporting, or returns nil if no OTLP receiver is configured.
   init?(_ node: LiveNode) throws {
     guard let endpoint = node.config.otlp else { return nil }
     var exporter = OTLPExporter(endpoint: endpoint, transport: node.config.otlpProtocol.transport) { false }
-    (exporter.headers, exporter.timeout, exporter.retriesFor) = (
-      try OTelEnvironment().headers(), .seconds(2), .seconds(1)
-    )
+    exporter.headers = try OTelEnvironment().headers()
+    exporter.timeout = .seconds(2)
+    exporter.retryTimeout = .seconds(1)
     task = Task { [exporter] in
       var failing: Set<OTLPFile.Signal> = []
-      /// - Returns: the number of items that the receiver has rejected; nil if it did not get them.
+      /// Sends one export request, logging only the first of consecutive failures.
+      ///
+      /// - Returns: the number of items that the receiver rejected, or nil if the export failed.
       func send(_ json: [UInt8], _ signal: OTLPFile.Signal) async -> Int? {
         do {
           let receipt = try await onThread { try exporter.send(json, signal) { _ in } }
@@ -36,7 +38,8 @@ struct NodeExporter {
         var rejected = 0
         for line in OTLPTrace.lines(await node.source(traces)).split(separator: UInt8(ascii: "\n")) {
           guard let count = await send(Array(line), .traces) else { break }
-          (unsent, rejected) = (max(0, unsent - TelemetrySource.itemsPerLine), rejected + min(count, unsent))
+          rejected += min(count, unsent)
+          unsent = max(0, unsent - TelemetrySource.itemsPerLine)
         }
         node.telemetry.add(SeriesKey(.spansDropped), unsent + rejected)
         if isLast || round % 10 == 0 {
@@ -47,13 +50,13 @@ struct NodeExporter {
     }
   }
 
-  /// Sends what is left.
+  /// Flushes the remaining telemetry and stops the exporter.
   func finish() async {
     task.cancel()
     await task.value
   }
 
-  /// Each line is a request with one series.
+  /// Merges OTLP/JSON lines, each a request with one series, into a single request.
   private static func merged(_ lines: [UInt8]) -> [UInt8] {
     let opening = OTLPFile.Signal.metrics.opening
     let series = lines.split(separator: UInt8(ascii: "\n")).map { $0.dropFirst(opening.count).dropLast(2) }

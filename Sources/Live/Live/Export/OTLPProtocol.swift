@@ -9,13 +9,14 @@ import FaultlineObservability
 import SwiftProtobuf
 import Synchronization
 
-/// The transports of OTLP, with their names in `OTEL_EXPORTER_OTLP_PROTOCOL`.
+/// An OTLP transport. The raw values match `OTEL_EXPORTER_OTLP_PROTOCOL`.
 package enum OTLPProtocol: String, CaseIterable, Sendable {
   case protobuf = "http/protobuf"
   case json = "http/json"
   case grpc
 
-  /// It blocks its thread, which must not be one of Swift's concurrency.
+  /// The function that sends one export request. It blocks, so it must not run on the Swift concurrency thread
+  /// pool.
   package var transport: OTLPExporter.Transport {
     let channel = GRPCChannel()
     return { json, signal, exporter in
@@ -30,9 +31,8 @@ package enum OTLPProtocol: String, CaseIterable, Sendable {
     -> OTLPExporter.Attempt
   {
     var request = HTTPClientRequest(url: "\(exporter.endpoint)/v1/\(signal.rawValue)")
-    (request.method, request.body) = (
-      .POST, .bytes(ByteBuffer(bytes: exporter.compresses ? Gzip.compressed(body) : body))
-    )
+    request.method = .POST
+    request.body = .bytes(ByteBuffer(bytes: exporter.compresses ? Gzip.compressed(body) : body))
     request.headers = [
       "content-type": self == .json ? "application/json" : "application/x-protobuf", "user-agent": "faultline",
     ]
@@ -41,9 +41,9 @@ package enum OTLPProtocol: String, CaseIterable, Sendable {
     do {
       let response = try await Self.client.execute(request, timeout: .nanoseconds(exporter.timeout.count))
       let status = Int(response.status.code)
-      let answer = try await response.body.collect(upTo: 4 << 20)
-      if self == .protobuf, (200..<300).contains(status) { return Self.receipt(Array(buffer: answer)) }
-      let text = String(decoding: answer.readableBytesView.filter { $0 >= 32 }, as: UTF8.self)
+      let responseBody = try await response.body.collect(upTo: 4 << 20)
+      if self == .protobuf, (200..<300).contains(status) { return Self.receipt(Array(buffer: responseBody)) }
+      let text = String(decoding: responseBody.readableBytesView.filter { $0 >= 32 }, as: UTF8.self)
       return OTLPExporter.read(status: status, retryAfter: response.headers["retry-after"].first, text)
     } catch {
       return .failed(LiveError(error).message, isTemporary: true)
@@ -57,7 +57,7 @@ package enum OTLPProtocol: String, CaseIterable, Sendable {
   }()
 
   private final class GRPCChannel: Sendable {
-    /// Source: OTLP 1.x, "OTLP/gRPC Response", "Failures".
+    /// The retryable status codes. Source: OTLP 1.x, "OTLP/gRPC Response", "Failures".
     private static let retryable: [RPCError.Code] = [
       .cancelled, .deadlineExceeded, .aborted, .outOfRange, .unavailable, .dataLoss,
     ]
@@ -94,29 +94,30 @@ package enum OTLPProtocol: String, CaseIterable, Sendable {
     }
   }
 
-  private static func receipt(_ answer: [UInt8]) -> OTLPExporter.Attempt {
-    guard let partial = try? Otlp_Response(serializedBytes: answer).partialSuccess else {
-      return .failed("the answer is not protobuf; expected that of an OTLP receiver", isTemporary: false)
+  private static func receipt(_ responseBody: [UInt8]) -> OTLPExporter.Attempt {
+    guard let partial = try? Otlp_Response(serializedBytes: responseBody).partialSuccess else {
+      return .failed("the response is not protobuf; expected an OTLP response", isTemporary: false)
     }
     return .accepted(.init(rejected: Int(partial.rejected), message: partial.errorMessage))
   }
 
-  /// OTLP/JSON differs from the JSON of protobuf in its IDs, which are hexadecimal instead of base64.
+  /// Converts OTLP/JSON to binary protobuf. OTLP/JSON encodes IDs in hexadecimal, whereas protobuf JSON uses
+  /// base64.
   private static func protobuf(_ json: [UInt8], _ signal: OTLPFile.Signal) throws -> [UInt8] {
     var parts = json.split(separator: UInt8(ascii: "\""), omittingEmptySubsequences: false)
     let keys = ["traceId", "spanId", "parentSpanId"].map { ArraySlice($0.utf8) }
-    for place in parts.indices.dropFirst(2)
-    where parts[place - 1].elementsEqual(":".utf8) && keys.contains(parts[place - 2]) {
-      let id = UInt128(String(decoding: parts[place], as: UTF8.self), radix: 16) ?? 0
-      parts[place] = withUnsafeBytes(of: id.bigEndian) {
-        ArraySlice(Data($0.suffix(parts[place].count / 2)).base64EncodedData())
+    for index in parts.indices.dropFirst(2)
+    where parts[index - 1].elementsEqual(":".utf8) && keys.contains(parts[index - 2]) {
+      let id = UInt128(String(decoding: parts[index], as: UTF8.self), radix: 16) ?? 0
+      parts[index] = withUnsafeBytes(of: id.bigEndian) {
+        ArraySlice(Data($0.suffix(parts[index].count / 2)).base64EncodedData())
       }
     }
     let type: any Message.Type = signal == .traces ? Otlp_TraceRequest.self : Otlp_MetricsRequest.self
     do {
       return try type.init(jsonUTF8Bytes: Array(parts.joined(separator: [UInt8(ascii: "\"")]))).serializedBytes()
     } catch {
-      throw ObservabilityError.badInput("the \(signal.rawValue) are not OTLP/JSON as a run writes it (\(error))")
+      throw ObservabilityError.badInput("the \(signal.rawValue) are not OTLP/JSON as written by a run (\(error))")
     }
   }
 }

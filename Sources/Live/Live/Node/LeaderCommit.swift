@@ -3,21 +3,21 @@ import FaultlineRaft
 import FaultlineRaftKVProgram
 import Synchronization
 
-/// What a follower has to apply before it is ready, as the messages of its leader tell.
+/// Tracks the commit index announced by the leader. A follower is ready once it has applied that index.
 final class LeaderCommit: Sendable {
   private let latest = Mutex<(term: Term, index: LogIndex)>((0, 0))
 
-  /// The highest index that the leader of this term has said to be committed; 0 if it has said nothing.
+  /// Returns the highest commit index announced by the leader of `term`, or 0 if there is none.
   func index(in term: Term) -> LogIndex { latest.withLock { $0.term == term ? $0.index : 0 } }
 
-  func note(_ message: KVMessage) {
-    let told: (term: Term, index: LogIndex)
+  func observe(_ message: KVMessage) {
+    let announced: (term: Term, index: LogIndex)
     switch message {
-    case .raft(.appendEntries(let request), _): told = (request.term, request.commit)
-    case .raft(.installSnapshot(let request), _): told = (request.term, request.name.lastIndex)
+    case .raft(.appendEntries(let request), _): announced = (request.term, request.commit)
+    case .raft(.installSnapshot(let request), _): announced = (request.term, request.name.lastIndex)
     default: return
     }
-    latest.withLock { if told > $0 { $0 = told } }
+    latest.withLock { if announced > $0 { $0 = announced } }
   }
 }
 #endif

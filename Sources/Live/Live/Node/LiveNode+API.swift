@@ -15,7 +15,7 @@ struct APICall: Sendable {
   var context: TraceContext?
 }
 
-/// A method with its handler.
+/// An API method and its handler.
 struct Route: Sendable {
   let method: Method
   let request: any SwiftProtobuf.Message.Type
@@ -24,12 +24,13 @@ struct Route: Sendable {
   init<Request: SwiftProtobuf.Message>(
     _ method: Method, _ handle: @escaping @Sendable (Request, APICall) async throws -> any SwiftProtobuf.Message
   ) {
-    (self.method, request) = (method, Request.self)
+    self.method = method
+    request = Request.self
     self.handle = { try await handle($0 as? Request ?? Request(), $1) }
   }
 }
 
-/// The methods in `api/kv.proto`.
+/// Handlers for the methods in `api/kv.proto`.
 extension LiveNode {
   var routes: [Route] {
     [
@@ -50,9 +51,10 @@ extension LiveNode {
       case .follower: .follower
       case .session: .session
       case .stale: .stale
-      case .UNRECOGNIZED(let number): throw LiveError(.invalidArgument, "there is no consistency \(number)")
+      case .UNRECOGNIZED(let number): throw LiveError(.invalidArgument, "unknown consistency level \(number)")
       }
-    // The program keeps a read until its index is applied, even if the caller has gone.
+    // Wait here, because the program would retain the read until its index is applied, even after the caller
+    // disconnects.
     if mode == .session {
       try await poll(call, "the node has not applied min_index") { $0.applied >= request.minIndex }
     }
@@ -79,10 +81,14 @@ extension LiveNode {
     let outcome = try await perform(
       .compareAndSet(KVKey(Array(request.key)), expected: expected, new: Array(request.value)), request.session,
       call)
-    return .with { ($0.swapped, $0.index) = (outcome.result == .done, outcome.index) }
+    return .with {
+      $0.swapped = outcome.result == .done
+      $0.index = outcome.index
+    }
   }
 
-  /// After a linearizable read, the store has every write that was acknowledged before the call began.
+  /// Scans the store after a linearizable read, which ensures that it contains every write acknowledged before the
+  /// call.
   private func scan(_ request: ScanRequest, _ call: APICall) async throws -> ScanResponse {
     guard request.limit <= 10_000 else {
       throw LiveError(.invalidArgument, "the limit is \(request.limit); expected at most 10000")
@@ -100,16 +106,19 @@ extension LiveNode {
     for (key, value) in server.scan(prefix: Array(request.prefix), after: after, limit: limit + 1) {
       response.more = response.pairs.count == limit || size >= 2 << 20
       if response.more { break }
-      response.pairs.append(.with { ($0.key, $0.value) = (Data(key), Data(value)) })
+      response.pairs.append(.with {
+        $0.key = Data(key)
+        $0.value = Data(value)
+      })
       size += key.count + value.count
     }
     return response
   }
 
   private func openSession(_: OpenSessionRequest, _ call: APICall) async throws -> Session {
-    guard case .sessionOpened(let answer)? = try await ask(.openSession(SessionRequest(wish: RequestID(0))), call)
+    guard case .sessionOpened(let answer)? = try await sendToProgram(.openSession(SessionRequest(requestID: RequestID(0))), call)
     else {
-      throw LiveError(.deadlineExceeded, "no session was opened in time")
+      throw LiveError(.deadlineExceeded, "timed out opening a session")
     }
     guard answer.session != 0 else { throw redirection(to: answer.leader) }
     return .with { $0.id = answer.session }
@@ -122,70 +131,73 @@ extension LiveNode {
     else {
       throw LiveError(
         .invalidArgument,
-        "expected a session with an id, a request from 1 on, and an oldest_open up to 10000 below it")
+        "expected a session with an id, a request number of at least 1, and an oldest_open at most 10000 below it")
     }
     let request = KVRequest(
-      // The number also tells the spans of concurrent reads apart.
+      // The request ID also distinguishes the spans of concurrent reads.
       request: RequestID(session.id == 0 ? call.context?.span ?? 0 : session.request), attempt: 1,
       session: session.id,
       oldestOpen: RequestID(session.hasOldestOpen ? session.oldestOpen : session.request), operation: operation)
-    guard case .response(let response)? = try await ask(.request(request), call) else {
-      throw LiveError(.deadlineExceeded, "there was no outcome in time; a write may still be applied")
+    guard case .response(let response)? = try await sendToProgram(.request(request), call) else {
+      throw LiveError(.deadlineExceeded, "the request timed out; a write may still be applied")
     }
     switch response.answer {
     case .outcome(let outcome) where outcome.kind == .ok: return outcome
-    case .outcome: throw LiveError(.overloaded, "too many requests wait for a majority")
+    case .outcome: throw LiveError(.overloaded, "too many requests are waiting for a quorum")
     case .refused(let leader): throw redirection(to: leader)
-    case .expired: throw LiveError(.sessionExpired, "the session \(session.id) is not open")
+    case .expired: throw LiveError(.sessionExpired, "session \(session.id) is not open")
     case .conflict:
       throw LiveError(
-        .conflict, "the session \(session.id) has used the number \(session.request) for another request")
+        .conflict, "session \(session.id) already used request number \(session.request) for another request")
     }
   }
 
-  /// - Returns: the program's answer; nil if there is none by the deadline.
-  private func ask(_ message: KVMessage, _ call: APICall) async throws -> KVMessage? {
-    guard !host.isBehind else { throw refuse("overloaded", .overloaded, "the node is behind with its requests") }
+  /// Sends a message to the program and returns its response, or nil if the deadline passes first.
+  private func sendToProgram(_ message: KVMessage, _ call: APICall) async throws -> KVMessage? {
+    guard !host.isBacklogged else { throw reject("overloaded", .overloaded, "the node's request queue is full") }
     return try await callers.withCaller(until: call.deadline) { caller in
-      host.give([(.message(message, from: caller.endpoint), call.context)], bytes: message.wireSize)
-      return await caller.answers.first { _ in true }?.first
+      host.submit([(.message(message, from: caller.endpoint), call.context)], bytes: message.wireSize)
+      return await caller.responses.first { _ in true }?.first
     }
   }
 
   private func redirection(to leader: NodeID?) -> LiveError {
     guard let leader, leader != config.id else {
-      return LiveError(.unavailable, "\(config.name) knows no leader, or is not a member")
+      return LiveError(.unavailable, "\(config.name) has no known leader or is not a member")
     }
     return LiveError(.notLeader, "\(name(leader)) is the leader", leader: name(leader))
   }
 
-  // MARK: The cluster
+  // MARK: Cluster administration
 
   func status() async -> StatusResponse {
     await withServer { [self] server in
       let raft = server.raft
       return .with { status in
-        (status.name, status.version, status.role) = (config.name, version, "\(raft.role.name)")
-        (status.term, status.applied, status.leader) = (raft.term, server.applied, raft.leader.map(name) ?? "")
-        (status.voters, status.learners) = (
-          raft.configuration.voters.map(name), raft.configuration.learners.map(name)
-        )
-        (status.changing, status.impaired) = (!raft.isMembershipSettled, raft.state.lost != .nothing)
+        status.name = config.name
+        status.version = version
+        status.role = "\(raft.role.name)"
+        status.term = raft.term
+        status.applied = server.applied
+        status.leader = raft.leader.map(name) ?? ""
+        status.voters = raft.configuration.voters.map(name)
+        status.learners = raft.configuration.learners.map(name)
+        status.changing = !raft.isMembershipSettled
+        status.impaired = raft.state.lost != .nothing
       }
     }
   }
 
   private func changeMembership(_ request: MembershipRequest, _ call: APICall) async throws -> StatusResponse {
     try await requireLeadership()
-    let (adding, learning, removing) = try (
-      request.add.map(config.access.node), request.learn.map(config.access.node),
-      request.remove.map(config.access.node)
-    )
+    let adding = try request.add.map(config.access.node)
+    let learning = try request.learn.map(config.access.node)
+    let removing = try request.remove.map(config.access.node)
     guard request.abandon == (adding + learning + removing).isEmpty else {
-      throw LiveError(.invalidArgument, "expected either nodes to add, learn or remove, or abandon")
+      throw LiveError(.invalidArgument, "expected either nodes in `add`, `learn` or `remove`, or `abandon`")
     }
-    // The program drops a command that it cannot carry out. A trial on a copy tells the reason.
-    try await poll(call, "another change is in progress; it can be abandoned") { [self] server in
+    // The program silently drops invalid commands, so do a dry run on a copy to get the reason.
+    try await poll(call, "another change is in progress; wait for it or abandon it") { [self] server in
       var raft = server.raft
       var actions = Outbox<Action>()
       do throws(MembershipRefusal) {
@@ -198,12 +210,12 @@ extension LiveNode {
         throw error == .notLeader ? redirection(to: raft.leader) : conflict(error.summary)
       }
     }
-    host.give(
+    host.submit(
       .admin(
         request.abandon
           ? AdminCommand.abandon : .membership(adding: adding, learning: learning, removing: removing, turning: []))
     )
-    try await poll(call, "the change is not complete; it continues, and new nodes must run for that") { server in
+    try await poll(call, "the change is still in progress; new nodes must be running for it to complete") { server in
       let group = server.raft.configuration
       return server.raft.isMembershipSettled && adding.allSatisfy(group.voters.contains)
         && learning.allSatisfy(group.learners.contains) && !removing.contains(where: group.members.contains)
@@ -219,14 +231,15 @@ extension LiveNode {
     do { try raft.transferLeadership(to: successor, at: .monotonic, &actions) } catch {
       throw error == .notLeader ? redirection(to: raft.leader) : conflict(error.summary)
     }
-    host.give(.admin(AdminCommand.transferLeadership(to: successor.map { [$0] } ?? [])))
-    try await poll(call, "the leadership was not transferred in time") { server in
+    host.submit(.admin(AdminCommand.transferLeadership(to: successor.map { [$0] } ?? [])))
+    try await poll(call, "the leadership transfer timed out") { server in
       server.raft.leader.map { leader in successor.map { $0 == leader } ?? (leader != server.raft.id) } ?? false
     }
     return await status()
   }
 
-  /// Only the leader judges a command, since another node may have an older list of members.
+  /// Throws a redirect unless this node is the leader. Other nodes cannot validate commands, because their member
+  /// list may be stale.
   private func requireLeadership() async throws {
     let leader = await withServer { $0.raft.leader }
     guard leader == config.id else { throw redirection(to: leader) }
@@ -242,19 +255,19 @@ extension LiveNode {
     }
   }
 
-  private func withServer<Value: Sendable>(_ look: @escaping @Sendable (KVServer) -> Value) async -> Value {
+  private func withServer<Value: Sendable>(_ body: @escaping @Sendable (KVServer) -> Value) async -> Value {
     await host.inspect { program in
-      guard let server = program.server else { preconditionFailure("a node hosts a server") }
-      return look(server)
+      guard let server = program.server else { preconditionFailure("a node must run the server program") }
+      return body(server)
     }
   }
 
-  /// The log may name a node that is not in this node's configuration yet.
+  /// Returns a node's name, or `#N` for a node that appears in the log but not yet in the configuration file.
   private func name(_ node: NodeID) -> String {
     node.index < config.access.members.count ? config.access.members[node.index].name : "#\(node.index + 1)"
   }
 
-  /// Raft calls the nodes n1, n2 and so on.
+  /// Creates a conflict error, replacing Raft's node names (n1, n2, …) in `reason` with the configured names.
   private func conflict(_ reason: String) -> LiveError {
     LiveError(.conflict, reason.replacing(/\bn([1-9][0-9]*)/) { name(NodeID((UInt32($0.output.1) ?? 1) - 1)) })
   }

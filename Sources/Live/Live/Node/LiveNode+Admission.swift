@@ -9,19 +9,19 @@ import FaultlineRaftKVProgram
 import SwiftProtobuf
 import FaultlineTelemetry
 
-/// What a listener knows about a call before it has read the request.
-struct Incoming: Sendable {
+/// The metadata of an incoming call, available before the request body is read.
+struct IncomingCall: Sendable {
   let transport: TransportKind
-  /// With names in lowercase.
+  /// The request headers, with lowercase names.
   let headers: Headers
   /// The DNS names in the caller's certificate; nil without TLS.
   let names: [String]?
 
   subscript(name: String) -> String? { headers.first { $0.name == name }?.value }
 
-  /// Five seconds by default, and at most a minute.
+  /// Returns the call's deadline. The timeout defaults to 5 s and is capped at 60 s.
   func deadline() throws(LiveError) -> Instant {
-    // The gRPC library cancels a call at its deadline, which `StreamCheck` gives to each.
+    // The gRPC library enforces deadlines itself, and `StreamValidator` ensures that every call has one.
     if transport == .grpc { return .monotonic + .seconds(60) }
     guard let text = self["faultline-timeout"] else { return .monotonic + .seconds(5) }
     guard let timeout = try? Units.duration(text) else {
@@ -32,36 +32,37 @@ struct Incoming: Sendable {
   }
 }
 
-/// What both listeners do with a call: they authorize, decode, measure and trace it.
+/// Request handling shared by the gRPC and HTTP listeners: authorization, decoding, metrics and tracing.
 extension LiveNode {
-  /// Counts a refusal, and returns its error.
-  func refuse(_ reason: StaticText, _ code: LiveError.Code, _ message: String) -> LiveError {
+  /// Counts a rejected request and returns the error to throw.
+  func reject(_ reason: StaticText, _ code: LiveError.Code, _ message: String) -> LiveError {
     telemetry.add(SeriesKey(.refusals, reason))
     return LiveError(code, message)
   }
 
-  /// Protects the connection of a call from eviction. With TLS, a call shows that the handshake has succeeded.
-  func keep(_ connection: any Channel, ifAccepted authorization: String?) {
-    if credentials.token?.accepts(authorization) ?? true { gate.keep(connection) }
+  /// Protects an authenticated connection from eviction. With TLS, receiving a call proves that the handshake
+  /// succeeded.
+  func markAuthenticated(_ connection: any Channel, ifAccepted authorization: String?) {
+    if credentials.token?.accepts(authorization) ?? true { limiter.markAuthenticated(connection) }
   }
 
-  func authorize(_ call: Incoming) throws(LiveError) {
+  func authorize(_ call: IncomingCall) throws(LiveError) {
     if let token = credentials.token, !token.accepts(call["authorization"]) {
-      throw refuse("wrong_token", .unauthenticated, "the bearer token is missing or wrong")
+      throw reject("wrong_token", .unauthenticated, "the bearer token is missing or wrong")
     }
     if let clients = config.clients, !(clients + config.access.names).contains(where: (call.names ?? []).contains) {
-      throw refuse("wrong_name", .permissionDenied, "the certificate has no name that is in `clients`")
+      throw reject("wrong_name", .permissionDenied, "none of the certificate's names is listed in `clients`")
     }
     if credentials.tls == nil, credentials.token == nil, call.transport != .grpc,
       !isLocal(host: call["host"], origin: call["origin"])
     {
-      throw refuse(
-        "foreign_origin", .permissionDenied, "a node without `tls` or `token_file` serves only loopback names")
+      throw reject(
+        "foreign_origin", .permissionDenied, "a node without `tls` or `token_file` only accepts loopback host names")
     }
   }
 
-  /// Handles a call of the API, and returns the encoded response.
-  func serve(_ route: Route, _ call: Incoming, body: () async throws -> [UInt8]) async throws(LiveError) -> [UInt8]
+  /// Handles an API call and returns the encoded response.
+  func serve(_ route: Route, _ call: IncomingCall, body: () async throws -> [UInt8]) async throws(LiveError) -> [UInt8]
   {
     let since = Instant.monotonic
     let isGRPC = call.transport == .grpc
@@ -77,7 +78,7 @@ extension LiveNode {
       let deadline = try call.deadline()
       let bytes = try await body()
       guard .monotonic < deadline else {
-        throw refuse("too_slow", .deadlineExceeded, "the request has arrived after its deadline")
+        throw reject("too_slow", .deadlineExceeded, "the request arrived after its deadline")
       }
       let request: any Message
       do {
@@ -85,7 +86,7 @@ extension LiveNode {
           try isGRPC || bytes.isEmpty
           ? route.request.init(serializedBytes: bytes) : route.request.init(jsonUTF8Bytes: bytes)
       } catch {
-        throw refuse(
+        throw reject(
           "malformed", .invalidArgument,
           "expected a \(route.request.protoMessageName)\(isGRPC ? "" : " in JSON, with keys and values in base64") (\("\(error)".prefix(100)))"
         )
@@ -98,7 +99,7 @@ extension LiveNode {
     }
   }
 
-  private func parent(of call: Incoming) -> TraceContext? {
+  private func parent(of call: IncomingCall) -> TraceContext? {
     let found = config.propagators.extract(call.headers)
     return found.parent.map {
       TraceContext(
@@ -106,8 +107,9 @@ extension LiveNode {
     }
   }
 
-  /// Source: OpenTelemetry semantic conventions 1.30, "HTTP server span" and "gRPC".
-  private func attributes(_ method: Method, _ call: Incoming, _ failure: LiveError.Code?) -> [(
+  /// Returns the span attributes for a call. Source: OpenTelemetry semantic conventions 1.30, "HTTP server span"
+  /// and "gRPC".
+  private func attributes(_ method: Method, _ call: IncomingCall, _ failure: LiveError.Code?) -> [(
     StaticText, AttributeValue
   )] {
     guard call.transport != .grpc else {
@@ -128,19 +130,20 @@ extension LiveNode {
 
   // MARK: Batches
 
-  /// Gives the messages of a batch to the program, or none if one is invalid. While the program is behind, this waits, and so does
-  /// the sender.
-  func receive(_ bytes: [UInt8], _ call: Incoming, from caller: Callers.Caller) async throws -> Batch {
-    while host.isBehind { try await Task.sleep(for: .milliseconds(2)) }
+  /// Delivers a batch to the program, or rejects the whole batch if any message is invalid. Waits while the input
+  /// queue is full, which applies backpressure to the sender.
+  func receive(_ bytes: [UInt8], _ call: IncomingCall, from caller: CallerRegistry.Caller) async throws -> Batch {
+    while host.isBacklogged { try await Task.sleep(for: .milliseconds(2)) }
     let batch: Batch
-    do { batch = try Batch(bytes, limit: NodeConfiguration.batchLimit) } catch Frame.Fault.tooLarge {
-      throw refuse("too_large", .tooLarge, "the batch is too large")
+    do { batch = try Batch(bytes, limit: NodeConfiguration.batchLimit) } catch Frame.FormatError.tooLarge {
+      throw reject("too_large", .tooLarge, "the batch is too large")
     } catch {
-      throw refuse("malformed", .invalidArgument, "the batch is malformed: \(error)")
+      throw reject("malformed", .invalidArgument, "the batch is malformed: \(error)")
     }
-    let (header, isClient) = (batch.header, batch.header.lane == .client)
+    let header = batch.header
+    let isClient = batch.header.lane == .client
     guard header.cluster == peers.fingerprint(of: header), header.to == config.id else {
-      throw refuse(
+      throw reject(
         "wrong_cluster", .permissionDenied,
         "this is \(config.name) of \(config.access.cluster); expected the same `cluster`, `members` and `raft.voters`"
       )
@@ -149,11 +152,11 @@ extension LiveNode {
       switch message {
       case .request(let request) where isClient: try check(request.operation)
       case .openSession where isClient, .raft where !isClient, .versionRefused where !isClient: break
-      default: throw refuse("malformed", .invalidArgument, "the batch has a message that its sender may not send")
+      default: throw reject("malformed", .invalidArgument, "the batch contains a message type that this sender may not send")
       }
     }
     if !isClient { try check(header, call) }
-    for (message, _) in batch.items { leaderCommit.note(message) }
+    for (message, _) in batch.items { leaderCommit.observe(message) }
     var postponed: [KVRequest] = []
     let inputs = batch.items.compactMap { message, context -> (Input<RaftKV>, TraceContext?)? in
       let input = Input<RaftKV>.message(message, from: isClient ? caller.endpoint : Endpoint(header.from))
@@ -165,31 +168,31 @@ extension LiveNode {
       return (input, callers.begin(request, of: caller, under: context))
     }
     if !postponed.isEmpty { callers.postpone(postponed, of: caller, at: config.id) }
-    if !inputs.isEmpty { host.give(inputs, bytes: batch.items.reduce(0) { $0 + $1.message.wireSize }) }
+    if !inputs.isEmpty { host.submit(inputs, bytes: batch.items.reduce(0) { $0 + $1.message.wireSize }) }
     return batch
   }
 
-  private func check(_ header: Batch.Header, _ call: Incoming) throws(LiveError) {
+  private func check(_ header: Batch.Header, _ call: IncomingCall) throws(LiveError) {
     let sender = config.access.members[header.from.index].name
     guard call.names?.contains(sender) ?? true else {
-      throw refuse("wrong_name", .permissionDenied, "the certificate is not that of \(sender)")
+      throw reject("wrong_name", .permissionDenied, "the certificate does not belong to \(sender)")
     }
     guard peers.isNew(header) else {
-      throw refuse("replayed", .conflict, "a later batch of \(sender) has arrived before")
+      throw reject("replayed", .conflict, "a newer batch from \(sender) was already received")
     }
   }
 
   func check(_ operation: KVOperation) throws(LiveError) {
-    guard !operation.key.bytes.isEmpty else { throw refuse("malformed", .invalidArgument, "the key is empty") }
-    if let problem = operation.excess(maxValue: config.access.maxValue) {
-      throw refuse("too_large", .tooLarge, problem)
+    guard !operation.key.bytes.isEmpty else { throw reject("malformed", .invalidArgument, "the key is empty") }
+    if let problem = operation.sizeLimitError(maxValue: config.access.maxValue) {
+      throw reject("too_large", .tooLarge, problem)
     }
   }
 }
 
 extension KVOperation {
-  /// Says what is too large; nil if nothing is.
-  func excess(maxValue: Int) -> String? {
+  /// Returns an error message if the key or value exceeds its size limit, or nil otherwise.
+  func sizeLimitError(maxValue: Int) -> String? {
     if key.bytes.count > 4_096 { return "the key has \(key.bytes.count) bytes; expected at most 4096" }
     let size =
       switch self {
@@ -201,7 +204,8 @@ extension KVOperation {
   }
 }
 
-/// Whether a request does not come from the page of another site, which a browser lets reach loopback, also by DNS rebinding.
+/// Returns true if a request has a loopback host and no foreign origin. This blocks cross-site browser requests,
+/// including DNS rebinding attacks.
 func isLocal(host: String?, origin: String?) -> Bool {
   guard let host else { return origin == nil }
   let name = host.lastIndex(of: ":").flatMap { host.hasSuffix("]") ? nil : host[..<$0] } ?? host[...]

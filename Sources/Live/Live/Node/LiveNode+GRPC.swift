@@ -47,20 +47,21 @@ extension LiveNode {
       clientBehavior: .init(minPingIntervalWithoutCalls: .seconds(1), allowWithoutCalls: true))
     settings.channelDebuggingCallbacks.onAcceptTCPConnection = { [self] channel in
       channel.eventLoop.makeCompletedFuture {
-        // The library cannot change the authorities of a running server, so each connection gets its TLS here.
+        // The gRPC library cannot change the trusted CAs of a running server, so set up TLS for each connection
+        // here.
         if let tls = credentials.tls {
           let handler = NIOSSLServerHandler(
-            context: tls.grpcServer, customVerificationCallback: tls.check?.judgeClient, configuration: .init())
+            context: tls.grpcServer, customVerificationCallback: tls.check?.verifyClient, configuration: .init())
           try channel.pipeline.syncOperations.addHandler(handler, position: .first)
           credentials.watch(channel)
         }
-        try gate.admit(channel)
+        try limiter.admit(channel)
       }
     }
     settings.channelDebuggingCallbacks.onAcceptHTTP2Stream = { [self] stream in
       stream.eventLoop.makeCompletedFuture {
-        let check = StreamCheck(isEndless: { $0 == "/\(Method.exchange.grpcName)" }) { headers, connection in
-          self.keep(connection, ifAccepted: headers.first(name: "authorization"))
+        let check = StreamValidator(isLongLived: { $0 == "/\(Method.exchange.grpcName)" }) { headers, connection in
+          self.markAuthenticated(connection, ifAccepted: headers.first(name: "authorization"))
         }
         try stream.pipeline.syncOperations.addHandler(check, position: .first)
       }
@@ -68,21 +69,22 @@ extension LiveNode {
     return Transport(address: try config.addresses.grpc.resolved(), transportSecurity: .plaintext, config: settings)
   }
 
-  private func incoming(_ metadata: Metadata, _ context: ServerContext) -> Incoming {
+  private func incoming(_ metadata: Metadata, _ context: ServerContext) -> IncomingCall {
     let certificate = (context.transportSpecific as? Transport.Context)?.peerCertificate
-    return Incoming(
+    return IncomingCall(
       transport: .grpc, headers: metadata.map { ($0.key, $0.value.encoded()) },
       names: config.access.usesTLS ? credentials.names(in: certificate) : nil)
   }
 
-  /// Counts the messages that the library has refused. It does not tell oversized ones from malformed ones.
+  /// Converts a read error and counts messages rejected by the gRPC library, which does not distinguish oversized
+  /// from malformed ones.
   private func unreadable(_ error: any Error) -> LiveError {
     guard let error = error as? RPCError, error.code == .internalError else { return LiveError(error) }
-    return refuse("malformed", .invalidArgument, error.message)
+    return reject("malformed", .invalidArgument, error.message)
   }
 
   private func exchangeBatches(
-    _ batches: RPCAsyncSequence<[UInt8], any Error>, _ writer: RPCWriter<[UInt8]>, _ call: Incoming
+    _ batches: RPCAsyncSequence<[UInt8], any Error>, _ writer: RPCWriter<[UInt8]>, _ call: IncomingCall
   ) async throws {
     try authorize(call)
     try await callers.withCaller(until: nil) { caller in
@@ -95,8 +97,8 @@ extension LiveNode {
           }
         },
         {
-          for await messages in caller.answers {
-            for batch in Batch.answers(messages) { try await writer.write(batch.encoded()) }
+          for await messages in caller.responses {
+            for batch in Batch.responses(messages) { try await writer.write(batch.encoded()) }
             self.callers.sent(messages, to: caller)
           }
         })
@@ -107,12 +109,12 @@ extension LiveNode {
 extension Batch {
   static let acknowledgment = Batch().encoded()
 
-  /// The answers to a client, in batches within the size limit. There is at least one.
-  static func answers(_ messages: [KVMessage]) -> [Batch] {
+  /// Splits responses to a client into batches within the size limit. Always returns at least one batch.
+  static func responses(_ messages: [KVMessage]) -> [Batch] {
     var batches = [Batch()]
     var size = 0
     for message in messages {
-      if size > NodeConfiguration.batchLimit / 2 || batches[batches.count - 1].items.count == mostItems {
+      if size > NodeConfiguration.batchLimit / 2 || batches[batches.count - 1].items.count == maxItems {
         batches = batches + [Batch()]
         size = 0
       }

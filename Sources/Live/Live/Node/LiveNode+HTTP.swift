@@ -15,7 +15,7 @@ extension LiveNode {
     let router = Router(context: ChannelContext.self)
     func on(
       _ method: HTTPRequest.Method, _ path: String,
-      _ handle: @escaping @Sendable (Request, Incoming) async throws -> Response
+      _ handle: @escaping @Sendable (Request, IncomingCall) async throws -> Response
     ) {
       router.on(RouterPath(path), method: method) { [self] request, context in
         do { return try await handle(request, incoming(request, context.channel)) } catch {
@@ -42,7 +42,7 @@ extension LiveNode {
         "application/openmetrics-text; version=1.0.0; charset=utf-8")
     }
     on(.get, "/healthz") { [self] _, _ in
-      // It does not answer if the program's thread is stuck.
+      // The health check hangs if the program's thread is stuck.
       await host.inspect { _ in }
       return Response(Array("ok\n".utf8), "text/plain")
     }
@@ -52,16 +52,17 @@ extension LiveNode {
       if !(status.voters + status.learners).contains(status.name) {
         throw LiveError(.unavailable, "the node is not a member")
       }
-      if status.leader.isEmpty { throw LiveError(.unavailable, "the node knows no leader") }
+      if status.leader.isEmpty { throw LiveError(.unavailable, "the node has no known leader") }
       if status.impaired { throw LiveError(.unavailable, "the node has lost data") }
       try await awaitEntries(upTo: leaderCommit.index(in: status.term))
       return Response(Array("ok\n".utf8), "text/plain")
     }
     on(.get, "/openapi.yaml") { _, _ in Response(PackageResources.openapi_yaml, "application/yaml") }
-    try await router.serve(on: config.addresses.http, gate, credentials)
+    try await router.serve(on: config.addresses.http, limiter, credentials)
   }
 
-  /// A follower is always a little behind its leader, so it gets the time of an election to apply the entries.
+  /// Waits up to one election timeout for the node to apply `index`, because a follower always lags slightly behind
+  /// its leader.
   private func awaitEntries(upTo index: UInt64) async throws {
     let deadline = .monotonic + config.raft.rules.timing.maxElectionTimeout
     while case let applied = await status().applied, applied < index {
@@ -72,31 +73,31 @@ extension LiveNode {
     }
   }
 
-  private func exchangeBatch(_ request: Request, _ call: Incoming) async throws -> Response {
+  private func exchangeBatch(_ request: Request, _ call: IncomingCall) async throws -> Response {
     try authorize(call)
     let bytes = try await body(of: request, limit: NodeConfiguration.batchLimit)
     return try await callers.withCaller(until: call.deadline()) { caller in
       let batch = try await receive(bytes, call, from: caller)
       let expected = batch.header.lane == .client ? batch.items.count : 0
       var messages = [KVMessage]()
-      var answers = caller.answers.makeAsyncIterator()
-      while messages.count < expected, let more = await answers.next() { messages += more }
-      // The client repeats the requests whose answers do not fit.
-      return Response(Batch.answers(messages)[0].encoded(), "application/octet-stream")
+      var responses = caller.responses.makeAsyncIterator()
+      while messages.count < expected, let more = await responses.next() { messages += more }
+      // The client retries requests whose responses do not fit in the first batch.
+      return Response(Batch.responses(messages)[0].encoded(), "application/octet-stream")
     }
   }
 
-  private func incoming(_ request: Request, _ channel: any Channel) async -> Incoming {
-    // The parent of a connection is the listener, and that of an HTTP/2 stream is the connection.
+  private func incoming(_ request: Request, _ channel: any Channel) async -> IncomingCall {
+    // A connection's parent is the listener; an HTTP/2 stream's parent is the connection.
     let connection = channel.parent?.parent == nil ? channel : channel.parent ?? channel
-    keep(connection, ifAccepted: request.headers[.authorization])
+    markAuthenticated(connection, ifAccepted: request.headers[.authorization])
     var names: [String]?
     if config.access.usesTLS {
       names = credentials.names(
         in: (try? await connection.nioSSL_peerCertificate().get()).flatMap(Certificate.init))
     }
     let host = request.head.authority.map { [("host", $0)] } ?? []
-    return Incoming(
+    return IncomingCall(
       transport: connection === channel ? .http1 : .http2,
       headers: host + request.headers.map { ($0.name.canonicalName, $0.value) },
       names: names)
@@ -104,7 +105,7 @@ extension LiveNode {
 
   private func body(of request: Request, limit: Int) async throws -> [UInt8] {
     guard let body = try await request.bytes(limit: limit) else {
-      throw refuse("too_large", .tooLarge, "the request has more than \(limit) bytes")
+      throw reject("too_large", .tooLarge, "the request is larger than \(limit) bytes")
     }
     return body
   }

@@ -11,15 +11,16 @@ import FaultlineReports
 import Synchronization
 import FaultlineTelemetry
 
-/// A server of the key-value store as a real process: the program, its disk, its links to peers and its two listeners.
+/// A key-value server running as a real process, with its program, storage, peer links, and gRPC and HTTP
+/// listeners.
 package final class LiveNode: Sendable {
   let config: NodeConfiguration
   let version: String
   let credentials: Credentials
   let host: RealHost<RaftKV>
   let telemetry: LiveTelemetry
-  let gate: Gate
-  let callers: Callers
+  let limiter: ConnectionLimiter
+  let callers: CallerRegistry
   let peers: Peers
   let leaderCommit = LeaderCommit()
   let isStopping = Atomic(false)
@@ -27,15 +28,17 @@ package final class LiveNode: Sendable {
   private let recorder: InputRecorder?
   private let restarts: UInt64
   private let since = LiveTelemetry.now
-  private let lifetime = Lifetime()
+  private let serverTasks = ServerTasks()
 
-  /// Opens the data directory, and starts the program.
+  /// Opens the data directory and starts the program.
   ///
   /// - Parameter isNew: whether the data directory may be created.
   package init(_ config: NodeConfiguration, version: String, isNew: Bool) throws {
     var access = config.access
     access.spiffe?.id = try config.access.spiffe?.id(ofNode: config.name)
-    (self.config, self.version, credentials) = (config, version, try Credentials(access))
+    self.config = config
+    self.version = version
+    credentials = try Credentials(access)
     // The HTTP client also checks the DNS name of a server.
     let holder = access.tls?.certificate ?? (access.transport == .grpc ? nil : access.spiffe?.id?.description)
     if let holder, credentials.tls?.names.contains(config.name) != true {
@@ -48,7 +51,7 @@ package final class LiveNode: Sendable {
     if disk.tornBytes > 0 { log("torn_write_removed", ["bytes": disk.tornBytes]) }
     let seed = (config.seed ?? .random(in: 0 ... .max)) &+ recovered.restarts
     var raft = config.raft
-    // Any time above zero makes the program leave its snapshots to the host.
+    // A nonzero build time makes the program delegate snapshot building to the host.
     raft.snapshots?.buildTime = .milliseconds(1)
     let program = RaftKV(server: config.id, of: names.count, raft)
     recorder = try config.record.map { directory in
@@ -61,22 +64,23 @@ package final class LiveNode: Sendable {
     }
     let telemetry = LiveTelemetry(
       process: config.id.index, names: names, sampler: config.otlp == nil ? nil : config.sampler)
-    (self.telemetry, restarts) = (telemetry, recovered.restarts)
+    self.telemetry = telemetry
+    restarts = recovered.restarts
     host = RealHost(program, seed: seed, disk: disk, recorder: recorder, telemetry: telemetry) { $0.takeWork() }
-    gate = Gate(limit: config.maxConnections) { telemetry.add(SeriesKey(.refusals, $0)) }
-    callers = Callers(telemetry)
+    limiter = ConnectionLimiter(limit: config.maxConnections) { telemetry.add(SeriesKey(.refusals, $0)) }
+    callers = CallerRegistry(telemetry)
     peers = Peers(config, host, credentials)
     host.start(recovered, deliver: deliver)
   }
 
-  /// A node that forgets its vote, or that differs from the others about who voted first, can elect a second leader. So a
-  /// missing directory and a changed configuration are errors.
+  /// Opens and locks the data directory. A missing directory or a changed configuration is an error, because a node
+  /// that forgets its vote or disagrees about the initial voters could elect a second leader.
   private static func open(_ config: NodeConfiguration, isNew: Bool) throws -> DataDirectory<RaftRecord> {
     if isNew { try DataDirectory<RaftRecord>.create(config.data) }
     guard DataDirectory<RaftRecord>.exists(config.data) else {
       throw StorageError(
         config.data,
-        "there is no data directory; give --new if this node has never run, and otherwise replace it by a new member"
+        "no data directory; pass --new if this node has never run, otherwise replace it with a new member"
       )
     }
     let disk = try DataDirectory<RaftRecord>(locking: config.data)
@@ -93,7 +97,8 @@ package final class LiveNode: Sendable {
     return disk
   }
 
-  /// Serves until `shouldStop`, and then transfers the leadership and lets the calls in progress end. The process must exit afterwards.
+  /// Serves until `shouldStop` returns true, then transfers leadership and drains in-flight calls. The process must
+  /// exit afterward.
   ///
   /// - Throws: if an address is in use, or the disk fails.
   package func run(until shouldStop: @escaping @Sendable () -> Bool) async throws {
@@ -101,8 +106,8 @@ package final class LiveNode: Sendable {
     log(
       "starting",
       ["name": config.name, "grpc": config.addresses.grpc, "http": config.addresses.http, "restarts": restarts])
-    lifetime.start(serveGRPC, serveHTTP, peers.run, reloadCredentials)
-    try await lifetime.wait(until: shouldStop)
+    serverTasks.start(serveGRPC, serveHTTP, peers.run, reloadCredentials)
+    try await serverTasks.wait(until: shouldStop)
     await drain()
     await exporter?.finish()
     host.stop()
@@ -110,27 +115,28 @@ package final class LiveNode: Sendable {
   }
 
   private func deliver(_ outputs: [RealHost<RaftKV>.Output]) {
-    var answers: [Endpoint: [KVMessage]] = [:]
+    var responses: [Endpoint: [KVMessage]] = [:]
     for output in outputs {
       switch output {
       case .send(let message, let to, let context):
         if to.host.index < config.access.members.count {
           peers.add((message, context), to: to.host)
         } else {
-          answers[to, default: []].append(message)
+          responses[to, default: []].append(message)
         }
       case .status(let status):
         let tags = RaftKV.tags.filter { status.has($0.bit) }.map(\.name.description)
         log("role", ["role": tags.joined(separator: ","), "term": status.epoch])
-      case .exit(let reason): lifetime.fail(StorageError(config.name, reason))
+      case .exit(let reason): serverTasks.fail(StorageError(config.name, reason))
       case .reply: break
       }
     }
     peers.flush()
-    for (endpoint, messages) in answers { callers.answer(endpoint, messages) }
+    for (endpoint, messages) in responses { callers.deliver(endpoint, messages) }
   }
 
-  /// A new certificate is used for the next connection. After a change of the authorities or the token, all callers must connect again.
+  /// Reloads the credentials every second. A new certificate applies to new connections; a CA or token change
+  /// closes all incoming connections.
   private func reloadCredentials() async throws {
     var problem: String?
     while true {
@@ -138,12 +144,12 @@ package final class LiveNode: Sendable {
       do {
         let before = (credentials.tls?.files.first, credentials.token)
         if try credentials.reload() { log("credentials_reloaded") }
-        if (credentials.tls?.files.first, credentials.token) != before { gate.closeAll() }
+        if (credentials.tls?.files.first, credentials.token) != before { limiter.closeAll() }
         problem = nil
       } catch {
         if exchange(&problem, with: error.message) != error.message { log("credentials_kept", ["reason": error]) }
       }
-      for reason in await credentials.closeDistrustedConnections() { log("connection_closed", ["reason": reason]) }
+      for reason in await credentials.closeUntrustedConnections() { log("connection_closed", ["reason": reason]) }
     }
   }
 
@@ -153,14 +159,14 @@ package final class LiveNode: Sendable {
     if let status = try? await transfer(.init(), APICall(deadline: deadline)) {
       log("leadership_transferred", ["to": status.leader])
     }
-    repeat { try? await Task.sleep(for: .milliseconds(20)) } while callers.areWaiting && .monotonic < deadline
+    repeat { try? await Task.sleep(for: .milliseconds(20)) } while callers.hasPendingCalls && .monotonic < deadline
   }
 
-  /// The current metrics, or these spans.
+  /// Returns a telemetry source containing `traces`, or the current metrics if `traces` is nil.
   func source(_ traces: Traces? = nil) async -> TelemetrySource {
     var metrics = SampledMetrics()
     if traces == nil {
-      // A copy is measured, because that visits every key.
+      // Measuring visits every key, so do it on a copy in the background.
       let program = await host.inspect { $0 }
       var gauges = await inBackground {
         var gauges = Gauges()
@@ -170,7 +176,7 @@ package final class LiveNode: Sendable {
       for tag in RaftKV.tags { gauges.set(.processTag, tag.name, to: program.status.has(tag.bit) ? 1 : 0) }
       gauges.set(.processUp, to: 1)
       gauges.set(.processRestarts, to: restarts)
-      gauges.set(.connectionsOpen, to: gate.count)
+      gauges.set(.connectionsOpen, to: limiter.count)
       metrics = telemetry.metrics(with: gauges)
     }
     return TelemetrySource(

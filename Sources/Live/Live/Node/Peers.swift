@@ -5,29 +5,33 @@ import FaultlineRaft
 import FaultlineRaftKVProgram
 import Synchronization
 
-/// A node's links to the other nodes, three to each, and what it has last received from them.
+/// A node's outgoing links, three per peer, and the last sequence number received from each peer.
 final class Peers: Sendable {
-  /// What the batches between this node and each peer have as their cluster; at the node's own place, those of clients.
+  /// The cluster fingerprint for batches exchanged with each peer. The entry at this node's own index is for
+  /// clients.
   private let fingerprints: [UInt64]
   private let id: NodeID
-  /// By node and lane; none for the node itself.
+  /// The links, indexed by node and lane. Empty for this node.
   private let links: [[Link]]
   private let received: Mutex<[[(incarnation: UInt64, sequence: UInt64)]]>
   private let names: [String]
   private let heartbeat: Nanoseconds
 
   init(_ config: NodeConfiguration, _ host: RealHost<RaftKV>, _ credentials: Credentials) {
-    (id, names, heartbeat) = (config.id, config.access.names, config.raft.rules.timing.heartbeat)
+    id = config.id
+    names = config.access.names
+    heartbeat = config.raft.rules.timing.heartbeat
     let fingerprints = names.indices.map { NodeID(UInt32($0)) }.map { peer in
       config.access.fingerprint(peer == config.id ? [peer] : [peer, config.id].sorted() + config.voters)
     }
     self.fingerprints = fingerprints
     var header = Batch.Header()
     header.from = config.id
-    // The number of starts would repeat after a restore from a backup.
+    // Use a random value, because the restart count could be reused after a restore from backup.
     header.incarnation = .random(in: 1 ... .max)
     links = names.indices.map { peer in
-      (header.to, header.cluster) = (NodeID(UInt32(peer)), fingerprints[peer])
+      header.to = NodeID(UInt32(peer))
+      header.cluster = fingerprints[peer]
       let compresses = config.compresses ?? !config.access.address(of: header.to).isLoopback
       return (header.to == config.id ? [] : [Batch.Lane.control, .entries, .snapshots]).map { lane in
         header.lane = lane
@@ -41,9 +45,9 @@ final class Peers: Sendable {
   func add(_ item: Batch.Item, to peer: NodeID) {
     func link(_ lane: Batch.Lane) -> Link { links[peer.index][Int(lane.rawValue)] }
     switch item.message {
-    case .raft(.installSnapshot(let message), _) where !message.piece.isEmpty: link(.snapshots).add(item)
-    // A follower rejects a heartbeat that overtakes entries, and the leader sends them again. So a heartbeat takes its own lane
-    // only if no entries are on their way, or if they are stuck.
+    case .raft(.installSnapshot(let message), _) where !message.chunk.isEmpty: link(.snapshots).add(item)
+    // A follower rejects a heartbeat that overtakes entries, which makes the leader resend them. Heartbeats
+    // therefore use the control lane only if the entries lane is idle or stalled.
     case .raft(.appendEntries(let message), _)
     where !message.entries.isEmpty || link(.entries).isFlowing(within: heartbeat):
       link(.entries).add(item)
@@ -55,13 +59,14 @@ final class Peers: Sendable {
     for link in links.joined() { link.flush() }
   }
 
-  /// What a received batch must have as its cluster; nil if its sender is unknown.
+  /// Returns the cluster fingerprint expected in a received batch, or nil if the sender is unknown.
   func fingerprint(of header: Batch.Header) -> UInt64? {
     if header.lane == .client { return fingerprints[id.index] }
     return header.from != id && header.from.index < fingerprints.count ? fingerprints[header.from.index] : nil
   }
 
-  /// Whether the batch is newer than the last one of its lane, or from another process. Raft ignores what is outdated.
+  /// Records a batch and returns true if it is the newest in its lane or comes from another incarnation. Raft
+  /// itself ignores stale messages.
   func isNew(_ header: Batch.Header) -> Bool {
     received.withLock { received in
       let peer = header.from.index
@@ -80,7 +85,7 @@ final class Peers: Sendable {
       var problems = links.map { _ in LiveError.Code?.none }
       while true {
         for (peer, lanes) in links.enumerated() {
-          // Followers stay connected to each other, so that an election does not begin with handshakes.
+          // Keep followers connected to each other so that elections are not delayed by handshakes.
           for link in lanes.prefix(2) { link.flush(connects: true) }
           let failure = lanes.first?.failure
           guard exchange(&problems[peer], with: failure?.code) != failure?.code else { continue }

@@ -12,19 +12,20 @@ import FaultlineRecordings
 import FaultlineScenarios
 import FaultlineWorld
 
-/// Real nodes, clients and proxies, to which a simulation gives the faults and operations of a scenario in real time.
+/// A cluster of real nodes, clients and proxies. A control simulation applies a scenario's faults and operations to
+/// it in real time.
 ///
-/// Each node is a process. Each client is a thread of this process. All state belongs to one event loop.
+/// Each node is a child process and each client is a thread. All state is confined to one event loop.
 final class ControlledCluster: @unchecked Sendable {
   private struct Host {
-    /// The cluster as this host sees it: through its proxies.
+    /// This host's connection settings, with peer addresses pointing at its proxies.
     var access: ClusterAccess
     var node: WatchedProcess?
     var client: ClientHost?
     var incarnation: UInt64 = 0
     var isPaused = false
-    /// A new process waits until the old one has released its data directory.
-    var isEnding = false
+    /// True while the old process is terminating. A new process cannot start until the data directory is released.
+    var isTerminating = false
     var mustStart = false
     var mustWipe = false
   }
@@ -32,15 +33,15 @@ final class ControlledCluster: @unchecked Sendable {
   let loop: any EventLoop
   var control: ControlSimulation
   private(set) var timeline = ProcessTimeline(origin: .zero)
-  /// The output of the nodes, and their memory and descriptors in each second.
+  /// The combined log output of the nodes. `usage` holds their resource usage per second as CSV.
   private(set) var output = ""
   private(set) var usage = "second,node,incarnation,resident_bytes,descriptors,cpu_seconds\n"
-  /// What has failed although no fault was meant to cause it.
+  /// Unexpected failures that were not caused by an injected fault.
   private(set) var failures: [String] = []
 
   private let local: LocalCluster
   private let plan: SimulationPlan<RaftKV>
-  private let patience: Nanoseconds
+  private let attemptTimeout: Nanoseconds
   private let version: String
   private let credentials: Credentials
   private let administrator: LiveClient
@@ -58,17 +59,20 @@ final class ControlledCluster: @unchecked Sendable {
     self.version = version
     self.loop = loop
     plan = live.raft.plan(scenario, seed: scenario.seed, .off)
-    patience = scenario.workload?.calls.attemptTimeout ?? .seconds(1)
+    attemptTimeout = scenario.workload?.calls.attemptTimeout ?? .seconds(1)
     var controlPlan = scenario.plan(
-      seed: scenario.seed, programs: plan.programs.map { _ in StandIn() }, workload: plan.workload?.value, .off)
-    controlPlan.variants = plan.variants.map { $0.map { _ in StandIn() } }
-    (controlPlan.schedule, controlPlan.shufflesTies, controlPlan.sparesDisks) = (.earliest, false, plan.sparesDisks)
-    control = Simulation(controlPlan, checker: OrderBook())
-    (credentials, administrator) = try (Credentials(local.access), LiveClient(local.access))
+      seed: scenario.seed, programs: plan.programs.map { _ in ProcessStub() }, workload: plan.workload?.value, .off)
+    controlPlan.variants = plan.variants.map { $0.map { _ in ProcessStub() } }
+    controlPlan.schedule = .earliest
+    controlPlan.shufflesTies = false
+    controlPlan.sparesDisks = plan.sparesDisks
+    control = Simulation(controlPlan, checker: ActionCollector())
+    credentials = try Credentials(local.access)
+    administrator = try LiveClient(local.access)
     hosts = plan.names.map { Host(access: local.access(for: $0)) }
   }
 
-  /// Opens the proxies, and begins the run. It is not called on the loop.
+  /// Opens the proxies and starts the run. Must not be called on the event loop.
   func start() throws {
     for from in hosts.indices {
       for to in 0..<plan.nodes where to != from {
@@ -91,7 +95,7 @@ final class ControlledCluster: @unchecked Sendable {
     }.wait()
   }
 
-  /// Ends all processes. It is not called on the loop.
+  /// Terminates all processes. Must not be called on the event loop.
   func stop() {
     let ending = try? loop.submit { [self] in
       advance()
@@ -109,23 +113,23 @@ final class ControlledCluster: @unchecked Sendable {
     loop.scheduleTask(deadline: origin.deadline + .nanoseconds(time.nanoseconds), work)
   }
 
-  /// Lets the simulation catch up with the clock, and carries out what it has decided.
+  /// Advances the control simulation to the current time and executes the actions it produced.
   func advance() {
     guard isRunning else { return }
     _ = control.run(until: min(now, .zero + plan.duration))
-    for (index, order) in exchange(&control.checker.orders, with: []) {
-      switch order {
+    for (index, action) in exchange(&control.checker.actions, with: []) {
+      switch action {
       case .start:
         hosts[index].mustStart = true
         startIfDue(index)
       case .kill: kill(index)
       case .wipe: hosts[index].mustWipe = true
-      case .request(let request, let operation): hosts[index].client?.host.give(.request(request, operation))
-      case .command(let command): give(command, to: NodeID(UInt32(index)))
+      case .request(let request, let operation): hosts[index].client?.host.submit(.request(request, operation))
+      case .command(let command): submit(command, to: NodeID(UInt32(index)))
       }
     }
     for index in hosts.indices
-    where !hosts[index].isEnding && hosts[index].isPaused != (control.state(ofProcess: index) == .paused) {
+    where !hosts[index].isTerminating && hosts[index].isPaused != (control.state(ofProcess: index) == .paused) {
       hosts[index].isPaused.toggle()
       hosts[index].node?.signal(hosts[index].isPaused ? SIGSTOP : SIGCONT)
       hosts[index].client?.host.set(isPaused: hosts[index].isPaused)
@@ -148,7 +152,7 @@ final class ControlledCluster: @unchecked Sendable {
   // MARK: Processes
 
   private func startIfDue(_ index: Int) {
-    guard isRunning, !hosts[index].isEnding, exchange(&hosts[index].mustStart, with: false) else { return }
+    guard isRunning, !hosts[index].isTerminating, exchange(&hosts[index].mustStart, with: false) else { return }
     let variant = control.variant(of: index)
     let incarnation = hosts[index].incarnation
     let program = variant == 0 ? plan.programs[index] : plan.variants[variant - 1][index]
@@ -171,8 +175,14 @@ final class ControlledCluster: @unchecked Sendable {
       try? FileManager.default.removeItem(atPath: "\(local.directory)/\(name)/files")
     }
     var config = NodeConfiguration()
-    (config.name, config.data, config.access, config.raft) = (name, name, hosts[index].access, raft)
-    (config.record, config.recordLimit, config.seed, config.maxConnections) = (recordings, 3 << 30, seed, 10_000)
+    config.name = name
+    config.data = name
+    config.access = hosts[index].access
+    config.raft = raft
+    config.record = recordings
+    config.recordLimit = 3 << 30
+    config.seed = seed
+    config.maxConnections = 10_000
     let path = "\(local.directory)/\(name).yaml"
     try NodeConfiguration.keys.document(config).write(toFile: path, atomically: false, encoding: .utf8)
     hosts[index].node = try WatchedProcess([WatchedProcess.program, "node", "--config", path]) { [self] line in
@@ -190,7 +200,7 @@ final class ControlledCluster: @unchecked Sendable {
       directory: recordings, name: plan.names[index], incarnation: incarnation, limit: 3 << 30
     ) { [self] reason in loop.execute { self.failures.append(reason) } }
     let host = RealHost(program, seed: seed, recorder: recorder)
-    hosts[index].client = ClientHost(host, access, credentials, patience: patience) { [self] request, outcome in
+    hosts[index].client = ClientHost(host, access, credentials, attemptTimeout: attemptTimeout) { [self] request, outcome in
       loop.execute { self.report(.reply(request, outcome), of: index, incarnation) }
     }
   }
@@ -200,16 +210,17 @@ final class ControlledCluster: @unchecked Sendable {
     hosts[index].client.take()?.stop()
     timeline.add(.killed, index, at: .monotonic)
     hosts[index].incarnation += 1
-    (hosts[index].isEnding, hosts[index].mustStart, hosts[index].isPaused) = (
-      hosts[index].node != nil, false, false
-    )
+    hosts[index].isTerminating = hosts[index].node != nil
+    hosts[index].mustStart = false
+    hosts[index].isPaused = false
   }
 
   private func ended(_ index: Int, _ incarnation: UInt64, _ status: Int32?) {
-    (hosts[index].node, hosts[index].isEnding) = (nil, false)
+    hosts[index].node = nil
+    hosts[index].isTerminating = false
     if isRunning, hosts[index].incarnation == incarnation {
-      let how = status.map { "with the exit code \($0)" } ?? "by a signal"
-      failures.append("\(plan.names[index]) ended \(how) at \(HumanFormat.moment(now.nanoseconds)); see nodes.log")
+      let how = status.map { "with exit code \($0)" } ?? "on a signal"
+      failures.append("\(plan.names[index]) exited \(how) at \(HumanFormat.moment(now.nanoseconds)); see nodes.log")
       report(.exit, of: index, incarnation)
     }
     startIfDue(index)
@@ -217,24 +228,24 @@ final class ControlledCluster: @unchecked Sendable {
 
   private func read(_ line: String, of index: Int, _ incarnation: UInt64) {
     output += String(format: "%.3f ", (now - .zero).seconds) + "\(plan.names[index]) \(line)\n"
-    let words = line.split { $0 == " " || $0 == "=" }.dropFirst(2).map(String.init)
-    if words.starts(with: ["event", "recording_ended"]) { failures.append(line) }
-    guard words.count == 6, words[1] == "role", let term = UInt64(words[5]) else { return }
-    let tags = RaftKV.tags.filter { words[3].split(separator: ",").contains("\($0.name)") }.reduce(0) {
+    let fields = line.split { $0 == " " || $0 == "=" }.dropFirst(2).map(String.init)
+    if fields.starts(with: ["event", "recording_ended"]) { failures.append(line) }
+    guard fields.count == 6, fields[1] == "role", let term = UInt64(fields[5]) else { return }
+    let tags = RaftKV.tags.filter { fields[3].split(separator: ",").contains("\($0.name)") }.reduce(0) {
       $0 | UInt32(1) << $1.bit
     }
     report(.status(Status(tags: tags, epoch: term)), of: index, incarnation)
   }
 
-  private func report(_ report: StandIn.Report, of index: Int, _ incarnation: UInt64) {
+  private func report(_ report: ProcessStub.Report, of index: Int, _ incarnation: UInt64) {
     advance()
     guard isRunning, hosts[index].incarnation == incarnation else { return }
     control.inject(.admin(report), into: index)
     advance()
   }
 
-  /// As in a simulation, a command reaches the leader whatever is cut, and a refusal is not reported.
-  private func give(_ command: AdminCommand, to node: NodeID) {
+  /// Sends an admin command. As in a simulation, the command bypasses partitions and a rejection is not reported.
+  private func submit(_ command: AdminCommand, to node: NodeID) {
     Task { [administrator, all = plan.names] () -> StatusResponse in
       func names(_ nodes: [NodeID]) -> [String] { nodes.map { all[$0.index] } }
       var request = MembershipRequest()
@@ -246,16 +257,15 @@ final class ControlledCluster: @unchecked Sendable {
       case .membership(let adding, let learning, let removing, let turning):
         let voters = try await administrator.status(of: all[node.index]).voters
         request.add = names(adding) + names(turning).filter { !voters.contains($0) }
-        (request.learn, request.remove) = (
-          names(learning), names(removing) + names(turning).filter(voters.contains)
-        )
+        request.learn = names(learning)
+        request.remove = names(removing) + names(turning).filter(voters.contains)
       }
       return try await administrator.call(.membership, request, at: node, timeout: .seconds(30))
     }
   }
 
   private func measure() {
-    for (name, host) in zip(plan.names, hosts) where !host.isEnding {
+    for (name, host) in zip(plan.names, hosts) where !host.isTerminating {
       guard let used = host.node?.usage else { continue }
       usage +=
         "\(now.nanoseconds / 1_000_000_000),\(name),\(host.incarnation),\(used.residentBytes),\(used.descriptors),\(used.cpuSeconds)\n"

@@ -9,19 +9,20 @@ import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineWorld
 
-/// A scenario that has run on real processes. It is judged afterwards, by repeating the recorded steps under the checkers.
+/// A completed run of a scenario on real processes. It is checked afterward by replaying the recorded steps through
+/// the checkers.
 package struct LiveRun: Sendable {
   package let live: LiveScenario
-  /// Such as "5 processes over gRPC".
+  /// A short description of the setup, such as "5 processes over gRPC".
   package let description: String
   private let cluster: ControlledCluster
   private let recorded: RecordedRun
 
-  /// Blocks for the duration of the scenario.
+  /// Runs the scenario, blocking until it finishes.
   ///
   /// - Parameters:
-  ///   - parent: the directory in which the nodes have their data meanwhile.
-  ///   - progress: gets the time so far; it returns false to stop the run.
+  ///   - parent: the directory that holds the nodes' temporary data.
+  ///   - progress: called with the elapsed time; returns false to cancel the run.
   package init(
     _ live: LiveScenario, over transport: TransportKind, usesTLS: Bool, in parent: String, version: String,
     progress: (Nanoseconds) -> Bool
@@ -44,22 +45,24 @@ package struct LiveRun: Sendable {
     }
     var inputs: [UInt8] = []
     for name in ((try? FileManager.default.contentsOfDirectory(atPath: cluster.recordings)) ?? []).sorted() {
-      inputs += InputRecording.wholeBlocks(of: try RunDirectory.file(name, of: cluster.recordings).bytes)
+      inputs += InputRecording.completeBlocks(of: try StoredRun.file(name, of: cluster.recordings).bytes)
     }
-    (self.live, self.cluster, recorded) = (live, cluster, RecordedRun(scenario, inputs: inputs, cluster.timeline))
+    self.live = live
+    self.cluster = cluster
+    recorded = RecordedRun(scenario, inputs: inputs, cluster.timeline)
     description =
       HumanFormat.count(UInt64(scenario.cluster.nodes.count), one: "process", many: "processes")
       + " over \(transport.title)\(local.access.tls == nil ? "" : " with mutual TLS")"
   }
 
-  /// The files that a simulated run does not have.
+  /// Returns the output files that are specific to live runs.
   package func files() throws -> [RunStore.File] {
     try recorded.files() + [
       .init("nodes.log", Array(cluster.output.utf8)), .init("resources.csv", Array(cluster.usage.utf8)),
     ]
   }
 
-  package func judge() throws -> (result: RunResult, trace: EventTrace) {
+  package func evaluate() throws -> (result: RunResult, trace: EventTrace) {
     let run = Run(live.scenario)
     var (replayed, playback) = try recorded.replay(run.telemetry)
     replayed.adopt(from: cluster.control)
@@ -67,11 +70,11 @@ package struct LiveRun: Sendable {
     let kills =
       all == 0
       ? ""
-      : "; \(HumanFormat.count(UInt64(all), "kill")) of a started program, \(HumanFormat.count(UInt64(duringSync))) during a write"
+      : "; \(HumanFormat.count(UInt64(all), "kill")) of a running program, \(HumanFormat.count(UInt64(duringSync))) during a write"
     var findings = [
       Finding(
-        name: "processes", outcome: cluster.failures.isEmpty ? .held : .violated,
-        detail: cluster.failures.first ?? "none ended by itself" + kills)
+        name: "processes", outcome: cluster.failures.isEmpty ? .passed : .violated,
+        detail: cluster.failures.first ?? "no unexpected exits" + kills)
     ]
     if !live.omissions.isEmpty {
       findings.append(
@@ -79,12 +82,12 @@ package struct LiveRun: Sendable {
           name: "left_out", outcome: .inconclusive,
           detail: "the run had no " + live.omissions.joined(separator: "; no ")))
     }
-    guard var result = run.judge(replayed, adding: findings) else { throw Run.Interrupted() }
-    // Bounds such as a least number of elections may count on the faults that were left out.
-    for place in result.findings.indices
-    where !live.omissions.isEmpty && result.findings[place].outcome == .violated {
-      if Scenario.measures.contains(where: { result.findings[place].name.hasPrefix($0.name) }) {
-        result.findings[place].outcome = .inconclusive
+    guard var result = run.evaluate(replayed, adding: findings) else { throw Run.Interrupted() }
+    // Bounds such as a minimum number of elections may depend on the omitted faults.
+    for index in result.findings.indices
+    where !live.omissions.isEmpty && result.findings[index].outcome == .violated {
+      if Scenario.measures.contains(where: { result.findings[index].name.hasPrefix($0.name) }) {
+        result.findings[index].outcome = .inconclusive
       }
     }
     return (result, replayed.simulation.eventTrace())

@@ -3,9 +3,10 @@ import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives
 
-/// Compares live runs with simulated runs of the same scenarios, in Markdown.
+/// A Markdown table that compares live and simulated runs of the same scenarios.
 package enum ParityTable {
-  /// Real processes make other random choices than a simulation with the same seed, so a live run is compared with many seeds.
+  /// The number of simulated seeds that each live run is compared with. One is not enough, because real processes
+  /// make different random choices even with the same seed.
   package static let seeds: UInt64 = 40
 
   private static let columns: [(title: String, measure: String, statistic: Statistic)] = [
@@ -15,7 +16,7 @@ package enum ParityTable {
   ]
 
   package static let header =
-    row(["scenario", "verdict"] + columns.map(\.title) + ["left out or violated"])
+    row(["scenario", "verdict"] + columns.map(\.title) + ["omitted or violated"])
     + row(Array(repeating: "---", count: columns.count + 3))
 
   package static func row(_ live: LiveScenario, _ real: RunSummary) async throws -> String {
@@ -32,20 +33,20 @@ package enum ParityTable {
         run.measures.first { $0.name == column.measure }?[column.statistic]
       }
       let values = simulated.compactMap(value).sorted()
-      guard let least = values.first, let most = values.last else {
+      guard let minimum = values.first, let maximum = values.last else {
         return "– / \(value(real).map(milliseconds) ?? "–")"
       }
-      let found = value(real).map { (least...most).contains($0) ? milliseconds($0) : "**\(milliseconds($0))**" }
+      let found = value(real).map { (minimum...maximum).contains($0) ? milliseconds($0) : "**\(milliseconds($0))**" }
       return
-        "\(milliseconds(values.percentile(50))) (\(milliseconds(least))–\(milliseconds(most))) / \(found ?? "–")"
+        "\(milliseconds(values.percentile(50))) (\(milliseconds(minimum))–\(milliseconds(maximum))) / \(found ?? "–")"
     }
     let verdicts = "\(simulated.count { $0.verdict == .pass }) passed / \(real.verdict.words)"
     let remarks =
       live.omissions
-      + real.expectations.filter { $0.outcome != .held && $0.name != "left_out" }.map {
+      + real.expectations.filter { $0.outcome != .passed && $0.name != "left_out" }.map {
         "`\($0.name)`: \($0.detail)"
       }
-      + real.faults.filter(\.provesNothing).map { "no effect: \($0.name)" }
+      + real.faults.filter(\.wasIneffective).map { "no effect: \($0.name)" }
     return row([live.scenario.name, verdicts] + cells + [remarks.joined(separator: "; ")])
   }
 

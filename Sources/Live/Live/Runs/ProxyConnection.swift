@@ -4,17 +4,19 @@ import NIOPosix
 import FaultlinePrimitives
 import FaultlineWorld
 
-/// A TCP connection through the proxy of a link. Its bytes are delayed, held or lost as the controlling simulation decides.
+/// A proxied TCP connection whose bytes are delayed, held or dropped as directed by the control simulation.
 ///
-/// A node's connection carries that node's messages, and acknowledgments back, which are only delayed. So a cut in one direction
-/// leaves the other one working, as in a simulation. A client's connection carries messages both ways, each over its own link.
+/// A node's connection carries its messages one way and acknowledgments the other way. Acknowledgments are only
+/// delayed, so a one-way partition leaves the other direction working, as in a simulation. A client's connection
+/// carries messages in both directions, each subject to its own link.
 ///
-/// It is used on the event loop of its cluster only.
+/// Must only be used on the cluster's event loop.
 final class ProxyConnection: @unchecked Sendable {
   private struct Side {
     let host: NodeID
     var channel: (any Channel)?
-    /// What this side has sent over a held link, and when the last of its other bytes arrive.
+    /// The bytes this side sent while the link was held. `lastArrival` is the delivery time of its last forwarded
+    /// bytes.
     var held: [ByteBuffer] = []
     var lastArrival = Instant.zero
   }
@@ -22,17 +24,19 @@ final class ProxyConnection: @unchecked Sendable {
   private let cluster: ControlledCluster
   private let target: SocketAddress
   private let isClient: Bool
-  /// The side that has connected, and the node.
+  /// The two ends of the connection: the initiator, then the target node.
   private var sides: [Side]
-  /// The node is only contacted when the first bytes get through.
+  /// The connection to the target node, opened when the first bytes are delivered.
   private var upstream: EventLoopFuture<any Channel>?
-  /// Bytes were lost, or one side has closed.
+  /// True if bytes were dropped or either side closed the connection.
   private var isBroken = false
 
   init(_ channel: any Channel, from: NodeID, to: NodeID, at target: SocketAddress, _ cluster: ControlledCluster)
     throws
   {
-    (self.cluster, self.target, isClient) = (cluster, target, from.index >= cluster.control.plan.nodes)
+    self.cluster = cluster
+    self.target = target
+    isClient = from.index >= cluster.control.plan.nodes
     sides = [Side(host: from, channel: channel), Side(host: to)]
     if let setup = cluster.control.connectionSetup(from: from, to: to) {
       sides[0].lastArrival = cluster.now + setup
@@ -42,9 +46,9 @@ final class ProxyConnection: @unchecked Sendable {
     try channel.pipeline.syncOperations.addHandler(Handler(self, side: 0))
   }
 
-  /// Releases held bytes, and lets each side learn of a broken connection when the link to it works.
+  /// Releases held bytes. If the connection is broken, closes each side once the link to it is up.
   ///
-  /// - Returns: whether a side is still open.
+  /// - Returns: true if either side is still open.
   func update() -> Bool {
     guard isBroken || !sides[0].held.isEmpty || !sides[1].held.isEmpty else { return true }
     for side in 0...1 {
@@ -95,7 +99,10 @@ final class ProxyConnection: @unchecked Sendable {
     private let connection: ProxyConnection
     private let side: Int
 
-    init(_ connection: ProxyConnection, side: Int) { (self.connection, self.side) = (connection, side) }
+    init(_ connection: ProxyConnection, side: Int) {
+      self.connection = connection
+      self.side = side
+    }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
       connection.cluster.advance()
@@ -104,7 +111,8 @@ final class ProxyConnection: @unchecked Sendable {
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }
     func handlerRemoved(context: ChannelHandlerContext) {
-      (connection.isBroken, connection.sides[side].channel) = (true, nil)
+      connection.isBroken = true
+      connection.sides[side].channel = nil
     }
   }
 }

@@ -7,15 +7,16 @@ import FaultlineLiveHost
 import Synchronization
 import X509
 
-/// The keys and the registry of the embedded server. A change is on disk before a caller learns of it.
+/// The signing keys and registry of the embedded server. Changes are persisted before they become visible to
+/// callers.
 final class EmbeddedAuthority: Sendable {
-  /// What is stored, in one file of mode 0600.
+  /// The persistent state, stored in one file with mode 0600.
   fileprivate struct Stored: Codable, Equatable {
     struct Keys: Codable, Equatable { let certificate, key, jwtKey: Data }
 
     var registry: IdentityRegistry
     var schedule: RootSchedule
-    /// By the number of the root.
+    /// The certificate and keys of each root, by root number.
     var keys: [UInt32: Keys] = [:]
     var crlNumber: UInt64 = 0
   }
@@ -31,8 +32,8 @@ final class EmbeddedAuthority: Sendable {
     fileprivate(set) var now = UnixTime.current
     fileprivate var stored: Stored
     private var signers: [UInt32: Signer] = [:]
-    /// The SVIDs of the local workloads, which are never stored.
-    private var held: [RegistrationEntry: (identity: X509Identity, serial: UInt64, renewAt: UnixTime)] = [:]
+    /// The cached SVIDs of local workloads. These are never persisted.
+    private var cached: [RegistrationEntry: (identity: X509Identity, serial: UInt64, renewAt: UnixTime)] = [:]
     private var lists: [UInt32: (der: [UInt8], revoked: [IdentityRegistry.Issued], renewAt: UnixTime)] = [:]
 
     fileprivate init(_ settings: EmbeddedServer.Settings, _ stored: Stored) {
@@ -57,9 +58,10 @@ final class EmbeddedAuthority: Sendable {
         sequence: stored.schedule.sequence, refreshHint: max(1, min(300, settings.rootLifetime / 10)))
     }
 
-    /// Rolls the roots over as the schedule says.
+    /// Rotates the roots according to the schedule.
     fileprivate mutating func advance() throws {
-      (now, stored.schedule.lifetime) = (.current, settings.rootLifetime)
+      now = .current
+      stored.schedule.lifetime = settings.rootLifetime
       stored.schedule.advance(to: now)
       for root in stored.schedule.roots where signers[root.number] == nil {
         let keys = try stored.keys[root.number] ?? newKeys(for: root)
@@ -73,7 +75,9 @@ final class EmbeddedAuthority: Sendable {
         signers[root.number] = Signer(authority: authority, jwtKey: try SigningKey(der: Array(keys.jwtKey)))
       }
       for number in stored.keys.keys where !roots.contains(number) {
-        (stored.keys[number], signers[number], lists[number]) = (nil, nil, nil)
+        stored.keys[number] = nil
+        signers[number] = nil
+        lists[number] = nil
       }
     }
 
@@ -86,7 +90,9 @@ final class EmbeddedAuthority: Sendable {
 
     // MARK: SVIDs
 
-    /// - Parameter lifetime: in seconds; 0 or less for the default.
+    /// Issues an X.509-SVID under the active root and records it in the registry.
+    ///
+    /// - Parameter lifetime: the TTL in seconds; 0 or less selects the default.
     mutating func issue(
       _ id: SPIFFEID, for key: Certificate.PublicKey, lifetime: Int32 = 0, dnsNames: [String] = [],
       serial: UInt64 = CertificateAuthority.newSerial()
@@ -97,17 +103,17 @@ final class EmbeddedAuthority: Sendable {
       return try active.authority.issue(id, for: key, serial: serial, validity: validity, dnsNames: dnsNames)
     }
 
-    /// The present SVID for an entry, which is renewed when it is due or revoked.
+    /// Returns the current SVID for an entry, issuing a new one if it is revoked or due for renewal.
     mutating func identity(for entry: RegistrationEntry) throws -> X509Identity {
-      if let held = held[entry], now < held.renewAt, registry.isGood(serial: held.serial, holder: entry.id) {
-        return held.identity
+      if let cached = cached[entry], now < cached.renewAt, registry.isGood(serial: cached.serial, holder: entry.id) {
+        return cached.identity
       }
       let key = SigningKey()
       let serial = CertificateAuthority.newSerial()
       let svid = try issue(
         entry.id, for: key.publicKey, lifetime: entry.x509Lifetime, dnsNames: entry.dnsNames, serial: serial)
-      held = held.filter { now < $0.value.renewAt }
-      held[entry] = (
+      cached = cached.filter { now < $0.value.renewAt }
+      cached[entry] = (
         X509Identity(svid, key: key.der), serial,
         .random(in: RenewalPolicy().window(for: svid.validity, receivedAt: now))
       )
@@ -130,7 +136,7 @@ final class EmbeddedAuthority: Sendable {
     private var statementValidity: Validity { Validity(from: now, through: now + 600) }
 
     private func authority(_ root: UInt32) throws -> CertificateAuthority {
-      guard let signer = signers[root] else { throw RegistryError(.notFound, "there is no root \(root)") }
+      guard let signer = signers[root] else { throw RegistryError(.notFound, "root \(root) not found") }
       return signer.authority
     }
 
@@ -166,11 +172,11 @@ final class EmbeddedAuthority: Sendable {
       registry: IdentityRegistry(settings.trustDomain),
       schedule: RootSchedule(lifetime: settings.rootLifetime, backdate: 10, at: .current))
     if let bytes = try directory.read(Self.file) {
-      // The decoder's error could quote a key.
+      // Discard the decoder's error, which could contain key material.
       guard let found = try? JSONDecoder().decode(Stored.self, from: Data(bytes)),
         found.schedule.roots.contains(found.schedule.active)
       else {
-        throw StorageError(directory[Self.file], "it is damaged")
+        throw StorageError(directory[Self.file], "the file is corrupt")
       }
       stored = found
     }
@@ -184,7 +190,7 @@ final class EmbeddedAuthority: Sendable {
     try transact { _ in }
   }
 
-  /// Reads or changes the state. If anything throws, nothing has changed.
+  /// Reads or updates the state atomically. If an error is thrown, the state is unchanged.
   func transact<Value: Sendable>(_ work: (inout State) throws -> Value) throws -> Value {
     try state.withLock { state in
       var next = state

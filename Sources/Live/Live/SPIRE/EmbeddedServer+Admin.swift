@@ -27,9 +27,12 @@ extension EmbeddedServer {
     func deletion(_ method: ServerAPI.Deletion, _ delete: @escaping @Sendable (inout State, String) throws -> Void)
     {
       admin(method) { state, request, response in
-        try request.refuseUnknownFields()
+        try request.rejectUnknownFields()
         response.results = request.ids.map { name in
-          .with { ($0.id, $0.status) = (name, Spire_Status { try delete(&state, name) }) }
+          .with {
+            $0.id = name
+            $0.status = Spire_Status { try delete(&state, name) }
+          }
         }
       }
     }
@@ -43,7 +46,7 @@ extension EmbeddedServer {
     }
     admin(ServerAPI.listEntries) { state, request, response in
       let filter = try Spire_EntryFilter(serializedBytes: request.filter)
-      try filter.refuseUnknownFields()
+      try filter.rejectUnknownFields()
       let entries = state.registry.entries.map(\.message).filter {
         (!filter.hasBySpiffeID || $0.spiffeID == filter.bySpiffeID)
           && (!filter.hasByParentID || $0.parentID == filter.byParentID)
@@ -67,7 +70,7 @@ extension EmbeddedServer {
     }
 
     admin(ServerAPI.listAgents) { state, request, response in
-      try Empty(serializedBytes: request.filter).refuseUnknownFields()
+      try Empty(serializedBytes: request.filter).rejectUnknownFields()
       (response.agents, response.nextPageToken) = request.page(
         of: state.registry.agents.values.map(\.message), by: \.id.path)
     }
@@ -76,32 +79,35 @@ extension EmbeddedServer {
       }
     }
     admin(ServerAPI.createJoinToken) { state, request, token in
-      try request.refuseUnknownFields()
+      try request.rejectUnknownFields()
       guard request.ttl > 0 else {
         throw RegistryError(.invalidArgument, "expected a lifetime of at least a second")
       }
-      (token.value, token.expiresAt) = (
-        request.token.isEmpty ? UUID().uuidString.lowercased() : request.token, state.now + Int64(request.ttl)
-      )
+      token.value = request.token.isEmpty ? UUID().uuidString.lowercased() : request.token
+      token.expiresAt = state.now + Int64(request.ttl)
       try state.registry.addToken(token.value, until: token.expiresAt)
     }
 
     admin(ServerAPI.mintX509) { state, request, response in
-      let wish = try SigningRequest(Array(request.csr))
-      guard wish.ids.count == 1 else {
+      let signingRequest = try SigningRequest(Array(request.csr))
+      guard signingRequest.ids.count == 1 else {
         throw RegistryError(.invalidArgument, "expected exactly one URI name in the signing request")
       }
-      try state.registry.checkWorkloadID(wish.ids[0])
-      response.svid = try state.issue(wish.ids[0], for: wish.key, lifetime: request.ttl, dnsNames: wish.dnsNames)
+      try state.registry.checkWorkloadID(signingRequest.ids[0])
+      response.svid = try state.issue(signingRequest.ids[0], for: signingRequest.key, lifetime: request.ttl, dnsNames: signingRequest.dnsNames)
         .message
     }
     router.add(ServerAPI.mintJWT) { [self] request, metadata, context in
       try authorize(metadata, context)
-      let (state, id) = try (authority.current, SPIFFEID(request.id))
+      let state = try authority.current
+      let id = try SPIFFEID(request.id)
       try state.registry.checkWorkloadID(id)
       let (token, expiry) = try await state.token(for: id, audience: request.audience, lifetime: request.ttl)
       return .with {
-        ($0.svid.token, $0.svid.id, $0.svid.issuedAt, $0.svid.expiresAt) = (token, id.message, state.now, expiry)
+        $0.svid.token = token
+        $0.svid.id = id.message
+        $0.svid.issuedAt = state.now
+        $0.svid.expiresAt = expiry
       }
     }
 
@@ -111,7 +117,10 @@ extension EmbeddedServer {
     }
     admin(ServerAPI.setBundles) { state, request, response in
       response.results = request.bundle.map { bundle in
-        .with { ($0.bundle, $0.status) = (bundle, Spire_Status { try state.federate(bundle) }) }
+        .with {
+          $0.bundle = bundle
+          $0.status = Spire_Status { try state.federate(bundle) }
+        }
       }
     }
     deletion(ServerAPI.deleteBundles) { try $0.registry.removeBundle(of: TrustDomain(nameOrID: $1)) }
@@ -134,27 +143,27 @@ extension EmbeddedServer {
     }
     deletion(ServerAPI.deleteRelationships) { state, name in
       guard try state.registry.relationships.removeValue(forKey: TrustDomain(nameOrID: name)) != nil else {
-        throw RegistryError(.notFound, "there is no relationship with \(name)")
+        throw RegistryError(.notFound, "no federation relationship with \(name)")
       }
     }
     return router
   }
 
-  /// An administrator is a process of the server's user or of root at the socket, or has an SVID whose entry says `admin`.
+  /// Requires an administrator: either a Unix socket peer running as root or as the server's user, or the holder of
+  /// an SVID whose entry has `admin` set.
   private func authorize(_ metadata: Metadata, _ context: ServerContext) throws {
     if metadata.selectors.contains(where: { ["unix:uid:\(geteuid())", "unix:uid:0"].contains("\($0)") }) { return }
     let leaf = try (context.transportSpecific as? Transport.Context)?.peerCertificate?.serializeAsPEM().derBytes
     let isAdmin = try authority.transact { state in
-      let (validator, lists) = try (
-        Validator(trusting: [state.bundle], revocation: .hardFail), state.revocationLists()
-      )
+      let validator = try Validator(trusting: [state.bundle], revocation: .hardFail)
+      let lists = try state.revocationLists()
       let id = leaf.flatMap {
         try? validator.validate([$0], evidence: RevocationEvidence(crls: lists), at: state.now).id
       }
-      return state.registry.entries.contains { $0.id == id && $0.isAdmin && $0.isInForce(at: state.now) }
+      return state.registry.entries.contains { $0.id == id && $0.isAdmin && $0.isActive(at: state.now) }
     }
     guard isAdmin else {
-      throw RegistryError(.permissionDenied, "the caller has no valid SVID of an administrator")
+      throw RegistryError(.permissionDenied, "the caller has no valid admin SVID")
     }
   }
 
@@ -183,26 +192,31 @@ extension EmbeddedServer {
       attestation.nodeKey = Array(try Certificate(derEncoded: leaf).publicKey.subjectPublicKeyInfoBytes)
       try await send(.with { $0.challenge = Data(ProofOfPossession(signature: challenge).json) })
       let response = try await Spire_AttestAgentRequest(serializedBytes: messages.next() ?? []).challengeResponse
-      attestation.answer(at: .current) { ProofOfPossession.decode(response).answers($0, for: leaf) }
+      attestation.verifyResponse(at: .current) { ProofOfPossession.decode(response).isValidResponse($0, for: leaf) }
     }
     let svid = try authority.transact { try $0.issue($0.registry.admit(attestation, at: .current), for: key) }
-    try await send(.with { ($0.result.svid, $0.result.reattestable) = (svid.message, method == .x509pop) })
+    try await send(.with {
+      $0.result.svid = svid.message
+      $0.result.reattestable = method == .x509pop
+    })
   }
 }
 
 extension EmbeddedAuthority.State {
+  /// Creates or updates a registration entry and returns the stored version.
+  ///
   /// - Parameter mask: the fields to update; nil to create the entry.
   fileprivate mutating func store(_ message: Spire_Entry, updating mask: Spire_EntryMask?) throws
     -> RegistrationEntry
   {
-    try message.refuseUnknownFields()
+    try message.rejectUnknownFields()
     try SigningRequest.check(dnsNames: message.dnsNames)
     var entry = try mask == nil ? RegistrationEntry(message) : registry.entry(named: message.id)
     if let mask {
       let old = entry
       try entry.take(mask, from: message)
       try registry.update(entry)
-      // Whoever the entry no longer matches must not keep the ID.
+      // Workloads that no longer match the entry must lose the ID.
       if (old.id, old.parent, Set(old.selectors)) != (entry.id, entry.parent, Set(entry.selectors)) {
         registry.revokeAll(of: old.id, at: .current)
       }
@@ -216,7 +230,7 @@ extension EmbeddedAuthority.State {
 
   fileprivate mutating func federate(_ message: Spire_Bundle) throws {
     let bundle = try TrustBundle(message)
-    // A key that cannot be read would fail each later response to the workloads.
+    // Validate now, because an unparsable key would break every later Workload API response.
     _ = try bundle.json()
     try registry.federate(bundle)
   }
@@ -230,16 +244,16 @@ extension EmbeddedAuthority.State {
     let old = registry.relationships[new.trustDomain]
     guard exists == (old != nil) else {
       throw RegistryError(
-        exists ? .notFound : .alreadyExists, "there is \(exists ? "no" : "a") relationship with \(new.trustDomain)")
+        exists ? .notFound : .alreadyExists, "there is \(exists ? "no" : "already a") relationship with \(new.trustDomain)")
     }
     if let old, mask?.bundleEndpointURL == false { new.endpoint = old.endpoint }
     if let old, mask?.bundleEndpointProfile == false { new.endpointID = old.endpointID }
     guard new.trustDomain != settings.trustDomain, new.endpoint.hasPrefix("https://") else {
-      throw RegistryError(.invalidArgument, "expected another trust domain, and an https URL")
+      throw RegistryError(.invalidArgument, "expected a foreign trust domain and an https URL")
     }
     if message.hasTrustDomainBundle, mask?.trustDomainBundle != false {
       guard try TrustDomain(nameOrID: message.trustDomainBundle.trustDomain) == new.trustDomain else {
-        throw RegistryError(.invalidArgument, "expected a bundle of \(new.trustDomain)")
+        throw RegistryError(.invalidArgument, "expected a bundle for \(new.trustDomain)")
       }
       try federate(message.trustDomainBundle)
     }
@@ -249,8 +263,8 @@ extension EmbeddedAuthority.State {
 }
 
 extension Message {
-  /// A filter or setting that was ignored would give the caller a wrong result.
-  fileprivate func refuseUnknownFields() throws {
+  /// Throws if the message has unknown fields, because ignoring a filter or setting would produce a wrong result.
+  fileprivate func rejectUnknownFields() throws {
     guard unknownFields.data.isEmpty else {
       throw RPCError(code: .unimplemented, message: "the request has a field that this server does not support")
     }
@@ -258,7 +272,7 @@ extension Message {
 }
 
 extension PageRequest {
-  /// The token is the key of the last item of the page before.
+  /// Returns the requested page and the next page token. A token is the key of the last item on the previous page.
   fileprivate func page<Item>(of items: [Item], by key: (Item) -> String) -> (items: [Item], next: String) {
     let rest = items.filter { key($0) > pageToken }.sorted { key($0) < key($1) }
     guard pageSize > 0, rest.count > pageSize else { return (rest, "") }

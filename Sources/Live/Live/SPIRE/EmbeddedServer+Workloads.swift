@@ -9,7 +9,7 @@ import SwiftProtobuf
 extension EmbeddedServer {
   var workloadRoutes: RPCRouter<Transport> {
     var router = RPCRouter<Transport>()
-    /// Sends a response at once, and another one whenever it would be different.
+    /// Registers a streaming method that sends a response immediately, and again whenever the response changes.
     func watch<Response: Equatable>(
       _ method: SPIREMethod<Empty, Response>,
       _ respond:
@@ -32,8 +32,11 @@ extension EmbeddedServer {
       response.svids = try entries.map { entry in
         let identity = try state.identity(for: entry)
         return .with {
-          ($0.spiffeID, $0.hint, $0.bundle) = ("\(entry.id)", entry.hint, Data(bundles[0].x509Authorities.joined()))
-          ($0.x509Svid, $0.x509SvidKey) = (Data(identity.svid.chain.joined()), Data(identity.key))
+          $0.spiffeID = "\(entry.id)"
+          $0.hint = entry.hint
+          $0.bundle = Data(bundles[0].x509Authorities.joined())
+          $0.x509Svid = Data(identity.svid.chain.joined())
+          $0.x509SvidKey = Data(identity.key)
         }
       }
       for bundle in bundles.dropFirst() {
@@ -54,12 +57,17 @@ extension EmbeddedServer {
       }
     }
     router.add(WorkloadAPI.jwtSVIDs) { [authority] request, metadata, _ in
-      let (state, id) = try (authority.current, request.spiffeID.isEmpty ? nil : SPIFFEID(request.spiffeID))
+      let state = try authority.current
+      let id = try request.spiffeID.isEmpty ? nil : SPIFFEID(request.spiffeID)
       var response = Workload_JWTSVIDResponse()
       for entry in try state.entries(for: metadata) where entry.id == id ?? entry.id {
         let token = try await state.token(for: entry.id, audience: request.audience, lifetime: entry.jwtLifetime)
           .token
-        response.svids.append(.with { ($0.spiffeID, $0.svid, $0.hint) = ("\(entry.id)", token, entry.hint) })
+        response.svids.append(.with {
+          $0.spiffeID = "\(entry.id)"
+          $0.svid = token
+          $0.hint = entry.hint
+        })
       }
       guard !response.svids.isEmpty else {
         throw RegistryError(.permissionDenied, "no entry grants the caller \(request.spiffeID)")
@@ -72,9 +80,8 @@ extension EmbeddedServer {
         validating: request.svid, audience: request.audience,
         trusting: state.bundles(for: state.entries(for: metadata)), at: state.now)
       return try .with {
-        ($0.spiffeID, $0.claims) = (
-          "\(svid.id)", try .init(jsonUTF8Data: JWTSVID.payload(of: request.svid) ?? Data())
-        )
+        $0.spiffeID = "\(svid.id)"
+        $0.claims = try .init(jsonUTF8Data: JWTSVID.payload(of: request.svid) ?? Data())
       }
     }
     return router
@@ -82,7 +89,7 @@ extension EmbeddedServer {
 }
 
 extension EmbeddedAuthority.State {
-  /// The entries of a caller, of which there is at least one.
+  /// Returns the registration entries that match a caller. Throws if there are none.
   fileprivate func entries(for caller: Metadata) throws -> [RegistrationEntry] {
     guard caller.first(WorkloadAPI.header) == "true" else {
       throw RegistryError(.invalidArgument, "expected the header \(WorkloadAPI.header): true")
@@ -95,7 +102,7 @@ extension EmbeddedAuthority.State {
     return entries
   }
 
-  /// The own bundle, followed by those that the entries federate with.
+  /// Returns the local trust domain's bundle, followed by the bundles that the entries federate with.
   fileprivate func bundles(for entries: [RegistrationEntry]) -> [TrustBundle] {
     [bundle] + Set(entries.flatMap(\.federatesWith)).sorted().compactMap { registry.federatedBundles[$0] }
   }

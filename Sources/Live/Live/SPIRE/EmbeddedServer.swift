@@ -9,34 +9,38 @@ import NIOCore
 import NIOPosix
 import NIOSSL
 
-/// A SPIRE server and the agent of this machine in one process, for development and tests.
+/// A SPIRE server and a local agent in one process, for development and testing.
 package final class EmbeddedServer: Sendable {
   package struct Settings: Sendable {
     package let data: String
     package let trustDomain: TrustDomain
-    /// In seconds.
+    /// The default SVID lifetime and the root certificate lifetime, in seconds.
     package var svidLifetime: Int64 = 3_600, rootLifetime: Int64 = 86_400
     package var serverAPI: [SPIREAddress] = [], workloadAPI: [SPIREAddress] = []
-    /// Where CRLs and OCSP responses are served.
+    /// The address that serves CRLs and OCSP responses.
     package var http: Address?
-    /// The roots of the certificates with which agents may attest, in DER.
+    /// The DER-encoded root certificates trusted for agent attestation.
     package var nodeRoots: [[UInt8]] = []
 
-    package init(data: String, trustDomain: TrustDomain) { (self.data, self.trustDomain) = (data, trustDomain) }
+    package init(data: String, trustDomain: TrustDomain) {
+      self.data = data
+      self.trustDomain = trustDomain
+    }
   }
 
   typealias Transport = HTTP2ServerTransport.Posix
 
-  /// What the operating system says about the caller. The server sets this header itself, and removes any that a caller sends.
+  /// The header that carries the caller's selectors, as reported by the operating system. The server sets it and
+  /// strips any value sent by the caller.
   static let selectorHeader = "faultline-selector-bin"
 
   let settings: Settings
   let authority: EmbeddedAuthority
   let nodeValidator: Validator
-  private let gate = Gate(limit: 500) { _ in }
-  private let lifetime = Lifetime()
+  private let limiter = ConnectionLimiter(limit: 500) { _ in }
+  private let serverTasks = ServerTasks()
 
-  /// The parent of the entries that the Workload API hands out.
+  /// Returns the embedded agent's ID, which is the parent ID of all entries served by the Workload API.
   package static func agentID(in domain: TrustDomain) throws -> SPIFFEID {
     try SPIFFEID(domain, path: "/spire/agent/embedded")
   }
@@ -45,7 +49,9 @@ package final class EmbeddedServer: Sendable {
     var validator = try Validator(
       trusting: [TrustBundle(settings.trustDomain, x509Authorities: settings.nodeRoots)], revocation: .off)
     validator.profile = .pkix
-    (self.settings, nodeValidator, authority) = (settings, validator, try EmbeddedAuthority(settings))
+    self.settings = settings
+    nodeValidator = validator
+    authority = try EmbeddedAuthority(settings)
   }
 
   package func run(until shouldStop: @escaping @Sendable () -> Bool) async throws {
@@ -56,25 +62,25 @@ package final class EmbeddedServer: Sendable {
         if case .unix(let path) = address { try await Self.removeStaleSocket(path) }
         let transport = try transport(address, isWorkloadAPI: isWorkloadAPI)
         let server = GRPCServer(transport: transport, router: isWorkloadAPI ? workloadRoutes : serverRoutes)
-        lifetime.start { try await listening(on: address) { try await server.serve() } }
+        serverTasks.start { try await listening(on: address) { try await server.serve() } }
         guard (try? await transport.listeningAddress) != nil else { continue }
         if case .unix(let path) = address {
-          // Any process may ask the Workload API, which answers by what the process is.
+          // Any process may call the Workload API, because the response depends on the caller's selectors.
           chmod(path, isWorkloadAPI ? 0o666 : 0o600)
           sockets.append(path)
         }
         log("listening", ["api": isWorkloadAPI ? "workload" : "server", "address": address])
       }
     }
-    if let address = settings.http { lifetime.start { try await self.serveRevocation(on: address) } }
-    lifetime.start { [authority] in
-      // Roots roll over in time even if nobody calls.
+    if let address = settings.http { serverTasks.start { try await self.serveRevocation(on: address) } }
+    serverTasks.start { [authority] in
+      // Rotate roots on schedule even when there are no requests.
       while true {
         try await Task.sleep(for: .seconds(1))
         try authority.transact { _ in }
       }
     }
-    try await lifetime.wait(until: shouldStop)
+    try await serverTasks.wait(until: shouldStop)
     log("stopped")
   }
 
@@ -84,7 +90,7 @@ package final class EmbeddedServer: Sendable {
     guard file.st_mode & S_IFMT == S_IFSOCK,
       (try? await ClientBootstrap(group: .singletonMultiThreadedEventLoopGroup).connect(unixDomainSocketPath: path)
         .get()) == nil
-    else { throw LiveError(.unavailable, "cannot listen on \(path): it is in use, or is no socket") }
+    else { throw LiveError(.unavailable, "cannot listen on \(path): the path is in use or is not a socket") }
     unlink(path)
   }
 
@@ -93,7 +99,7 @@ package final class EmbeddedServer: Sendable {
     config.http2.maxConcurrentStreams = 64
     config.channelDebuggingCallbacks.onAcceptHTTP2Stream = { stream in
       Self.selectors(of: stream.parent ?? stream).flatMapThrowing { selectors in
-        let check = StreamCheck(isEndless: { _ in isWorkloadAPI }) { headers, _ in
+        let check = StreamValidator(isLongLived: { _ in isWorkloadAPI }) { headers, _ in
           headers.remove(name: Self.selectorHeader)
           for selector in selectors {
             headers.add(name: Self.selectorHeader, value: Data(selector.utf8).base64EncodedString())
@@ -115,20 +121,23 @@ package final class EmbeddedServer: Sendable {
     }
   }
 
-  /// Adds TLS with the server's present SVID. The client's certificate is optional, and is judged for each call that needs one.
+  /// Adds TLS using the server's current SVID. A client certificate is optional and is verified on each call that
+  /// requires one.
   private func secure(_ channel: any Channel) throws {
     let id = settings.trustDomain.serverID
     var tls = try authority.transact { try $0.identity(for: RegistrationEntry(id: id, parent: id, selectors: [])) }
       .tls(trusting: [])
-    (tls.certificateVerification, tls.applicationProtocols) = (.optionalVerification, ["h2"])
+    tls.certificateVerification = .optionalVerification
+    tls.applicationProtocols = ["h2"]
     let handler = NIOSSLServerHandler(
       context: try NIOSSLContext(configuration: tls),
       customVerificationCallback: { $1.succeed(.certificateVerified) })
     try channel.pipeline.syncOperations.addHandler(handler, position: .first)
-    try gate.admit(channel)
+    try limiter.admit(channel)
   }
 
-  /// Workload attestation: the user and group of the process at a Unix socket, or the address of a TCP connection.
+  /// Attests a workload. Returns selectors for the UID and GID of a Unix socket peer, or for the address of a TCP
+  /// peer.
   private static func selectors(of connection: any Channel) -> EventLoopFuture<[String]> {
     guard case .unixDomainSocket? = connection.localAddress, let socket = connection as? any SocketOptionProvider
     else {
@@ -151,16 +160,15 @@ package final class EmbeddedServer: Sendable {
       }
     }
     router.post("ocsp/:root") { [authority] request, context in
-      let (root, body) = try await (
-        context.parameters.require("root", as: UInt32.self), request.bytes(limit: 16_384) ?? []
-      )
+      let root = try context.parameters.require("root", as: UInt32.self)
+      let body = try await request.bytes(limit: 16_384) ?? []
       do {
         return Response(try authority.current.ocspResponse(to: body, root: root), "application/ocsp-response")
       } catch is RegistryError {
         throw HTTPError(.notFound)
       }
     }
-    try await router.serve(on: address, gate)
+    try await router.serve(on: address, limiter)
   }
 }
 
@@ -173,7 +181,7 @@ extension Metadata {
 }
 
 extension RPCRouter<EmbeddedServer.Transport> {
-  /// Adds a method with one request and one response.
+  /// Registers a unary method.
   mutating func add<Request, Response>(
     _ method: SPIREMethod<Request, Response>,
     _ serve: @escaping @Sendable (Request, Metadata, ServerContext) async throws -> Response
@@ -184,11 +192,11 @@ extension RPCRouter<EmbeddedServer.Transport> {
         let message = try await Request(serializedBytes: ServerRequest(stream: request).message)
         return StreamingServerResponse(
           single: ServerResponse(message: try await serve(message, request.metadata, context).serializedBytes()))
-      } catch { throw RPCError(refusing: error) }
+      } catch { throw RPCError(rejecting: error) }
     }
   }
 
-  /// Adds a method with a stream of responses. `serve` is canceled when the caller goes away.
+  /// Registers a method with a response stream. `serve` is canceled when the caller disconnects.
   mutating func addStream<Request, Response>(
     _ method: SPIREMethod<Request, Response>,
     _ serve:
@@ -202,7 +210,7 @@ extension RPCRouter<EmbeddedServer.Transport> {
           try await race(
             { try await serve(request) { try await writer.write($0.serializedBytes()) } },
             { try await context.cancellation.cancelled })
-        } catch { throw RPCError(refusing: error) }
+        } catch { throw RPCError(rejecting: error) }
         return [:]
       }
     }

@@ -5,8 +5,8 @@ import Foundation
 import SwiftASN1
 import X509
 
-/// The JSON of SPIRE's attestor `x509pop` (pkg/common/plugin/x509pop), for keys on P-256. The node signs the server's nonce
-/// followed by one of its own.
+/// A JSON message of SPIRE's `x509pop` attestor (pkg/common/plugin/x509pop), for P-256 keys. The node signs the
+/// server's nonce followed by its own nonce.
 struct ProofOfPossession: Codable {
   struct Signature: Codable {
     var nonce = Data((0..<32).map { _ in UInt8.random(in: 0...255) })
@@ -17,9 +17,9 @@ struct ProofOfPossession: Codable {
     case certificates, signature = "ecdsa_signature"
   }
 
-  /// In the node's first message.
+  /// The node's certificate chain, sent in its first message.
   var certificates: [Data]?
-  /// In the challenge, and in the response.
+  /// The nonce of a challenge, or the nonce and signature of a response.
   var signature: Signature?
 
   static func decode(_ json: Data) -> Self { (try? JSONDecoder().decode(Self.self, from: json)) ?? Self() }
@@ -30,11 +30,12 @@ struct ProofOfPossession: Codable {
     }
     var response = Signature()
     let numbers = try key.key.signature(for: challenge + response.nonce).rawRepresentation
-    (response.r, response.s) = (numbers.prefix(32), numbers.suffix(32))
+    response.r = numbers.prefix(32)
+    response.s = numbers.suffix(32)
     return Self(signature: response)
   }
 
-  func answers(_ challenge: [UInt8], for certificate: [UInt8]) -> Bool {
+  func isValidResponse(_ challenge: [UInt8], for certificate: [UInt8]) -> Bool {
     guard let signature, signature.nonce.count == 32, let r = signature.r, let s = signature.s,
       max(r.count, s.count) <= 32,
       let key = try? P256.Signing.PublicKey(Certificate(derEncoded: certificate).publicKey)

@@ -11,10 +11,11 @@ extension RevocationCache {
       return config
     }())
 
-  /// A cache that fetches over HTTP, at most 16 MiB within five seconds from each address. It follows no redirects.
+  /// Creates a cache that fetches over HTTP. Each fetch is limited to 16 MiB and 5 s, and redirects are not
+  /// followed.
   public static func overHTTP(sendsNonce: Bool) -> RevocationCache {
     RevocationCache(sendsNonce: sendsNonce) { url, body in
-      // The library would also connect to Unix sockets.
+      // Restrict the scheme, because the HTTP library can also connect to Unix sockets.
       guard url.hasPrefix("http://") || url.hasPrefix("https://") else {
         throw LiveError(.invalidArgument, "expected an HTTP URL")
       }
@@ -28,7 +29,7 @@ extension RevocationCache {
           deadline: .now() + .seconds(5)
         ).get()
         guard response.status == .ok else {
-          throw LiveError(.unavailable, "the answer has the status \(response.status.code)")
+          throw LiveError(.unavailable, "unexpected HTTP status \(response.status.code)")
         }
         return response.body.map(Array.init(buffer:)) ?? []
       } catch { throw LiveError(error) }

@@ -7,12 +7,12 @@ import NIOCore
 import NIOSSL
 import Synchronization
 
-/// Where an API is served (SPIFFE Workload Endpoint, section 4).
+/// The address of a SPIRE Server API or Workload API (SPIFFE Workload Endpoint, section 4).
 package enum SPIREAddress: Hashable, Sendable, CustomStringConvertible {
   case unix(path: String)
   case tcp(Address)
 
-  /// Reads `unix:///absolute/path`, `tcp://host:port`, or a path.
+  /// Parses `unix:///absolute/path`, `tcp://host:port`, or a socket path.
   package init(_ text: String) throws(LiveError) {
     if text.hasPrefix("tcp://"), let address = Address(String(text.dropFirst(6))) {
       self = .tcp(address)
@@ -41,19 +41,22 @@ package enum SPIREAddress: Hashable, Sendable, CustomStringConvertible {
 
 /// An X.509-SVID with its private key. Printing or dumping it shows only the ID.
 public struct X509Identity: Hashable, Sendable, CustomStringConvertible, CustomReflectable {
-  /// The certificates.
+  /// The SVID, including its certificate chain.
   public let svid: X509SVID
-  /// The secret, in PKCS #8.
+  /// The private key in PKCS #8 format.
   public let key: [UInt8]
 
-  /// The key has to be that of the leaf.
-  public init(_ svid: X509SVID, key: [UInt8]) { (self.svid, self.key) = (svid, key) }
+  /// Creates an identity. `key` must be the private key of the leaf certificate.
+  public init(_ svid: X509SVID, key: [UInt8]) {
+    self.svid = svid
+    self.key = key
+  }
 
   public var description: String { "\(svid.id)" }
   /// Hides the key from `dump`.
   public var customMirror: Mirror { Mirror(self, children: ["id": svid.id]) }
 
-  /// The settings of a server that asks for a certificate of the client.
+  /// Returns a server TLS configuration that requires a client certificate.
   func tls(trusting roots: [[UInt8]]) throws -> TLSConfiguration {
     var tls = try TLSConfiguration.makeServerConfigurationWithMTLS(
       certificateChain: svid.chain.map { .certificate(try NIOSSLCertificate(bytes: $0, format: .der)) },
@@ -64,7 +67,8 @@ public struct X509Identity: Hashable, Sendable, CustomStringConvertible, CustomR
   }
 }
 
-/// The intermediate certificates of the latest chains that were valid. After a handshake, the TLS library only gives the leaf.
+/// Caches the intermediates of recently validated chains, because the TLS library exposes only the leaf after a
+/// handshake.
 final class KnownIntermediates: Sendable {
   private let certificates = Mutex<[[UInt8]]>([])
 
@@ -77,8 +81,9 @@ final class KnownIntermediates: Sendable {
   }
 }
 
-/// Judges the SVIDs of peers in TLS handshakes, in place of the TLS library. An SVID is revoked only if one of the CRLs says so.
-struct PeerCheck: Sendable {
+/// Verifies peer SVIDs during TLS handshakes, replacing the TLS library's verification. An SVID counts as revoked
+/// only if one of the given CRLs lists it.
+struct PeerVerifier: Sendable {
   private let validator: Validator
   private let evidence: RevocationEvidence
 
@@ -87,14 +92,13 @@ struct PeerCheck: Sendable {
   init(trusting bundles: [TrustBundle], crls: [[UInt8]] = [], _ intermediates: KnownIntermediates = .init()) throws
   {
     self.intermediates = intermediates
-    (validator, evidence) = (
-      try Validator(trusting: bundles, revocation: .softFail), RevocationEvidence(crls: crls)
-    )
+    validator = try Validator(trusting: bundles, revocation: .softFail)
+    evidence = RevocationEvidence(crls: crls)
   }
 
-  /// Judges a peer after its handshake.
+  /// Verifies a peer's certificate after the handshake.
   ///
-  /// - Parameter server: the ID that a server must have; nil to judge a client.
+  /// - Parameter server: the expected server ID, or nil to verify a client.
   func check(leaf: NIOSSLCertificate, server: SPIFFEID?) throws {
     _ = try validate([leaf.toDERBytes()] + intermediates.all, server: server)
   }
@@ -109,7 +113,7 @@ struct PeerCheck: Sendable {
     return try validator.validate(chain, expecting: server.map { [$0] }, evidence: evidence, at: .current)
   }
 
-  @Sendable func judgeClient(_ chain: [NIOSSLCertificate], _ result: EventLoopPromise<NIOSSLVerificationResult>) {
+  @Sendable func verifyClient(_ chain: [NIOSSLCertificate], _ result: EventLoopPromise<NIOSSLVerificationResult>) {
     result.succeed((try? check(chain, server: nil)) == nil ? .failed : .certificateVerified)
   }
 
@@ -119,7 +123,8 @@ struct PeerCheck: Sendable {
     .tls { tls in
       tls.certificateChain = identity?.svid.chain.map { .bytes($0, format: .der) } ?? []
       tls.privateKey = identity.map { .bytes($0.key, format: .der) }
-      (tls.serverCertificateVerification, tls.trustRoots) = (.noHostnameVerification, .certificates([]))
+      tls.serverCertificateVerification = .noHostnameVerification
+      tls.trustRoots = .certificates([])
       tls.customVerificationCallback = { chain, result in
         result.succeed(
           (try? check(chain, server: server)) == nil ? .failed : .certificateVerified(VerificationMetadata(nil)))

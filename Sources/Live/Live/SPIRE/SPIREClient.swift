@@ -8,44 +8,47 @@ import FaultlinePrimitives
 import SwiftProtobuf
 import Synchronization
 
-/// A client of the SPIRE Server API.
+/// A client for the SPIRE Server API.
 ///
 ///     let client = try SPIREClient(servers: ["spire/admin.sock"])
 ///     for result in try await client.create([entry]) { print(try result.get().name) }
 ///
-/// A call goes to the first server that answers. A server that has failed three times in a row is tried last for 30 seconds.
-/// A call that timed out may have taken effect, so the next server may answer that an entry exists already.
-/// Calls throw `LiveError`, and batches have a result for each item.
+/// Servers are tried in order until one responds. After three consecutive failures, a server is tried last for 30
+/// s. A call that timed out may still have taken effect, so the next server may report that an entry already
+/// exists. Calls throw `LiveError`; batch calls return one result per item.
 public final class SPIREClient: Sendable {
-  /// How an agent proves what it is.
-  public enum Evidence: Sendable {
+  /// The credential that an agent presents for node attestation.
+  public enum AttestationCredential: Sendable {
     case joinToken(String)
-    /// A chain in DER, and the key of its leaf.
+    /// A DER-encoded certificate chain and the private key of its leaf.
     case x509pop(chain: [[UInt8]], key: SigningKey)
   }
 
   private let servers: [SPIREAddress]
-  private let trust: (check: PeerCheck, server: SPIFFEID)?
+  private let trust: (check: PeerVerifier, server: SPIFFEID)?
   private let identity: X509Identity?
   private let timeout: Nanoseconds
   private let failures = Mutex<[SPIREAddress: (count: Int, last: Instant)]>([:])
-  /// The open connections, each of which serves all calls to its server until one of them finds it down.
+  /// One connection per server, reused until a call finds the server unavailable.
   private let connections = Mutex<[SPIREAddress: GRPCConnection]>([:])
 
+  /// Creates a client. Connections are opened on first use.
+  ///
   /// - Parameters:
-  ///   - servers: each `tcp://HOST:PORT`, `unix:///PATH` or the path of a socket, in the order of preference.
-  ///   - bundle: the bundle of the servers' trust domain, which TCP needs.
-  ///   - identity: an administrator's SVID. Over TCP, all calls need one except `bundle`, `attest` and `health`.
-  ///   - timeout: the time that each server has for a call.
+  ///   - servers: the server addresses in order of preference, each `tcp://HOST:PORT`, `unix:///PATH` or a socket
+  ///     path.
+  ///   - bundle: the bundle of the servers' trust domain. Required for TCP.
+  ///   - identity: an admin SVID. Over TCP, all calls except `bundle`, `attest` and `health` require one.
+  ///   - timeout: the timeout for each call, per server.
   public init(
     servers: [String], trusting bundle: TrustBundle? = nil, as identity: X509Identity? = nil,
     timeout: Duration = .seconds(10)
   ) throws {
     guard !servers.isEmpty else { throw LiveError(.invalidArgument, "expected at least one server") }
-    (self.servers, self.identity, self.timeout) = (
-      try servers.map(SPIREAddress.init), identity, Nanoseconds(timeout: timeout)
-    )
-    trust = try bundle.map { (try PeerCheck(trusting: [$0]), $0.trustDomain.serverID) }
+    self.servers = try servers.map(SPIREAddress.init)
+    self.identity = identity
+    self.timeout = Nanoseconds(timeout: timeout)
+    trust = try bundle.map { (try PeerVerifier(trusting: [$0]), $0.trustDomain.serverID) }
     for case .tcp(let address) in self.servers where bundle == nil {
       throw LiveError(.invalidArgument, "tcp://\(address): a trust bundle is needed to authenticate the server")
     }
@@ -53,7 +56,7 @@ public final class SPIREClient: Sendable {
 
   // MARK: Entries
 
-  /// All entries, or those with this ID or parent.
+  /// Lists registration entries, optionally filtered by SPIFFE ID and parent ID.
   public func entries(id: SPIFFEID? = nil, parent: SPIFFEID? = nil) async throws -> [RegistrationEntry] {
     var filter = Spire_EntryFilter()
     if let id { filter.bySpiffeID = id.message }
@@ -64,43 +67,46 @@ public final class SPIREClient: Sendable {
     .map(RegistrationEntry.init)
   }
 
-  /// One entry. It throws `invalidArgument` if there is none.
+  /// Returns the entry with the given name. Throws `invalidArgument` if it does not exist.
   public func entry(named name: String) async throws -> RegistrationEntry {
     try await RegistrationEntry(call(ServerAPI.getEntry, .with { $0.id = name }))
   }
 
-  /// Returns the entries with the names that the server has given them.
+  /// Creates entries and returns them with their server-assigned names.
   public func create(_ entries: [RegistrationEntry]) async throws -> [Result<RegistrationEntry, RegistryError>] {
     try await call(ServerAPI.createEntries, .with { $0.entries = entries.map(\.message) }).results
       .map { try $0.status.result(RegistrationEntry($0.entry)) }
   }
 
-  /// Replaces the entries with these names. Fields that `RegistrationEntry` does not have stay as they are.
+  /// Updates entries, matched by name. Fields not represented in `RegistrationEntry` are left unchanged.
   public func update(_ entries: [RegistrationEntry]) async throws -> [Result<RegistrationEntry, RegistryError>] {
-    try await call(ServerAPI.updateEntries, .with { ($0.entries, $0.inputMask) = (entries.map(\.message), .all) })
+    try await call(ServerAPI.updateEntries, .with {
+      $0.entries = entries.map(\.message)
+      $0.inputMask = .all
+    })
       .results
       .map { try $0.status.result(RegistrationEntry($0.entry)) }
   }
 
-  /// Returns the name of each deleted entry.
+  /// Deletes entries and returns the name of each deleted entry.
   public func deleteEntries(named names: [String]) async throws -> [Result<String, RegistryError>] {
     try await delete(ServerAPI.deleteEntries, names)
   }
 
   // MARK: Agents
 
-  /// The attested agents, including banned ones.
+  /// Lists the attested agents, including banned ones.
   public func agents() async throws -> [AttestedAgent] {
     try await list(ServerAPI.listAgents, .init()) { ($0.agents, $0.nextPageToken) }.map(AttestedAgent.init)
   }
 
-  /// - Parameter lifetime: the seconds within which the token has to be used.
+  /// Creates a join token that expires after `lifetime` seconds.
   public func createJoinToken(lifetime: Int32) async throws -> String {
     try await call(ServerAPI.createJoinToken, .with { $0.ttl = lifetime }).value
   }
 
   /// Attests as an agent with a new key, and returns the agent's SVID.
-  public func attest(_ evidence: Evidence) async throws -> X509Identity {
+  public func attest(_ evidence: AttestationCredential) async throws -> X509Identity {
     let key = SigningKey()
     let first = try Spire_AttestAgentRequest.with {
       $0.params.params.csr = Data(try SigningRequest.encode(for: key))
@@ -111,7 +117,7 @@ public final class SPIREClient: Sendable {
         }
     }
     let last = try await withFailover { connection in
-      try await connection.converse(ServerAPI.attestAgent, first, timeout: timeout) { response in
+      try await connection.callBidirectional(ServerAPI.attestAgent, first, timeout: timeout) { response in
         guard !response.hasResult, case .x509pop(_, let key) = evidence else { return nil }
         return try .with {
           $0.challengeResponse = Data(try ProofOfPossession.decode(response.challenge).response(signedBy: key).json)
@@ -121,40 +127,47 @@ public final class SPIREClient: Sendable {
     return X509Identity(try X509SVID(last.result.svid), key: key.der)
   }
 
-  /// The agent loses its identity, and cannot attest again until it is evicted.
+  /// Bans an agent. The agent loses its identity and cannot attest again until it is evicted.
   public func ban(_ agent: SPIFFEID) async throws {
     _ = try await call(ServerAPI.banAgent, .with { $0.id = agent.message })
   }
 
-  /// The agent loses its identity, and may attest again.
+  /// Evicts an agent. The agent loses its identity but may attest again.
   public func evict(_ agent: SPIFFEID) async throws {
     _ = try await call(ServerAPI.deleteAgent, .with { $0.id = agent.message })
   }
 
   // MARK: SVIDs
 
-  /// Has an SVID issued without an entry. Its key is generated here.
+  /// Mints an X.509-SVID without a registration entry. The private key is generated locally.
   ///
-  /// - Parameter lifetime: in seconds; 0 for the server's default.
+  /// - Parameter lifetime: the TTL in seconds; 0 selects the server's default.
   public func mintX509(_ id: SPIFFEID, lifetime: Int32 = 0, dnsNames: [String] = []) async throws -> X509Identity {
     let key = SigningKey()
     let request = Data(try SigningRequest.encode(for: key, id: id, dnsNames: dnsNames))
     return try await X509Identity(
-      X509SVID(call(ServerAPI.mintX509, .with { ($0.csr, $0.ttl) = (request, lifetime) }).svid), key: key.der)
+      X509SVID(call(ServerAPI.mintX509, .with {
+        $0.csr = request
+        $0.ttl = lifetime
+      }).svid), key: key.der)
   }
 
-  /// Returns a token.
+  /// Mints a JWT-SVID and returns the token.
   public func mintJWT(_ id: SPIFFEID, audience: [String], lifetime: Int32 = 0) async throws -> String {
-    try await call(ServerAPI.mintJWT, .with { ($0.id, $0.audience, $0.ttl) = (id.message, audience, lifetime) })
+    try await call(ServerAPI.mintJWT, .with {
+      $0.id = id.message
+      $0.audience = audience
+      $0.ttl = lifetime
+    })
       .svid.token
   }
 
   // MARK: Bundles and federation
 
-  /// The bundle of the servers' own trust domain.
+  /// Returns the bundle of the servers' trust domain.
   public func bundle() async throws -> TrustBundle { try await TrustBundle(call(ServerAPI.getBundle, Empty())) }
 
-  /// The bundles of other trust domains.
+  /// Lists the bundles of federated trust domains.
   public func federatedBundles() async throws -> [TrustBundle] {
     try await list(ServerAPI.listBundles, .init()) { ($0.bundles, $0.nextPageToken) }.map(TrustBundle.init)
   }
@@ -166,47 +179,50 @@ public final class SPIREClient: Sendable {
     }
   }
 
-  /// A bundle that an entry federates with is not deleted.
+  /// Deletes federated bundles. A bundle cannot be deleted while an entry federates with it.
   public func deleteBundles(of domains: [TrustDomain]) async throws -> [Result<String, RegistryError>] {
     try await delete(ServerAPI.deleteBundles, domains.map(\.description))
   }
 
-  /// Where other trust domains publish their bundles.
+  /// Lists the federation relationships, which specify the bundle endpoints of other trust domains.
   public func relationships() async throws -> [FederationRelationship] {
     try await list(ServerAPI.listRelationships, .init()) { ($0.federationRelationships, $0.nextPageToken) }.map(
       FederationRelationship.init)
   }
 
-  /// - Parameter exist: whether the relationships are updated and not created.
+  /// Creates federation relationships, or updates them if `exist` is true.
   public func set(_ relationships: [FederationRelationship], exist: Bool) async throws -> [Result<
     FederationRelationship, RegistryError
   >] {
     let request = Spire_BatchRelationshipRequest.with {
       $0.federationRelationships = relationships.map(\.message)
-      if exist { ($0.inputMask.bundleEndpointURL, $0.inputMask.bundleEndpointProfile) = (true, true) }
+      if exist {
+        $0.inputMask.bundleEndpointURL = true
+        $0.inputMask.bundleEndpointProfile = true
+      }
     }
     return try await call(exist ? ServerAPI.updateRelationships : ServerAPI.createRelationships, request).results
       .map { try $0.status.result(FederationRelationship($0.federationRelationship)) }
   }
 
-  /// The bundles of these trust domains stay.
+  /// Deletes federation relationships. The bundles of those trust domains are kept.
   public func deleteRelationships(with domains: [TrustDomain]) async throws -> [Result<String, RegistryError>] {
     try await delete(ServerAPI.deleteRelationships, domains.map(\.description))
   }
 
   // MARK: Servers
 
-  /// Asks each server whether it serves, and returns its problem, or nil.
+  /// Checks the health of each server. `problem` is nil for a healthy server.
   public func health() async -> [(server: String, problem: LiveError?)] {
     var all: [(String, LiveError?)] = []
     for server in servers {
       do {
         try await use(server) { connection in
-          // SPIRE has the health service on its socket only.
+          // SPIRE exposes the health service only on its Unix socket.
           if case .tcp = server {
             _ = try await connection.call(ServerAPI.getBundle, Empty(), timeout: timeout)
           } else if try await connection.call(ServerAPI.health, Empty(), timeout: timeout).status != 1 {
-            throw RPCError(code: .unavailable, message: "it is not serving")
+            throw RPCError(code: .unavailable, message: "the server is not serving")
           }
         }
         all.append(("\(server)", nil))
@@ -245,9 +261,9 @@ public final class SPIREClient: Sendable {
 
   private func withFailover<Value>(_ call: (GRPCConnection) async throws -> Value) async throws(LiveError) -> Value
   {
-    let out = failures.withLock { $0.filter { $0.value.count >= 3 && .monotonic - $0.value.last < .seconds(30) } }
+    let unhealthy = failures.withLock { $0.filter { $0.value.count >= 3 && .monotonic - $0.value.last < .seconds(30) } }
     var errors: [LiveError] = []
-    for server in servers.filter({ out[$0] == nil }) + servers.filter({ out[$0] != nil }) {
+    for server in servers.filter({ unhealthy[$0] == nil }) + servers.filter({ unhealthy[$0] != nil }) {
       do { return try await use(server, call) } catch {
         guard error.isOutage else { throw error }
         errors.append(error)
@@ -262,7 +278,7 @@ public final class SPIREClient: Sendable {
 
   private func connect(to server: SPIREAddress) throws -> GRPCConnection {
     guard case .tcp(let address) = server, let trust else { return try GRPCConnection(server.target, .plaintext) }
-    // TLS cannot name a server by its IP address. The name is not checked, the ID is.
+    // SNI does not allow IP addresses. Any name works, because only the SPIFFE ID is verified.
     let name = address.host.wholeMatch(of: /[0-9.]+|.*:.*/) == nil ? address.host : "spire-server"
     return try GRPCConnection(server.target, name: name, trust.check.security(towards: trust.server, as: identity))
   }

@@ -8,15 +8,18 @@ import FaultlineLiveProtocol
 import FaultlinePrimitives
 import SwiftProtobuf
 
-// Conversions between the values of `Identity` and the messages of the SPIRE Server API.
+// Conversions between `Identity` types and SPIRE Server API messages.
 
 extension SPIFFEID {
   init(_ message: Spire_SPIFFEID) throws { try self.init(TrustDomain(message.trustDomain), path: message.path) }
-  var message: Spire_SPIFFEID { .with { ($0.trustDomain, $0.path) = ("\(trustDomain)", path) } }
+  var message: Spire_SPIFFEID { .with {
+    $0.trustDomain = "\(trustDomain)"
+    $0.path = path
+  } }
 }
 
 extension TrustDomain {
-  /// The APIs name a trust domain either by its name or by its ID.
+  /// Parses a trust domain given as a name or as a SPIFFE ID. The APIs use both forms.
   init(nameOrID text: String) throws { self = try (try? SPIFFEID(text).trustDomain) ?? TrustDomain(text) }
 }
 
@@ -38,7 +41,8 @@ extension Spire_EntryMask {
 extension RegistrationEntry {
   init(_ message: Spire_Entry) throws {
     try self.init(id: SPIFFEID(message.spiffeID), parent: SPIFFEID(message.parentID), selectors: [])
-    (name, revision) = (message.id, message.revisionNumber)
+    name = message.id
+    revision = message.revisionNumber
     try take(.all, from: message)
   }
 
@@ -57,10 +61,21 @@ extension RegistrationEntry {
 
   var message: Spire_Entry {
     .with {
-      ($0.id, $0.spiffeID, $0.parentID, $0.revisionNumber) = (name, id.message, parent.message, revision)
-      ($0.x509SvidTtl, $0.jwtSvidTtl, $0.admin, $0.expiresAt) = (x509Lifetime, jwtLifetime, isAdmin, expiry)
-      ($0.federatesWith, $0.dnsNames, $0.hint) = (federatesWith.map(\.description), dnsNames, hint)
-      $0.selectors = selectors.map { selector in .with { ($0.type, $0.value) = (selector.type, selector.value) } }
+      $0.id = name
+      $0.spiffeID = id.message
+      $0.parentID = parent.message
+      $0.revisionNumber = revision
+      $0.x509SvidTtl = x509Lifetime
+      $0.jwtSvidTtl = jwtLifetime
+      $0.admin = isAdmin
+      $0.expiresAt = expiry
+      $0.federatesWith = federatesWith.map(\.description)
+      $0.dnsNames = dnsNames
+      $0.hint = hint
+      $0.selectors = selectors.map { selector in .with {
+        $0.type = selector.type
+        $0.value = selector.value
+      } }
     }
   }
 }
@@ -72,7 +87,10 @@ extension AttestedAgent {
 
   var message: Spire_Agent {
     .with {
-      ($0.id, $0.attestationType, $0.banned, $0.canReattest) = (id.message, method, isBanned, method == "x509pop")
+      $0.id = id.message
+      $0.attestationType = method
+      $0.banned = isBanned
+      $0.canReattest = method == "x509pop"
     }
   }
 }
@@ -80,7 +98,11 @@ extension AttestedAgent {
 extension X509SVID {
   init(_ message: Spire_X509SVID) throws { try self.init(unverified: message.certChain.map(Array.init)) }
   var message: Spire_X509SVID {
-    .with { ($0.id, $0.expiresAt, $0.certChain) = (id.message, validity.notAfter, chain.map { Data($0) }) }
+    .with {
+      $0.id = id.message
+      $0.expiresAt = validity.notAfter
+      $0.certChain = chain.map { Data($0) }
+    }
   }
 }
 
@@ -95,10 +117,15 @@ extension TrustBundle {
 
   var message: Spire_Bundle {
     .with {
-      ($0.trustDomain, $0.sequenceNumber, $0.refreshHint) = ("\(trustDomain)", sequence, refreshHint)
+      $0.trustDomain = "\(trustDomain)"
+      $0.sequenceNumber = sequence
+      $0.refreshHint = refreshHint
       $0.x509Authorities = x509Authorities.map { der in .with { $0.asn1 = Data(der) } }
       $0.jwtAuthorities = jwtAuthorities.sorted { $0.key < $1.key }.map { name, der in
-        .with { ($0.keyID, $0.publicKey) = (name, Data(der)) }
+        .with {
+          $0.keyID = name
+          $0.publicKey = Data(der)
+        }
       }
     }
   }
@@ -113,20 +140,24 @@ extension FederationRelationship {
 
   var message: Spire_FederationRelationship {
     .with {
-      ($0.trustDomain, $0.bundleEndpointURL) = ("\(trustDomain)", endpoint)
+      $0.trustDomain = "\(trustDomain)"
+      $0.bundleEndpointURL = endpoint
       if let endpointID { $0.httpsSpiffe.endpointSpiffeID = "\(endpointID)" } else { $0.httpsWeb = .init() }
     }
   }
 }
 
 extension Spire_Status {
-  /// The outcome of one item of a batch.
+  /// Runs `change` and captures its outcome as the status of one batch item.
   init(of change: () throws -> Void) {
     self.init()
     do {
       try change()
       message = "OK"
-    } catch { (code, message) = (Int32(RPCError(refusing: error).code.rawValue), "\(error)") }
+    } catch {
+      code = Int32(RPCError(rejecting: error).code.rawValue)
+      message = "\(error)"
+    }
   }
 
   func result<Value>(_ value: @autoclosure () throws -> Value) rethrows -> Result<Value, RegistryError> {
@@ -135,8 +166,8 @@ extension Spire_Status {
 }
 
 extension RPCError {
-  /// The status with which the embedded server answers if serving a call has thrown an error.
-  init(refusing error: any Error) {
+  /// Converts an error thrown by a handler into the status that the embedded server returns.
+  init(rejecting error: any Error) {
     switch error {
     case let error as RPCError: self = error
     case let error as RegistryError:
@@ -149,7 +180,7 @@ extension RPCError {
 }
 
 extension LiveError {
-  /// Why a call of one of the two APIs has failed.
+  /// Converts an error from a Server API or Workload API call.
   init(_ error: any Error, from server: SPIREAddress) {
     let code: Code =
       switch (error as? RPCError)?.code {
@@ -165,7 +196,7 @@ extension LiveError {
 }
 
 extension UnixTime {
-  /// The reading of this machine's clock.
+  /// The current time according to the host's wall clock.
   package static var current: UnixTime { Instant.wall.nanoseconds / 1_000_000_000 }
 }
 #endif

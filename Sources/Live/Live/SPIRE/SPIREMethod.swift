@@ -55,7 +55,7 @@ enum ServerAPI {
 
 enum WorkloadAPI {
   private static let service = "SpiffeWorkloadAPI"
-  /// Each call has this header with the value `true`, which a forged request of a web page cannot have.
+  /// The security header that every call must set to `true`. A request forged by a web page cannot include it.
   static let header = "workload.spiffe.io"
 
   static let x509SVIDs = SPIREMethod<Empty, Workload_X509SVIDResponse>(service, "FetchX509SVID")

@@ -7,25 +7,25 @@ import FaultlineLiveProtocol
 import FaultlinePrimitives
 import FaultlineRPC
 
-/// A client of the SPIFFE Workload API.
+/// A client for the SPIFFE Workload API.
 ///
 ///     for await update in try WorkloadClient().x509Contexts() {
 ///       if case .success(let context) = update { use(context.identities[0]) }
 ///     }
 ///
-/// A stream yields the present state, and then each change. After a failure it yields the error and connects again, so the last
-/// good value should be kept. It ends when its consumer stops.
+/// Each stream yields the current state, followed by every update. On failure it yields the error and reconnects,
+/// so callers should keep the last good value. A stream ends when its consumer stops iterating.
 public final class WorkloadClient: Sendable {
-  /// The values of a stream, and the failures between them.
+  /// A stream of updates, interleaved with any errors.
   public typealias Updates<Value> = AsyncStream<Result<Value, LiveError>>
 
-  /// What a workload needs for mutual TLS.
+  /// The identities, bundles and CRLs that a workload needs for mutual TLS.
   public struct X509Context: Hashable, Sendable {
-    /// The first one is the default.
+    /// The workload's identities. The first is the default.
     public let identities: [X509Identity]
-    /// Of the workload's own trust domains, and of those that it federates with.
+    /// The bundles of the workload's own trust domains and of federated ones.
     public let bundles: [TrustBundle]
-    /// In DER.
+    /// The DER-encoded certificate revocation lists.
     public let crls: [[UInt8]]
   }
 
@@ -33,16 +33,18 @@ public final class WorkloadClient: Sendable {
     initial: .milliseconds(100), factorThousandths: 2_000, longest: .seconds(5), jitter: Ratio(1, 2))
   private let address: SPIREAddress
 
+  /// Creates a client for a Workload API endpoint.
+  ///
   /// - Parameter endpoint: `unix:///PATH`, `tcp://HOST:PORT` or the path of a socket; nil for `SPIFFE_ENDPOINT_SOCKET`.
   public init(endpoint: String? = nil) throws(LiveError) {
     guard let endpoint = endpoint ?? ProcessInfo.processInfo.environment["SPIFFE_ENDPOINT_SOCKET"] else {
       throw LiveError(
-        .invalidArgument, "no endpoint of the Workload API is given, and SPIFFE_ENDPOINT_SOCKET is not set")
+        .invalidArgument, "no Workload API endpoint was specified and SPIFFE_ENDPOINT_SOCKET is not set")
     }
     address = try SPIREAddress(endpoint)
   }
 
-  /// Each context has at least one identity.
+  /// Streams the workload's X.509 contexts. Each context has at least one identity.
   public func x509Contexts() -> Updates<X509Context> {
     watch(WorkloadAPI.x509SVIDs) { response in
       guard !response.svids.isEmpty else {
@@ -58,14 +60,14 @@ public final class WorkloadClient: Sendable {
     }
   }
 
-  /// Bundles and CRLs without identities, for a process that only validates.
+  /// Streams bundles and CRLs without identities, for a process that only validates peers.
   public func x509Bundles() -> Updates<X509Context> {
     watch(WorkloadAPI.x509Bundles) {
       X509Context(identities: [], bundles: try Self.bundles($0.bundles), crls: $0.crl.map(Array.init))
     }
   }
 
-  /// The keys with which `JWTSVID(validating:audience:trusting:at:)` validates tokens.
+  /// Streams the JWT bundles used by `JWTSVID(validating:audience:trusting:at:)`.
   public func jwtBundles() -> Updates<[TrustBundle]> {
     watch(WorkloadAPI.jwtBundles) { response in
       try response.bundles.sorted { $0.key < $1.key }.map {
@@ -74,12 +76,15 @@ public final class WorkloadClient: Sendable {
     }
   }
 
-  /// Returns a token for each ID of the workload, or for this one.
+  /// Fetches a JWT-SVID for `id`, or for each of the workload's IDs if `id` is nil.
   public func jwtSVIDs(audience: [String], id: SPIFFEID? = nil) async throws(LiveError) -> [(
     id: SPIFFEID, token: String
   )] {
     try await connected { connection in
-      let request = Workload_JWTSVIDRequest.with { ($0.audience, $0.spiffeID) = (audience, id?.description ?? "") }
+      let request = Workload_JWTSVIDRequest.with {
+        $0.audience = audience
+        $0.spiffeID = id?.description ?? ""
+      }
       return try await connection.call(WorkloadAPI.jwtSVIDs, request, timeout: .seconds(10)).svids.map {
         (try SPIFFEID($0.spiffeID), $0.svid)
       }

@@ -8,7 +8,7 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
 
-/// Runs jobs in the order of their submission, each as a process of this program with a directory of its own.
+/// Runs jobs in submission order. Each job is a child process of this executable and has its own directory.
 package actor JobQueue {
   struct Submission: Decodable {
     let scenario: String
@@ -16,7 +16,7 @@ package actor JobQueue {
     let seeds: String?
   }
 
-  /// If it is set, this program has the commands of the simulator. The workers of a sweep inherit it.
+  /// The environment variable that switches this executable to the simulator's commands. Sweep workers inherit it.
   package static let simulatorVariable = "FAULTLINE_LIVE_SIMULATES"
 
   let directory: String
@@ -25,11 +25,13 @@ package actor JobQueue {
   private let timeLimit: Nanoseconds
   private var running: [Int64: (job: Job, process: WatchedProcess)] = [:]
   private var isStopping = false
-  /// The number of submissions that are being checked, and its limit.
-  private var checks = 0
-  private static let mostChecks = 32
+  /// The number of submissions currently being validated.
+  private var activeValidations = 0
+  private static let maxValidations = 32
 
-  /// - Parameter capacity: the maximum number of jobs that wait.
+  /// Opens or creates the job database in `directory`.
+  ///
+  /// - Parameter capacity: the maximum number of queued jobs.
   package init(directory: String, workers: Int, capacity: Int, timeLimit: Nanoseconds) throws {
     _ = try Directory(creating: directory + "/jobs")
     self.directory = directory + "/jobs"
@@ -45,24 +47,26 @@ package actor JobQueue {
   func job(_ id: Int64) throws -> Job? { try running[id]?.job ?? store.job(id) }
 
   func submit(_ submission: Submission) async throws -> Job {
-    guard checks < Self.mostChecks else {
-      throw LiveError(.overloaded, "\(Self.mostChecks) submissions are being checked already; try again later")
+    guard activeValidations < Self.maxValidations else {
+      throw LiveError(.overloaded, "\(Self.maxValidations) submissions are already being validated; try again later")
     }
-    checks += 1
-    defer { checks -= 1 }
-    // A large grid takes many seconds to read. A thread of its own holds up neither this actor nor other tasks.
+    activeValidations += 1
+    defer { activeValidations -= 1 }
+    // Parsing a large sweep grid takes many seconds. Use a dedicated thread to avoid blocking this actor or other
+    // tasks.
     let job = try await withCheckedThrowingContinuation { continuation in
       Thread.detachNewThread { continuation.resume(with: Result { try Self.check(submission) }) }
     }
     guard try store.queued().count < capacity else {
-      throw LiveError(.overloaded, "\(capacity) jobs wait already; try again later")
+      throw LiveError(.overloaded, "\(capacity) jobs are already queued; try again later")
     }
     let added = try store.add(job, scenario: submission.scenario)
     try startJobs()
     return added
   }
 
-  /// A submission must not be able to run programs or to read files of the service's machine.
+  /// Validates a submission and creates its job. Rejects scenarios that would run programs or read files on the
+  /// service's host.
   private static func check(_ submission: Submission) throws -> Job {
     let kind = submission.kind ?? .run
     let file = "scenario"
@@ -76,14 +80,14 @@ package actor JobQueue {
       let text = try SourceText.checked(bytes: submission.scenario.utf8, file: file)
       if let entry = try YAMLTree.read(text: text, file: file).flatMap(entryNamingFile) {
         throw ScenarioError(
-          at: entry.place, "the service reads no other files; expected a scenario without `\(entry.key)`")
+          at: entry.location, "the service does not read other files; expected a scenario without `\(entry.key)`")
       }
       var runsPrograms = false
       let scenario = try ScenarioReader.read(
-        text: text, file: file, takePoint: { runsPrograms = runsPrograms || $0.cluster.program.startsProcesses })
+        text: text, file: file, onPoint: { runsPrograms = runsPrograms || $0.cluster.program.startsProcesses })
       guard !runsPrograms, !scenario.cluster.program.startsProcesses else {
         throw ScenarioError(
-          at: Place(file: file), "the service runs no external programs or servers; expected a built-in program")
+          at: FileLocation(file: file), "the service does not run external programs or servers; expected a built-in program")
       }
       if kind == .live { _ = try LiveScenario(scenario, file: file, seed: nil) }
       return Job(name: scenario.name, kind: kind, seeds: submission.seeds)
@@ -96,7 +100,8 @@ package actor JobQueue {
     "extends", "file", "compose", "services", "volumes", "variables",
   ]
 
-  /// The first entry at any depth that makes the reader open a file. A key of a sweep can be several whole paths.
+  /// Returns the first entry, at any depth, that would make the scenario reader open a file. A sweep key can
+  /// combine several key paths.
   private static func entryNamingFile(in tree: Tree) -> Tree.Entry? {
     switch tree.content {
     case .text: nil
@@ -107,11 +112,11 @@ package actor JobQueue {
     }
   }
 
-  /// - Returns: nil if there is no such job.
+  /// Cancels a job and returns it, or returns nil if the job does not exist.
   func cancel(_ id: Int64, as state: Job.State = .canceled) throws -> Job? {
     guard var job = try job(id) else { return nil }
     guard job.state == .queued || job.state == .running else {
-      throw LiveError(.conflict, "the job has ended already")
+      throw LiveError(.conflict, "the job has already finished")
     }
     job.state = state
     try store.update(job)
@@ -123,7 +128,8 @@ package actor JobQueue {
     return job
   }
 
-  /// The running jobs stay so in the database, and the next service starts them again.
+  /// Terminates the running jobs. They stay marked as running in the database, so the next service instance
+  /// restarts them.
   func stop() {
     isStopping = true
     for (job, process) in running.values {
@@ -136,7 +142,8 @@ package actor JobQueue {
 
   func startJobs() throws {
     while !isStopping, running.count < workers, var job = try store.queued().first, let id = job.id {
-      (job.state, job.attempts) = (.running, job.attempts + 1)
+      job.state = .running
+      job.attempts += 1
       try store.update(job)
       do { running[id] = (job, try start(job, id)) } catch {
         log("job_failed", ["job": id, "reason": "\(error)"])
@@ -157,7 +164,7 @@ package actor JobQueue {
       try? output.write(contentsOf: Data("The job was stopped at the service's time limit.\n".utf8))
       _ = try cancel(id, as: .failed)
     }
-    // A sweep that was interrupted continues with the seeds that its directory lacks.
+    // An interrupted sweep resumes with the seeds that have no results yet.
     return try WatchedProcess(
       [
         WatchedProcess.program, job.kind == .sweep ? "sweep" : "run", path + "/scenario.yaml", "--out",
@@ -169,7 +176,7 @@ package actor JobQueue {
       ]
     ) { line in
       if let found = line.wholeMatch(of: /progress: ([0-9]+)/), let percent = Int(found.output.1) {
-        Task { await self.reach(percent, id) }
+        Task { await self.updateProgress(percent, id) }
       } else {
         try? output.write(contentsOf: Data((line + "\n").utf8))
       }
@@ -185,7 +192,7 @@ package actor JobQueue {
     }
   }
 
-  private func reach(_ percent: Int, _ id: Int64) {
+  private func updateProgress(_ percent: Int, _ id: Int64) {
     if let before = running[id]?.job.percent { running[id]?.job.percent = max(before, percent) }
   }
 
@@ -196,7 +203,7 @@ package actor JobQueue {
         [Verdict.pass, .violation, .inconclusive, .nondeterminism].first { $0.exitCode == status }?.rawValue
       (job.state, job.percent) = job.verdict == nil ? (.failed, job.percent) : (.finished, 100)
     }
-    // The page of a sweep is above those of its failures.
+    // Pick the shortest path, because the reports of a sweep's failures are in subdirectories.
     let pages = (try? FileManager.default.subpathsOfDirectory(atPath: "\(directory)/\(id)"))?.filter {
       $0.hasSuffix("/report.html")
     }

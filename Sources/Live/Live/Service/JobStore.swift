@@ -6,7 +6,7 @@ import FaultlineLiveHost
 /// A run or a sweep that was submitted to the service.
 struct Job: Codable, Equatable, Sendable {
   enum Kind: String, Codable { case run, sweep, live }
-  /// A job is `finished` if it has a verdict, and `failed` if its process could not reach one.
+  /// The state of a job. `finished` means that it has a verdict; `failed` means that its process ended without one.
   enum State: String, Codable { case queued, running, finished, failed, canceled }
 
   var id: Int64?
@@ -18,19 +18,20 @@ struct Job: Codable, Equatable, Sendable {
   var attempts = 0
   var percent = 0
   var verdict: String?
-  /// The path of its page in the service.
+  /// The URL path of the job's HTML report.
   var page: String?
 }
 
-/// The jobs in SQLite. Each change is durable when it returns.
+/// Stores jobs in SQLite. Each change is durable by the time the call returns.
 struct JobStore: Sendable {
   private let database: DatabaseFile
 
-  /// Jobs that were running when the last service ended are queued again, at most twice.
+  /// Opens the database and requeues the jobs that were running when the service last stopped, at most twice per
+  /// job.
   init(path: String) throws {
     do {
       database = try DatabaseFile(path)
-      // The lock is held until the process ends, so that no second service takes the same jobs.
+      // Hold the lock until the process exits so that a second instance cannot run the same jobs.
       try database.execute("PRAGMA foreign_keys = ON; PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE; COMMIT")
       try database.write {
         try $0.execute(
@@ -44,7 +45,7 @@ struct JobStore: Sendable {
       }
     } catch let error as DatabaseError {
       throw StorageError(
-        path, error.isBusy ? "another service uses it" : error.description)
+        path, error.isBusy ? "in use by another service" : error.description)
     }
   }
 
@@ -72,14 +73,14 @@ struct JobStore: Sendable {
 
   func job(_ id: Int64) throws -> Job? { try jobs(where: "id = ?", [id]).first }
   func queued() throws -> [Job] { try jobs(where: "state = 'queued' ORDER BY id", []) }
-  /// The latest 100 jobs before this one.
+  /// Returns up to 100 jobs with IDs below `id`, newest first.
   func jobs(before id: Int64) throws -> [Job] { try jobs(where: "id < ? ORDER BY id DESC LIMIT 100", [id]) }
 
   private func jobs(where condition: String, _ values: [any SQLValue]) throws -> [Job] {
     try database.read {
       try $0.map("SELECT * FROM job WHERE \(condition)", values) { row in
         guard let kind = Job.Kind(rawValue: row[2]), let state = Job.State(rawValue: row[5]) else {
-          throw DatabaseError(damage: "the job \(row[0] as Int) has an unknown kind or state")
+          throw DatabaseError(damage: "job \(row[0] as Int) has an unknown kind or state")
         }
         return Job(
           id: row[0], name: row[1], kind: kind, seeds: row[3], submitted: row[4], state: state, attempts: row[6],

@@ -5,27 +5,30 @@ import HTTPTypes
 import Hummingbird
 import NIOCore
 
-/// The HTTP API and the web page of a job queue.
+/// The HTTP API and web UI for a job queue.
 package struct TeamService: Sendable {
   private let queue: JobQueue
   private let token: Token?
-  private let gate = Gate(limit: 500) { _ in }
+  private let limiter = ConnectionLimiter(limit: 500) { _ in }
 
-  package init(_ queue: JobQueue, token: Token?) { (self.queue, self.token) = (queue, token) }
+  package init(_ queue: JobQueue, token: Token?) {
+    self.queue = queue
+    self.token = token
+  }
 
   package func run(on address: Address, until shouldStop: @escaping @Sendable () -> Bool) async throws {
-    let lifetime = Lifetime()
+    let serverTasks = ServerTasks()
     log("starting", ["url": "http://\(address)/"])
-    lifetime.start(
-      { try await router().serve(on: address, gate) }, { try await queue.startJobs() })
-    try await lifetime.wait(until: shouldStop)
+    serverTasks.start(
+      { try await router().serve(on: address, limiter) }, { try await queue.startJobs() })
+    try await serverTasks.wait(until: shouldStop)
     await queue.stop()
   }
 
   private func router() -> Router<ChannelContext> {
     let router = Router(context: ChannelContext.self)
-    router.add(middleware: Protection())
-    router.add(middleware: Admission(token: token, gate: gate))
+    router.add(middleware: SecurityHeaders())
+    router.add(middleware: AuthenticationMiddleware(token: token, limiter: limiter))
     router.add(middleware: FileMiddleware(queue.directory, urlBasePath: "/files"))
     router.get("/") { _, _ in Response(PackageResources.service_html, "text/html; charset=utf-8") }
     router.get("/jobs") { request, _ in
@@ -34,7 +37,7 @@ package struct TeamService: Sendable {
     }
     router.post("/jobs") { request, _ in
       guard let body = try await request.bytes(limit: 256 << 10) else {
-        throw LiveError(.tooLarge, "a job has at most 256 KiB")
+        throw LiveError(.tooLarge, "a submission is limited to 256 KiB")
       }
       let keys = try? JSONDecoder().decode([String: String?].self, from: Data(body)).keys
       guard keys?.allSatisfy(["scenario", "kind", "seeds"].contains) == true,
@@ -42,7 +45,7 @@ package struct TeamService: Sendable {
       else {
         throw LiveError(
           .invalidArgument,
-          "expected JSON with the texts scenario, and optionally kind (run, sweep or live) and seeds")
+          "expected JSON with the string fields scenario and, optionally, kind (run, sweep or live) and seeds")
       }
       return Response(json: try await queue.submit(submission), status: 201)
     }
@@ -57,11 +60,11 @@ package struct TeamService: Sendable {
   }
 
   private static func found(_ job: Job?) throws -> Response {
-    guard let job else { throw HTTPError(.notFound, message: "there is no such job") }
+    guard let job else { throw HTTPError(.notFound, message: "job not found") }
     return Response(json: job)
   }
 
-  /// Server-sent events: first the latest jobs, and then each job that changes.
+  /// Streams server-sent events: the most recent jobs first, then every job update.
   private func events() -> Response {
     let body = ResponseBody { writer in
       var sent: [Job] = []
@@ -70,7 +73,7 @@ package struct TeamService: Sendable {
         let changes = jobs.reversed().filter { !sent.contains($0) }.flatMap {
           "data: ".utf8 + $0.json + "\n\n".utf8
         }
-        // A comment keeps the connection open, and shows whether the client is still there.
+        // Send a comment as a keepalive and to detect disconnected clients.
         if !changes.isEmpty || round % 25 == 0 { try await writer.write(ByteBuffer(bytes: changes + ":\n\n".utf8)) }
         sent = jobs
         try await Task.sleep(for: .milliseconds(200))
@@ -80,57 +83,58 @@ package struct TeamService: Sendable {
       status: .ok, headers: [.contentType: "text/event-stream", .cacheControl: "no-store"], body: body)
   }
 
-  private struct Admission: RouterMiddleware {
+  private struct AuthenticationMiddleware: RouterMiddleware {
     let token: Token?
-    let gate: Gate
+    let limiter: ConnectionLimiter
 
     func handle(
       _ request: Request, context: ChannelContext, next: (Request, ChannelContext) async throws -> Response
     ) async throws -> Response {
       if let token, !token.accepts(request.headers[.authorization]) {
         var response = Response(
-          LiveError(.unauthenticated, "the token is missing or wrong; a browser gives it as the password"))
+          LiveError(.unauthenticated, "the token is missing or wrong; in a browser, enter it as the password"))
         response.headers[.wwwAuthenticate] = "Basic realm=\"Faultline\""
         return response
       }
-      // A browser also sends a stored password with the requests of other sites.
+      // Check the origin, because browsers also send stored passwords with cross-site requests.
       let host = request.head.authority
       let origin = request.headers[.origin]
       guard token == nil ? isLocal(host: host, origin: origin) : origin?.hasSuffix("://\(host ?? "")") ?? true
       else {
-        return Response(LiveError(.permissionDenied, "the request comes from another site"))
+        return Response(LiveError(.permissionDenied, "cross-site requests are not allowed"))
       }
-      gate.keep(context.channel)
-      // The library gives a wrong length for a range beyond the end of a file.
+      limiter.markAuthenticated(context.channel)
+      // Ignore Range, because the library reports a wrong length for ranges past the end of a file.
       var head = request.head
       head.headerFields[.range] = nil
       return try await next(Request(head: head, body: request.body), context)
     }
   }
 
-  /// Keeps a browser from running anything that a submission contains.
-  private struct Protection: RouterMiddleware {
+  /// Adds security headers that prevent browsers from executing submitted content.
+  private struct SecurityHeaders: RouterMiddleware {
     private static let common = "default-src 'none'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'"
-    /// The service's own page may run its one script, and call the service.
-    private static let ownPolicy = {
+    /// The content security policy for the web UI, which may run its single script and call the service.
+    private static let webUIPolicy = {
       let page = String(decoding: PackageResources.service_html, as: UTF8.self)
       let script = page.firstMatch(of: /(?s)<script type="module">(.*?)<\/script>/)?.output.1 ?? ""
       let hash = Data(SHA256.hash(data: Data(script.utf8))).base64EncodedString()
       return "\(common); script-src 'sha256-\(hash)'; style-src 'unsafe-inline'; connect-src 'self'; img-src data:"
     }()
-    /// The page of a job has its scripts inline, and needs no network.
+    /// The content security policy for HTML reports, which use inline scripts and need no network access.
     private static let reportPolicy =
       "\(common); script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data: blob:"
 
     func handle(
       _ request: Request, context: ChannelContext, next: (Request, ChannelContext) async throws -> Response
     ) async throws -> Response {
-      // The file system ends a path at a zero byte, so it would read another file than the one that is judged here.
+      // The file system truncates a path at a NUL byte, so it would read a different file from the one checked
+      // here.
       let path = request.uri.path.removingPercentEncoding ?? "\0"
       var response: Response
       do {
         guard !path.utf8.contains(where: { $0 < 32 || $0 == 127 }) else {
-          throw LiveError(.invalidArgument, "the path has a control character or a wrong escape")
+          throw LiveError(.invalidArgument, "the path contains a control character or an invalid escape")
         }
         response = try await next(request, context)
       } catch let error as LiveError {
@@ -147,7 +151,7 @@ package struct TeamService: Sendable {
           ? "application/octet-stream" : "text/plain; charset=utf-8"
       }
       response.headers[.contentSecurityPolicy] =
-        path == "/" ? Self.ownPolicy : isReport ? Self.reportPolicy : "\(Self.common); sandbox"
+        path == "/" ? Self.webUIPolicy : isReport ? Self.reportPolicy : "\(Self.common); sandbox"
       response.headers[.xContentTypeOptions] = "nosniff"
       response.headers[.crossOriginResourcePolicy] = "same-origin"
       response.headers[.frameOptions] = "DENY"

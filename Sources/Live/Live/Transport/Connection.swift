@@ -4,18 +4,19 @@ import FaultlinePrimitives
 import SwiftProtobuf
 import FaultlineTelemetry
 
-/// A method of the API, with its names in both protocols.
+/// An API method with its gRPC name and HTTP path.
 struct Method: Sendable {
   let descriptor: MethodDescriptor
   let name, path: StaticText
-  /// The names of its spans.
+  /// The span names for gRPC and HTTP calls.
   let grpcName, httpName: StaticText
 
   init(_ name: StaticText, _ path: StaticText, service: String = "faultline.v1.KeyValue") {
     self.name = name
     self.path = path
     descriptor = MethodDescriptor(fullyQualifiedService: service, method: "\(name)")
-    (grpcName, httpName) = (StaticText(keeping: "\(service)/\(name)"), StaticText(keeping: "POST \(path)"))
+    grpcName = StaticText(keeping: "\(service)/\(name)")
+    httpName = StaticText(keeping: "POST \(path)")
   }
 
   static let get = Method("Get", "/v1/get")
@@ -27,26 +28,26 @@ struct Method: Sendable {
   static let status = Method("Status", "/v1/status")
   static let membership = Method("ChangeMembership", "/v1/membership")
   static let transfer = Method("TransferLeadership", "/v1/transfer")
-  /// Carries batches, for peers and for `LiveClient`.
+  /// The internal method that carries batches from peers and from `LiveClient`.
   static let exchange = Method("Exchange", "/internal/exchange", service: "faultline.v1.Internal")
 }
 
-/// The way to one node, over any transport. It connects when it is first used.
+/// A connection to one node over any transport, established on first use.
 protocol Connection: Sendable {
   typealias Producer = @Sendable (_ write: ([UInt8]) async throws -> Void) async throws -> Void
 
   func call<Response: Message>(_ method: Method, _ request: some Message, timeout: Nanoseconds) async throws
     -> Response
 
-  /// Sends batches and receives the answers, until the connection fails or the task is canceled.
+  /// Sends batches and receives responses until the connection fails or the task is canceled.
   ///
-  /// - Parameter patience: how long a node may take to answer the requests of a client. It is nil for the batches of a peer,
-  ///   which must arrive in order.
+  /// - Parameter attemptTimeout: the response timeout for client requests, or nil for peer batches, which must be
+  ///   delivered in order.
   func exchange(
-    patience: Nanoseconds?, _ produce: @escaping Producer, receive: @escaping @Sendable ([UInt8]) throws -> Void
+    attemptTimeout: Nanoseconds?, _ produce: @escaping Producer, receive: @escaping @Sendable ([UInt8]) throws -> Void
   ) async throws
 
-  /// Ends all calls at once.
+  /// Closes the connection and cancels all calls immediately.
   func close()
 }
 

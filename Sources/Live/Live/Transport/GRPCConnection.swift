@@ -13,7 +13,7 @@ struct RawCodec: MessageSerializer, MessageDeserializer {
   func deserialize<Bytes: GRPCContiguousBytes>(_ bytes: Bytes) -> [UInt8] { bytes.withUnsafeBytes { Array($0) } }
 }
 
-/// One HTTP/2 connection. Batches are pipelined on a stream.
+/// A gRPC client on a single HTTP/2 connection. Batches are pipelined on one stream.
 final class GRPCConnection: Connection {
   private typealias Transport = HTTP2ClientTransport.Posix
 
@@ -28,7 +28,9 @@ final class GRPCConnection: Connection {
     ) { credentials.watch($0, towards: name) }
   }
 
-  /// - Parameter name: the name that the server's certificate must have; nil for the host.
+  /// Creates a connection to a TCP address.
+  ///
+  /// - Parameter name: the name expected in the server's certificate, or nil to use the host name.
   convenience init(
     to address: Address, name: String? = nil, _ security: HTTP2ClientTransport.Posix.TransportSecurity = .plaintext,
     _ metadata: Metadata = [:]
@@ -47,7 +49,7 @@ final class GRPCConnection: Connection {
     }
     config.http2.authority = name
     config.compression.enabledAlgorithms = .gzip
-    // Batches already collect what is sent together.
+    // Batching already coalesces writes.
     config.connection.flushCoalescing = nil
     let client = GRPCClient(
       transport: try Transport(
@@ -62,9 +64,8 @@ final class GRPCConnection: Connection {
   private static let options = {
     var options = CallOptions.defaults
     options.waitForReady = false
-    (options.maxRequestMessageBytes, options.maxResponseMessageBytes) = (
-      NodeConfiguration.batchLimit, NodeConfiguration.batchLimit
-    )
+    options.maxRequestMessageBytes = NodeConfiguration.batchLimit
+    options.maxResponseMessageBytes = NodeConfiguration.batchLimit
     return options
   }()
 
@@ -78,7 +79,8 @@ final class GRPCConnection: Connection {
     async throws -> [UInt8]
   {
     var options = Self.options
-    (options.timeout, options.compression) = (timeout.duration, compresses ? .gzip : nil)
+    options.timeout = timeout.duration
+    options.compression = compresses ? .gzip : nil
     return try await client.unary(
       request: ClientRequest(message: request, metadata: metadata), descriptor: method, serializer: RawCodec(),
       deserializer: RawCodec(), options: options
@@ -86,7 +88,7 @@ final class GRPCConnection: Connection {
   }
 
   func exchange(
-    patience: Nanoseconds?, _ produce: @escaping Producer, receive: @escaping @Sendable ([UInt8]) throws -> Void
+    attemptTimeout: Nanoseconds?, _ produce: @escaping Producer, receive: @escaping @Sendable ([UInt8]) throws -> Void
   ) async throws {
     let request = StreamingClientRequest<[UInt8]>(metadata: metadata) { writer in
       try await produce { try await writer.write($0) }
@@ -118,8 +120,9 @@ extension GRPCConnection {
     ) { for try await bytes in $0.messages { try receive(Response(serializedBytes: bytes)) } }
   }
 
-  /// Sends the request that `next` returns for each response. Returns the first response for which there is none.
-  func converse<Request, Response>(
+  /// Runs a bidirectional call, sending the request that `next` returns for each response. Returns the first
+  /// response for which `next` returns nil.
+  func callBidirectional<Request, Response>(
     _ method: SPIREMethod<Request, Response>, _ first: Request, timeout: Nanoseconds,
     next: @escaping @Sendable (Response) throws -> Request?
   ) async throws -> Response {
@@ -138,7 +141,7 @@ extension GRPCConnection {
         guard let request = try next(response) else { return response }
         queue.yield(try request.serializedBytes())
       }
-      throw RPCError(code: .unavailable, message: "the call has ended without a result")
+      throw RPCError(code: .unavailable, message: "the call ended without a result")
     }
   }
 }

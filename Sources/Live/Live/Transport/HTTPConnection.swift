@@ -5,9 +5,9 @@ import NIOCore
 import FaultlinePrimitives
 import SwiftProtobuf
 
-/// A pool of HTTP/1.1 connections, or one HTTP/2 connection. Each batch is a request.
+/// A pool of HTTP/1.1 connections, or one HTTP/2 connection. Each batch is sent as one request.
 final class HTTPConnection: Connection {
-  /// The maximum number of requests in progress.
+  /// The maximum number of in-flight requests.
   private static let poolSize = 16
 
   private let client: HTTPClient
@@ -21,19 +21,21 @@ final class HTTPConnection: Connection {
     config.httpVersion = usesHTTP2 ? .automatic : .http1Only
     config.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = Self.poolSize
     config.connectionPool.idleTimeout = .seconds(30)
-    // The caller's policy decides about retries.
+    // Leave retries to the caller.
     config.connectionPool.retryConnectionEstablishment = false
-    // The node's name is in the URL, so that its certificate is checked for that name.
+    // Use the node's name in the URL so that the certificate is verified against that name.
     config.dnsOverride = [name: address.host]
-    // The library takes no callback for the handshake. These run after it, and before the first request. They must end at once:
-    // the library traps if the server's GOAWAY arrives while it waits for them.
+    // The library has no handshake callback, but these initializers run between the handshake and the first
+    // request. They must complete immediately: the library traps if a GOAWAY arrives while it is waiting for them.
     let admit: @Sendable (any Channel) -> EventLoopFuture<Void> = { channel in
       channel.eventLoop.makeCompletedFuture { try credentials.admit(channel, towards: name) }
     }
     config.http1_1ConnectionDebugInitializer = admit
     config.http2ConnectionDebugInitializer = admit
     origin = credentials.tls == nil ? "http://\(address)" : "https://\(name):\(address.port)"
-    (client, token, self.credentials) = (HTTPClient(configuration: config), credentials.token, credentials)
+    client = HTTPClient(configuration: config)
+    token = credentials.token
+    self.credentials = credentials
   }
 
   func close() { client.shutdown { [client] _ in withExtendedLifetime(client) {} } }
@@ -48,13 +50,14 @@ final class HTTPConnection: Connection {
   }
 
   func exchange(
-    patience: Nanoseconds?, _ produce: @escaping Producer, receive: @escaping @Sendable ([UInt8]) throws -> Void
+    attemptTimeout: Nanoseconds?, _ produce: @escaping Producer, receive: @escaping @Sendable ([UInt8]) throws -> Void
   ) async throws {
     @Sendable func send(_ batch: [UInt8]) async throws {
-      try receive(await post(batch, "application/octet-stream", to: .exchange, timeout: patience ?? .seconds(60)))
+      try receive(await post(batch, "application/octet-stream", to: .exchange, timeout: attemptTimeout ?? .seconds(60)))
     }
-    // Requests can overtake each other, so a peer waits for each answer. Messages collect in the next batch meanwhile.
-    guard patience != nil else { return try await produce(send) }
+    // Concurrent requests can be reordered, so a peer waits for each response. Meanwhile, messages accumulate in
+    // the next batch.
+    guard attemptTimeout != nil else { return try await produce(send) }
     let (slots, free) = AsyncStream<Void>.makeStream()
     for _ in 1..<Self.poolSize { free.yield() }
     try await withThrowingDiscardingTaskGroup { group in
@@ -80,18 +83,19 @@ final class HTTPConnection: Connection {
     -> [UInt8]
   {
     var request = HTTPClientRequest(url: "\(origin)\(method.path)")
-    (request.method, request.body) = (.POST, .bytes(ByteBuffer(bytes: body)))
+    request.method = .POST
+    request.body = .bytes(ByteBuffer(bytes: body))
     request.headers = ["content-type": type, "faultline-timeout": "\(max(1, timeout.count / 1_000_000))ms"]
-    // The pool opens connections later too, when the first certificate may have expired.
+    // Configure TLS per request, because the pool may open connections after the initial certificate expires.
     request.tlsConfiguration = credentials.tls?.client
     if let token { request.headers.add(name: "authorization", value: token.header) }
     let response = try await client.execute(request, timeout: .nanoseconds(timeout.count) + .seconds(1))
-    let answer = Array(buffer: try await response.body.collect(upTo: NodeConfiguration.batchLimit))
+    let responseBody = Array(buffer: try await response.body.collect(upTo: NodeConfiguration.batchLimit))
     guard response.status == .ok else {
-      throw (try? JSONDecoder().decode(LiveError.self, from: Data(answer)))
-        ?? LiveError(.connectionLost, "the answer has the status \(response.status.code)")
+      throw (try? JSONDecoder().decode(LiveError.self, from: Data(responseBody)))
+        ?? LiveError(.connectionLost, "unexpected HTTP status \(response.status.code)")
     }
-    return answer
+    return responseBody
   }
 }
 #endif

@@ -11,25 +11,28 @@ struct ChannelContext: RequestContext {
   var coreContext: CoreRequestContextStorage
   let channel: any Channel
 
-  init(source: ApplicationRequestContextSource) { (coreContext, channel) = (.init(source: source), source.channel) }
+  init(source: ApplicationRequestContextSource) {
+    coreContext = .init(source: source)
+    channel = source.channel
+  }
 }
 
 extension Router<ChannelContext> {
-  /// Serves HTTP/1.1, and with TLS also HTTP/2.
+  /// Serves HTTP/1.1, and also HTTP/2 if TLS is enabled.
   ///
-  /// - Parameter credentials: are asked for each connection; nil for a server without TLS.
-  func serve(on address: Address, _ gate: Gate, _ credentials: Credentials? = nil) async throws {
-    let http1 = HTTP1Channel.Configuration(additionalChannelHandlers: [gate.errorCounter()])
+  /// - Parameter credentials: the source of each new connection's TLS settings, or nil to serve without TLS.
+  func serve(on address: Address, _ limiter: ConnectionLimiter, _ credentials: Credentials? = nil) async throws {
+    let http1 = HTTP1Channel.Configuration(additionalChannelHandlers: [limiter.errorCounter()])
     let server = HTTPServerBuilder { responder in
       guard let credentials, let first = credentials.tls else {
-        return Gated(gate: gate) { _ in HTTP1Channel(responder: responder, configuration: http1) }
+        return LimitedChannel(limiter: limiter) { _ in HTTP1Channel(responder: responder, configuration: http1) }
       }
-      return Gated(gate: gate) { channel in
+      return LimitedChannel(limiter: limiter) { channel in
         credentials.watch(channel)
         let tls = credentials.tls ?? first
         return try HTTP2UpgradeChannel(
           tlsChannelConfiguration: .init(
-            tlsConfiguration: tls.server, customVerificationCallback: tls.check?.judgeClient),
+            tlsConfiguration: tls.server, customVerificationCallback: tls.check?.verifyClient),
           configuration: .init(streamConfiguration: http1), responder: responder)
       }
     }
@@ -40,8 +43,9 @@ extension Router<ChannelContext> {
   }
 }
 
-/// Sets up each connection anew, and puts it behind a gate.
-private struct Gated<Base: ServerChildChannel>: ServerChildChannel {
+/// Builds a fresh channel configuration for each connection and registers the connection with a
+/// `ConnectionLimiter`.
+private struct LimitedChannel<Base: ServerChildChannel>: ServerChildChannel {
   struct Value: ServerChildChannelValue {
     let base: Base
     let inner: Base.Value
@@ -49,13 +53,13 @@ private struct Gated<Base: ServerChildChannel>: ServerChildChannel {
     var channel: any Channel { inner.channel }
   }
 
-  let gate: Gate
+  let limiter: ConnectionLimiter
   let make: @Sendable (any Channel) throws -> Base
 
   func setup(channel: any Channel, logger: Logger) -> EventLoopFuture<Value> {
     channel.eventLoop.makeCompletedFuture { try make(channel) }.flatMap { base in
       base.setup(channel: channel, logger: logger).flatMapThrowing { inner in
-        try gate.admit(channel)
+        try limiter.admit(channel)
         return Value(base: base, inner: inner)
       }
     }
@@ -65,7 +69,7 @@ private struct Gated<Base: ServerChildChannel>: ServerChildChannel {
 }
 
 extension Request {
-  /// The body; nil if it is larger than the limit.
+  /// Reads the request body, or returns nil if it exceeds `limit` bytes.
   func bytes(limit: Int) async throws -> [UInt8]? {
     guard headers[.contentLength].flatMap({ Int($0) }) ?? 0 <= limit else { return nil }
     do { return Array(buffer: try await body.collect(upTo: limit)) } catch is NIOTooManyBytesError { return nil }

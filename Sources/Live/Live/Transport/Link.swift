@@ -6,10 +6,10 @@ import FaultlineRPC
 import FaultlineRaftKVProgram
 import Synchronization
 
-/// Sends the messages of one lane to one node. It connects on demand, and reports failures as the simulated network does:
-/// `undelivered` for a message that certainly has not left, and `connectionClosed` if messages may be lost.
+/// Sends the messages of one lane to one node, connecting on demand. Reports failures like the simulated network:
+/// `undelivered` for a message that was definitely not sent, and `connectionClosed` if messages may have been lost.
 final class Link: Sendable {
-  private enum Phase { case idle, connecting, open, resting }
+  private enum Phase { case idle, connecting, open, backingOff }
 
   private struct State {
     var header: Batch.Header
@@ -18,7 +18,7 @@ final class Link: Sendable {
     var queuedBytes = 0
     var needsEmptyBatch = false
     var unacknowledged = 0
-    /// When the last acknowledgment came, or the wait for one began.
+    /// The time of the last acknowledgment, or the time the link started waiting for one.
     var progressAt = Instant.zero
     var sentAt = Instant.zero
     var wakeUp: AsyncStream<Void>.Continuation?
@@ -27,7 +27,7 @@ final class Link: Sendable {
 
   private static let queueLimit = 32 << 20
   private static let batchSize = 1 << 20
-  /// How often a busy stream of entries, and any other link, sends an empty batch to get an acknowledgment.
+  /// How often a busy entries lane sends an empty batch to request an acknowledgment. Other links use `keepAlive`.
   private static let probeInterval = Nanoseconds.milliseconds(20)
   private static let keepAlive = Nanoseconds.seconds(1)
 
@@ -37,65 +37,74 @@ final class Link: Sendable {
   private let access: ClusterAccess
   private let credentials: Credentials
   private let peer: Endpoint
-  private let patience: Nanoseconds?
+  private let attemptTimeout: Nanoseconds?
   private let compresses: Bool
 
-  /// - Parameter patience: as in `Connection.exchange`.
+  /// Creates a link to the node and lane given in `header`.
+  ///
+  /// - Parameter attemptTimeout: the response timeout for a client link, or nil for a peer link. See
+  ///   `Connection.exchange`.
   init(
     _ header: Batch.Header, _ host: RealHost<RaftKV>, _ access: ClusterAccess, _ credentials: Credentials,
-    patience: Nanoseconds? = nil, compresses: Bool = false
+    attemptTimeout: Nanoseconds? = nil, compresses: Bool = false
   ) {
     state = Mutex(State(header: header))
-    (self.host, self.access, self.credentials, peer) = (host, access, credentials, Endpoint(header.to))
-    self.patience = patience
+    self.host = host
+    self.access = access
+    self.credentials = credentials
+    peer = Endpoint(header.to)
+    self.attemptTimeout = attemptTimeout
     self.compresses = compresses
   }
 
-  /// Why the last connection has failed; nil if one has been opened since.
+  /// The error that ended the last connection, or nil if the link has reconnected since.
   var failure: LiveError? { state.withLock { $0.failure } }
 
-  /// Whether messages are on their way, and the link has made progress within this time.
+  /// Returns true if messages are queued or in flight and the link made progress within `time`.
   func isFlowing(within time: Nanoseconds) -> Bool {
     state.withLock {
       $0.unacknowledged > 0 ? .monotonic - $0.progressAt < time : !$0.queue.isEmpty || .monotonic - $0.sentAt < time
     }
   }
 
-  /// Queues a message, which leaves after the next `flush`.
+  /// Queues a message to be sent after the next `flush`.
   func add(_ item: Batch.Item) {
     let isQueued = state.withLock { state in
-      guard state.phase != .resting, state.queuedBytes < Self.queueLimit else { return false }
+      guard state.phase != .backingOff, state.queuedBytes < Self.queueLimit else { return false }
       state.queue.append(item)
       state.queuedBytes += item.message.wireSize
       return true
     }
-    if !isQueued { host.give(.undelivered(item.message, to: peer)) }
+    if !isQueued { host.submit(.undelivered(item.message, to: peer)) }
   }
 
+  /// Starts sending the queued messages, connecting first if necessary.
+  ///
   /// - Parameter connects: whether to connect even if there is nothing to send.
   func flush(connects: Bool = false) {
     state.withLock { $0.queue.isEmpty && !connects ? nil : $0.phase == .idle ? demand.continuation : $0.wakeUp }?
       .yield()
   }
 
-  /// Runs until the task is canceled.
+  /// Connects, sends and reconnects until the task is canceled.
   func run() async {
     let backoff = Backoff(
       initial: .milliseconds(10), factorThousandths: 2_000, longest: access.maxBackoff, jitter: Ratio(1, 2))
     var failures: UInt32 = 0
     for await _ in demand.stream {
-      var failure = LiveError(.connectionLost, "the node has closed the connection")
+      var failure = LiveError(.connectionLost, "the node closed the connection")
       do { try await connect() } catch { failure = LiveError(error) }
       let (wasOpen, unsent) = state.withLock { state in
-        // A connection that has worked is replaced at once.
+        // Reconnect without backoff if the connection had been established.
         let wasOpen = state.phase == .open
-        (state.phase, state.failure) = (wasOpen ? .idle : .resting, failure)
+        state.phase = wasOpen ? .idle : .backingOff
+        state.failure = failure
         state.wakeUp = nil
         state.queuedBytes = 0
         state.unacknowledged = 0
         return (wasOpen, exchange(&state.queue, with: []))
       }
-      host.give(
+      host.submit(
         unsent.map { (.undelivered($0.message, to: peer), $0.context) }
           + (wasOpen ? [(.connectionClosed(peer), nil)] : []))
       failures = wasOpen ? 0 : min(failures + 1, 64)
@@ -107,9 +116,13 @@ final class Link: Sendable {
 
   private func connect() async throws {
     let (signals, wakeUp) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
-    // No message leaves before an empty batch is acknowledged. Until then, a failure certainly means that none has arrived.
+    // Send no messages until an empty batch is acknowledged, so that an earlier failure guarantees that none was
+    // delivered.
     state.withLock {
-      ($0.phase, $0.needsEmptyBatch, $0.progressAt, $0.wakeUp) = (.connecting, true, .monotonic, wakeUp)
+      $0.phase = .connecting
+      $0.needsEmptyBatch = true
+      $0.progressAt = .monotonic
+      $0.wakeUp = wakeUp
     }
     wakeUp.yield()
     let connection = try access.connect(to: peer.host, credentials)
@@ -120,7 +133,7 @@ final class Link: Sendable {
     }
     defer { connection.close() }
     try await race(
-      { [self] in try await connection.exchange(patience: patience, produce, receive: receive) }, watch)
+      { [self] in try await connection.exchange(attemptTimeout: attemptTimeout, produce, receive: receive) }, watch)
   }
 
   private func nextBatch() -> Batch? {
@@ -129,7 +142,7 @@ final class Link: Sendable {
       if !exchange(&state.needsEmptyBatch, with: false) {
         guard state.phase == .open, !state.queue.isEmpty else { return nil }
         let rest = state.queuedBytes - Self.batchSize
-        for item in state.queue.prefix(Batch.mostItems) where state.queuedBytes > rest {
+        for item in state.queue.prefix(Batch.maxItems) where state.queuedBytes > rest {
           items.append(item)
           state.queuedBytes -= item.message.wireSize
         }
@@ -139,8 +152,8 @@ final class Link: Sendable {
           access.transport == .grpc && state.header.lane == .entries && state.unacknowledged == 0
           && state.sentAt - state.progressAt > Self.probeInterval
       }
-      // Each HTTP request has a response, which to a peer is an acknowledgment.
-      if items.isEmpty || patience == nil && access.transport != .grpc {
+      // On a peer link, every HTTP response counts as an acknowledgment.
+      if items.isEmpty || attemptTimeout == nil && access.transport != .grpc {
         if state.unacknowledged == 0 { state.progressAt = .monotonic }
         state.unacknowledged += 1
       }
@@ -151,7 +164,7 @@ final class Link: Sendable {
 
   private func receive(_ bytes: [UInt8]) throws {
     let items = try Batch(bytes, limit: NodeConfiguration.batchLimit).items
-    if patience != nil, !items.isEmpty { return host.give(items.map { (.message($0.message, from: peer), nil) }) }
+    if attemptTimeout != nil, !items.isEmpty { return host.submit(items.map { (.message($0.message, from: peer), nil) }) }
     let hasOpened = state.withLock { state in
       state.unacknowledged = max(0, state.unacknowledged - 1)
       state.progressAt = .monotonic
@@ -161,17 +174,16 @@ final class Link: Sendable {
     if hasOpened { flush() }
   }
 
-  /// Finds connections whose other end is gone without a reset.
+  /// Sends keepalives to detect a remote end that disappeared without resetting the connection.
   private func watch() async throws {
     while true {
       try await Task.sleep(for: min(.milliseconds(500), access.connectionTimeout / 4).duration)
       try state.withLock { state in
-        let (silence, isWaiting) = (
-          .monotonic - state.progressAt, state.unacknowledged > 0 || state.needsEmptyBatch
-        )
+        let silence = .monotonic - state.progressAt
+        let isWaiting = state.unacknowledged > 0 || state.needsEmptyBatch
         if isWaiting, silence > access.connectionTimeout {
           throw LiveError(
-            .connectionLost, "no answer within \(HumanFormat.duration(access.connectionTimeout.count))")
+            .connectionLost, "no response within \(HumanFormat.duration(access.connectionTimeout.count))")
         }
         guard !isWaiting, silence > Self.keepAlive else { return }
         state.needsEmptyBatch = true
@@ -183,7 +195,7 @@ final class Link: Sendable {
 }
 
 extension Distribution {
-  /// A random value, for decisions that are not part of a program.
+  /// Draws a nondeterministic sample, for use outside of programs.
   func sample() -> Nanoseconds {
     Choices(seed: .random(in: 0 ... .max)).choose(Purpose(0, "live"), Entities(0), 0, from: self)
   }

@@ -2,15 +2,16 @@
 import GRPCCore
 import FaultlineTelemetry
 
-/// Why a call has failed.
+/// An error from a call to a live cluster or SPIRE server.
 public struct LiveError: Error, Codable, CustomStringConvertible {
-  /// A write was certainly not applied, unless the code is `deadlineExceeded` or `connectionLost`.
+  /// The error category. A failed write was definitely not applied unless the code is `deadlineExceeded` or
+  /// `connectionLost`.
   public enum Code: String, Codable, CaseIterable, Sendable {
     case invalidArgument = "invalid_argument"
     case unauthenticated
     case permissionDenied = "permission_denied"
     case tooLarge = "too_large"
-    /// Another node should be asked: the one in `leader`.
+    /// The node is not the leader. Retry on the node named in `leader`.
     case notLeader = "not_leader"
     /// There is no leader, or it cannot be reached.
     case unavailable
@@ -45,7 +46,7 @@ public struct LiveError: Error, Codable, CustomStringConvertible {
 
   /// The kind of failure.
   public let code: Code
-  /// A sentence for people.
+  /// A human-readable description of the error.
   public let message: String
   /// The name of the leader, for `notLeader`.
   public let leader: String?
@@ -58,7 +59,7 @@ public struct LiveError: Error, Codable, CustomStringConvertible {
     self.leader = leader
   }
 
-  /// Any error of a call. Those of the libraries are about the connection.
+  /// Converts any error thrown by a call. Errors from the transport libraries become `connectionLost`.
   init(_ error: any Error) {
     if let error = error as? LiveError {
       self = error
@@ -73,15 +74,17 @@ public struct LiveError: Error, Codable, CustomStringConvertible {
     }
   }
 
-  /// The libraries wrap their errors in private types, so only the texts tell the cause.
+  /// Readable messages for library errors, matched by substring because the libraries wrap their errors in private
+  /// types.
   private static let causes: KeyValuePairs = [
     "onnection refused": "connection refused",
     "CERTIFICATE_VERIFY_FAILED":
-      "its certificate has expired, is revoked, has another ID, or is not from a trusted authority",
-    "No such file or directory": "there is no such socket",
-    "failedToValidateHostname": "its certificate has another name", "_ALERT_": "it has refused this certificate",
-    "WRONG_VERSION_NUMBER": "it does not use TLS",
-    "connection preface": "it has closed the connection at once; check that both sides have the same `tls`",
+      "the server's certificate has expired, is revoked, has the wrong ID, or is not from a trusted authority",
+    "No such file or directory": "no such socket",
+    "failedToValidateHostname": "the server's certificate has the wrong name",
+    "_ALERT_": "the server rejected the client certificate",
+    "WRONG_VERSION_NUMBER": "the server does not use TLS",
+    "connection preface": "the server closed the connection immediately; check that `tls` matches on both sides",
   ]
 
   var rpcError: RPCError {

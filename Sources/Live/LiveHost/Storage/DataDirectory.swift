@@ -4,16 +4,17 @@ import FaultlinePrimitives
 import Foundation
 import Synchronization
 
-/// The files of a program on a real disk. A file is either a log that is appended to, or one record that is replaced.
+/// A program's files on a real disk. Each file is either an append-only log or a single, atomically replaced
+/// record.
 ///
 ///     lock           held while a process uses the directory
-///     starts         how often it was opened
-///     files/N-*.wal  the log with the number N
-///     files/N.record the record with the number N
-///     files/prepared a record that may replace one of these
-///     files/intact   the numbers of the records; missing if all files were lost and the program has not stored that yet
+///     starts         the number of times the directory was opened
+///     files/N-*.wal  the segments of log N
+///     files/N.record record N
+///     files/prepared a record written in advance by `prepare`
+///     files/intact   the numbers of the existing records; missing after a wipe, until the next commit
 ///
-/// One thread at a time may use it, and another one may call `prepare` meanwhile.
+/// Not thread-safe, except that one other thread may call `prepare` concurrently.
 package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable {
   package enum Operation: Sendable {
     case append(Record, FileID)
@@ -26,13 +27,14 @@ package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable 
   private let root, files: Directory
   private var logs: [SegmentedLog] = []
   private var intact: [UInt8]?
-  /// The `name` of the record in `files/prepared`, once all of it is durable.
+  /// The hash of the record in `files/prepared`, set once that record is fully durable.
   private let prepared = Mutex<UInt64?>(nil)
-  /// After a failed `fsync` the kernel may report later ones as successful although the data is gone (Rebello et al., "Can
-  /// Applications Recover from fsync Failures?", 2020). So the first failure is final.
+  /// The first storage error, which is permanent: after a failed `fsync`, the kernel may report later calls as
+  /// successful even though the data is lost (Rebello et al., "Can Applications Recover from fsync Failures?",
+  /// 2020).
   private var failure: StorageError?
 
-  /// Prepares a directory for a process that has never run. A directory that was prepared before stays as it is.
+  /// Initializes a data directory for a new node. Does nothing if the directory is already initialized.
   package static func create(_ path: String) throws(StorageError) {
     let root = try Directory(creating: path)
     guard try root.read("starts") == nil else { return }
@@ -44,21 +46,21 @@ package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable 
 
   package init(locking path: String) throws(StorageError) {
     lock = try File(path + "/lock")
-    guard lock.lock() else { throw StorageError(path, "another process uses this data directory") }
+    guard lock.lock() else { throw StorageError(path, "another process is using this data directory") }
     root = try Directory(creating: path)
     files = try Directory(creating: root["files"])
   }
 
-  /// A small file of the host itself.
+  /// Reads a small metadata file that belongs to the host rather than to the program.
   package func text(_ name: String) throws -> String? {
     try root.read(name).map { String(decoding: $0, as: UTF8.self) }
   }
   package func store(_ text: String, as name: String) throws { try root.replace(name, with: Array(text.utf8)) }
 
-  /// Counts a start, and reads all files. It is called once, before `commit`.
+  /// Increments the start count and reads all files. Must be called once, before `commit`.
   package func recover(segmentSize: Int = 16 << 20) throws -> Recovered<Record> {
     guard let starts = try text("starts").flatMap({ UInt64($0.dropLast()) }), starts < 4_000_000 else {
-      throw StorageError(root["starts"], "the file is missing or damaged; expected the number of earlier starts")
+      throw StorageError(root["starts"], "the file is missing or corrupt; expected the start count")
     }
     try store("\(starts + 1)\n", as: "starts")
     try files.discard("prepared")
@@ -85,10 +87,10 @@ package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable 
     return Recovered(files: stored, restarts: starts, isNewDisk: intact == nil)
   }
 
-  /// The size of the torn writes that `recover` has removed.
+  /// The number of bytes of torn writes that `recover` removed.
   package var tornBytes: Int { logs.reduce(0) { $0 + $1.tornBytes } }
 
-  /// Carries out the operations in order, and returns when all are durable.
+  /// Applies the operations in order and returns once all are durable.
   package func commit(_ operations: [Operation]) throws(StorageError) {
     if let failure { throw failure }
     var records = intact ?? []
@@ -100,7 +102,7 @@ package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable 
         case .discard(let file, let position): try logs[Int(file.rawValue)].discard(before: position)
         case .replace(let file, let record):
           if !records.contains(file.rawValue) { records.append(file.rawValue) }
-          precondition(logs[Int(file.rawValue)].end == 0, "a file is either appended to or replaced")
+          precondition(logs[Int(file.rawValue)].end == 0, "cannot replace a file that was appended to")
           try replace(file, with: record)
         }
       }
@@ -112,11 +114,11 @@ package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable 
     }
   }
 
-  /// Writes a large record ahead of time. Replacing the file with this record then takes no more than a rename.
+  /// Writes a large record in advance, so that later replacing the file with it requires only a rename.
   package func prepare(_ record: Record, for file: FileID) {
     prepared.withLock { $0 = nil }
     do {
-      try files.create("prepared", withParts: Self.frame(of: record), pauses: true)
+      try files.create("prepared", withParts: Self.frame(of: record), throttles: true)
       prepared.withLock { $0 = Self.name(of: record, in: file) }
     } catch {
       // `commit` writes the record again, and reports the error if it persists.
@@ -133,7 +135,7 @@ package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable 
     }
   }
 
-  /// - Returns: false if the record with this name is not prepared.
+  /// Renames the prepared file to `target`. Returns false if it does not contain the record with this hash.
   private func takePrepared(_ name: UInt64, as target: String) throws(StorageError) -> Bool {
     try prepared.withLock { prepared throws(StorageError) in
       guard prepared == name else { return false }
@@ -150,7 +152,7 @@ package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable 
     return digest.words.low
   }
 
-  /// The parts of a record's file.
+  /// Returns the contents of a record file: the frame header followed by the record's parts.
   private static func frame(of record: Record) -> [[UInt8]] {
     let parts = record.parts
     return [Frame.header(for: parts.map { $0[...] }, as: "FLWR")] + parts

@@ -1,29 +1,30 @@
 import FaultlinePrimitives
 import Foundation
 
-/// A file of a node cannot be used.
+/// An error accessing a node's files.
 package struct StorageError: Error, CustomStringConvertible {
   package let description: String
 
   package init(_ path: String, _ problem: String) { description = "\(path): \(problem)" }
 
-  /// Throws the error of a system call if it has returned a negative number.
+  /// Throws an error describing `errno` if a system call returned a negative result.
   static func check(_ result: some SignedInteger, _ path: String, _ action: String) throws(StorageError) {
     if result < 0 { throw StorageError(path, "cannot \(action): \(String(cString: strerror(errno)))") }
   }
 }
 
-/// An open file or directory. Foundation has neither `fdatasync` nor syncs of directories.
+/// An open file or directory. Needed because Foundation supports neither `fdatasync` nor syncing directories.
 final class File: Sendable {
-  /// A sync of the log waits for other work on the same disk. So large files are written and freed in pieces of this many bytes.
-  static let piece = 256 << 10
+  /// The chunk size in bytes for writing and freeing large files. Chunking keeps log syncs from waiting behind long
+  /// operations on the same disk.
+  static let chunkSize = 256 << 10
 
   let path: String
   private let descriptor: Int32
 
   init(_ path: String, _ flags: Int32 = O_WRONLY | O_CREAT | O_APPEND) throws(StorageError) {
     let descriptor = open(path, flags | O_CLOEXEC, 0o600)
-    try StorageError.check(descriptor, path, "open it")
+    try StorageError.check(descriptor, path, "open")
     self.path = path
     self.descriptor = descriptor
   }
@@ -42,33 +43,35 @@ final class File: Sendable {
 
   func sync() throws(StorageError) { try StorageError.check(fdatasync(descriptor), path, "sync") }
 
-  /// The truncation is durable at once, so that no old record can reappear behind a new one.
+  /// Truncates the file and syncs immediately, so that old records cannot reappear after new ones.
   func truncate(to size: Int) throws(StorageError) {
     try StorageError.check(ftruncate(descriptor, size), path, "truncate")
     try sync()
   }
 
-  /// Frees a file that has no name left, piece by piece. A backup may have given it another name.
+  /// Frees the blocks of an unlinked file in chunks. Does nothing if a hard link remains, for example from a
+  /// backup.
   func free() {
     var status = stat()
     guard fstat(descriptor, &status) == 0, status.st_nlink == 0 else { return }
-    for size in stride(from: status.st_size - Self.piece, to: 0, by: -Self.piece) {
+    for size in stride(from: status.st_size - Self.chunkSize, to: 0, by: -Self.chunkSize) {
       let start = Instant.monotonic
       ftruncate(descriptor, size)
       Self.pause(afterWorkSince: start)
     }
   }
 
-  /// Leaves the disk to the log for twice as long as a piece of work has taken.
+  /// Throttles background I/O in favor of the log by sleeping twice as long as the last chunk took.
   static func pause(afterWorkSince start: Instant) {
     Thread.sleep(forTimeInterval: 2 * (.monotonic - start).seconds)
   }
 
-  /// Returns false if another process has the lock. The lock ends with the process.
+  /// Acquires an exclusive lock, or returns false if another process holds it. The lock is released when the
+  /// process exits.
   func lock() -> Bool { flock(descriptor, LOCK_EX | LOCK_NB) == 0 }
 }
 
-/// A directory in which each replacement and removal is durable when it returns.
+/// A directory whose replace and remove operations are durable by the time they return.
 package struct Directory: Sendable {
   private static let freeing = DispatchQueue(label: "freeing")
 
@@ -84,10 +87,12 @@ package struct Directory: Sendable {
 
   package subscript(name: String) -> String { "\(path)/\(name)" }
 
+  /// Acquires an exclusive lock on the directory for the lifetime of the process.
+  ///
   /// - Throws: if another process has locked the directory.
   package func lockUntilExit() throws(StorageError) {
     let file = try File(self["lock"])
-    guard file.lock() else { throw StorageError(path, "another process uses the directory") }
+    guard file.lock() else { throw StorageError(path, "another process is using the directory") }
     _ = Unmanaged.passRetained(file)
   }
 
@@ -98,35 +103,35 @@ package struct Directory: Sendable {
     return names.sorted()
   }
 
-  /// - Returns: nil if there is no such file.
+  /// Returns a file's contents, or nil if the file does not exist.
   package func read(_ name: String) throws(StorageError) -> [UInt8]? {
     if access(self[name], F_OK) != 0, errno == ENOENT { return nil }
     guard let data = FileManager.default.contents(atPath: self[name]) else {
-      throw StorageError(self[name], "cannot read it")
+      throw StorageError(self[name], "cannot read the file")
     }
     return Array(data)
   }
 
-  /// After a crash the file has its old or its new content.
+  /// Replaces a file atomically: after a crash, it has either the old or the new contents.
   package func replace(_ name: String, with bytes: [UInt8]) throws(StorageError) {
     try create(name + ".new", withParts: [bytes])
     try rename(name + ".new", to: name)
   }
 
-  /// The content is durable when this returns, and the name may not be.
+  /// Creates a file and syncs its contents, but not its directory entry.
   ///
-  /// - Parameter pauses: whether to leave the disk to the log after each piece.
-  func create(_ name: String, withParts parts: [[UInt8]], pauses: Bool = false) throws(StorageError) {
-    // A file that is there already could have another mode, or be a link.
+  /// - Parameter throttles: whether to pause after each chunk so that log writes can proceed.
+  func create(_ name: String, withParts parts: [[UInt8]], throttles: Bool = false) throws(StorageError) {
+    // An existing file could have the wrong mode or be a symlink.
     try discard(name)
     let file = try File(self[name], O_WRONLY | O_CREAT | O_EXCL)
     for var rest in parts.map({ $0[...] }) {
-      while rest.count > File.piece {
+      while rest.count > File.chunkSize {
         let start = Instant.monotonic
-        try file.append(rest.prefix(File.piece))
+        try file.append(rest.prefix(File.chunkSize))
         try file.sync()
-        if pauses { File.pause(afterWorkSince: start) }
-        rest.removeFirst(File.piece)
+        if throttles { File.pause(afterWorkSince: start) }
+        rest.removeFirst(File.chunkSize)
       }
       try file.append(rest)
     }
@@ -134,17 +139,17 @@ package struct Directory: Sendable {
   }
 
   func rename(_ name: String, to target: String) throws(StorageError) {
-    try StorageError.check(Glibc.rename(self[name], self[target]), self[target], "replace it")
+    try StorageError.check(Glibc.rename(self[name], self[target]), self[target], "replace")
     try sync()
   }
 
-  /// Removes a file, if it exists, that nobody reads even if a crash brings it back.
+  /// Unlinks a file, if it exists, without syncing. Only for files that are ignored if they reappear after a crash.
   func discard(_ name: String) throws(StorageError) {
-    if unlink(self[name]) != 0, errno != ENOENT { try StorageError.check(-1, self[name], "remove it") }
+    if unlink(self[name]) != 0, errno != ENOENT { try StorageError.check(-1, self[name], "remove") }
   }
 
-  /// Frees the blocks of a file in the background after `remove` has taken its name, since that takes long for a large file.
-  /// The file is truncated for that. So no process may read it any more, also after a crash.
+  /// Calls `remove` to unlink a file, then frees its blocks in the background, because that is slow for large
+  /// files. Freeing truncates the file, so no process may read it again, even after a crash.
   func freeingLater(_ name: String, after remove: () throws(StorageError) -> Void) throws(StorageError) {
     let file = try? File(self[name], O_WRONLY | O_NOFOLLOW | O_NONBLOCK)
     try remove()
@@ -152,7 +157,7 @@ package struct Directory: Sendable {
   }
 
   func remove(_ name: String) throws(StorageError) {
-    try StorageError.check(unlink(self[name]), self[name], "remove it")
+    try StorageError.check(unlink(self[name]), self[name], "remove")
     try sync()
   }
 

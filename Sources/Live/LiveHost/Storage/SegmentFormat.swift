@@ -1,18 +1,20 @@
 import FaultlineCompression
 import FaultlinePrimitives
 
-/// The records in a segment of the log. Each has a header of 29 bytes, with integers in little-endian order:
+/// The on-disk format of the records in a log segment. Each record has a 29-byte header with little-endian
+/// integers:
 ///
 ///     0xFF · position (8) · durable (8) · size (4) · CRC-32 of the content (4) · CRC-32 of these 25 bytes (4)
 ///
-/// `durable` is the position before which all records were synced when this one was written. The content is scrambled, and
-/// ends with another 0xFF. So no part of a record in a sector consists of zeros, whatever clients store.
+/// All records before position `durable` were synced when this record was written. The content is scrambled and
+/// followed by another 0xFF, so that no sector's portion of a record is all zeros, regardless of what clients
+/// store.
 enum SegmentFormat {
-  enum Ending {
+  enum TailState {
     case complete
     /// The last write did not finish, so nothing in it was acknowledged.
     case torn
-    /// A record is unreadable that may have been acknowledged.
+    /// A record that may have been acknowledged is unreadable.
     case damaged
   }
 
@@ -34,30 +36,30 @@ enum SegmentFormat {
     bytes += content
   }
 
-  /// The content that was given to `append`, from its stored form.
+  /// Decodes a record's stored bytes into the content originally passed to `append`.
   static func content(_ stored: ArraySlice<UInt8>, at position: Int) -> [UInt8] {
     scrambled(Array(stored.dropLast()), position)
   }
 
-  /// It is its own inverse.
+  /// XORs the bytes with a key derived from `position`. Applying it twice restores the input.
   private static func scrambled(_ bytes: consuming [UInt8], _ position: Int) -> [UInt8] {
     let key = avalanche(UInt64(position) &+ 1) | 1
-    for place in bytes.indices { bytes[place] ^= UInt8(truncatingIfNeeded: key &>> UInt64(place % 8 * 8)) }
+    for index in bytes.indices { bytes[index] ^= UInt8(truncatingIfNeeded: key &>> UInt64(index % 8 * 8)) }
     return bytes
   }
 
-  /// Returns the place of the content of each record, up to the first unreadable one.
-  static func read(_ bytes: [UInt8], from first: Int) -> (contents: [Range<Int>], ending: Ending) {
+  /// Returns the byte range of each record's content up to the first unreadable record, and how the segment ends.
+  static func read(_ bytes: [UInt8], from first: Int) -> (contents: [Range<Int>], tailState: TailState) {
     var contents: [Range<Int>] = []
     while case let offset = contents.last?.upperBound ?? 0, offset < bytes.count {
       let position = first + contents.count
       guard let header = header(in: bytes, at: offset) else {
-        return (contents, ending(of: bytes, unreadable: offset..<offset + headerSize, position))
+        return (contents, tailState(of: bytes, unreadable: offset..<offset + headerSize, position))
       }
       guard header.position == position else { return (contents, .damaged) }
       guard header.content.upperBound <= bytes.count, Frame.checksum(bytes[header.content]) == header.checksum
       else {
-        return (contents, ending(of: bytes, unreadable: offset..<header.content.upperBound, position))
+        return (contents, tailState(of: bytes, unreadable: offset..<header.content.upperBound, position))
       }
       contents.append(header.content)
     }
@@ -67,9 +69,9 @@ enum SegmentFormat {
   private static func header(
     in bytes: [UInt8], at offset: Int
   ) -> (position: Int64, durable: Int64, content: Range<Int>, checksum: UInt32)? {
-    func number<Number: FixedWidthInteger & BitwiseCopyable>(_ place: Int) -> Number {
+    func number<Number: FixedWidthInteger & BitwiseCopyable>(_ index: Int) -> Number {
       bytes.withUnsafeBytes {
-        Number(littleEndian: $0.loadUnaligned(fromByteOffset: offset + 1 + place, as: Number.self))
+        Number(littleEndian: $0.loadUnaligned(fromByteOffset: offset + 1 + index, as: Number.self))
       }
     }
     let start = offset + headerSize
@@ -79,9 +81,9 @@ enum SegmentFormat {
     return (number(0), number(8), start..<start + Int(number(16) as UInt32), number(20))
   }
 
-  /// An unfinished write leaves a short file or sectors of zeros, which is also how etcd recognizes it (`isTornEntry` in
-  /// wal/decoder.go). If a later record says that this one was synced, it is damage even then.
-  private static func ending(of bytes: [UInt8], unreadable: Range<Int>, _ position: Int) -> Ending {
+  /// Classifies an unreadable record. A short file or a zeroed sector indicates a torn write, as in etcd
+  /// (`isTornEntry` in wal/decoder.go), unless a later record shows that this one had been synced.
+  private static func tailState(of bytes: [UInt8], unreadable: Range<Int>, _ position: Int) -> TailState {
     guard unreadable.upperBound <= bytes.count else { return .torn }
     let rest = unreadable.lowerBound..<bytes.count
     let hasBlankSector = stride(from: rest.lowerBound / sector * sector, to: unreadable.upperBound, by: sector)

@@ -1,8 +1,9 @@
 import FaultlineCompression
 import FaultlinePrimitives
 
-/// A sequence of records in the files `NAME-POSITION.wal`, where the position is that of a file's first record. `NAME.first`
-/// has the position before which records are discarded, since only whole segments can be deleted.
+/// A log of records stored in segment files named `NAME-POSITION.wal`, where POSITION is the segment's first
+/// record. Because only whole segments can be deleted, `NAME.first` stores the position of the first retained
+/// record.
 final class SegmentedLog {
   private struct Segment {
     let first: Int
@@ -17,17 +18,17 @@ final class SegmentedLog {
   private let name: String
   private let segmentSize: Int
   private var segments: [Segment] = []
-  /// The last segment, if it is open, and what is still to be written to it.
+  /// The last segment's file, if open. `unwritten` buffers the bytes to append to it.
   private var tail: File?
   private var unwritten: [UInt8] = []
   private var durable = 0
   private(set) var first = 0
   /// The position after the last readable record.
   private(set) var end = 0
-  /// Whether a damaged record is at `end`. It stays on the disk until the program removes it, since the program must first
-  /// store that it has lost data.
+  /// True if the record at `end` is corrupt. The record stays on disk until the program removes it, because the
+  /// program must first persist the fact that it lost data.
   private(set) var isDamaged = false
-  /// The size of the torn write that was removed.
+  /// The size in bytes of the torn write removed during recovery.
   private(set) var tornBytes = 0
 
   /// Opens the log, removes a torn write at its end, and passes each readable record to `take`.
@@ -41,37 +42,38 @@ final class SegmentedLog {
       }
       return file == fileName(Int(position)) ? Segment(first: Int(position)) : nil
     }
-    // Without this file, some discarded records come back.
+    // If this file is corrupt, some discarded records reappear.
     let stored = try directory.read(name + ".first").map { try? Frame.unwrap($0, as: "FLWF", limit: 32) }
     first =
       stored.map { $0.flatMap { Int(String(decoding: $0, as: UTF8.self)) } ?? segments.first?.first ?? 0 } ?? 0
     end = first
     try removeDiscarded()
-    for place in segments.indices where !isDamaged { try recover(place, take) }
+    for index in segments.indices where !isDamaged { try recover(index, take) }
     if !isDamaged, end == first { try removeSegments(from: 0) }
     durable = end
   }
 
-  private func recover(_ place: Int, _ take: ([UInt8]) throws -> Void) throws {
-    let start = segments[place].first
-    isDamaged = place == 0 ? start > first : start != end
+  private func recover(_ index: Int, _ take: ([UInt8]) throws -> Void) throws {
+    let start = segments[index].first
+    isDamaged = index == 0 ? start > first : start != end
     guard !isDamaged else { return }
     let bytes = try directory.read(fileName(start)) ?? []
-    let (contents, ending) = SegmentFormat.read(bytes, from: start)
-    segments[place].offsets += contents.map(\.upperBound)
+    let (contents, tailState) = SegmentFormat.read(bytes, from: start)
+    segments[index].offsets += contents.map(\.upperBound)
     for (position, content) in zip(start..., contents) where position >= first {
       try take(SegmentFormat.content(bytes[content], at: position))
     }
-    end = max(first, segments[place].end)
-    let isLast = place == segments.count - 1
-    isDamaged = ending == .damaged || ending == .torn && !isLast
-    if !isDamaged { tornBytes = bytes.count - segments[place].size }
-    // The program relies on what it finds, but a killed process may have left it only in the page cache.
-    if isLast { try File(directory[fileName(start)]).truncate(to: isDamaged ? bytes.count : segments[place].size) }
+    end = max(first, segments[index].end)
+    let isLast = index == segments.count - 1
+    isDamaged = tailState == .damaged || tailState == .torn && !isLast
+    if !isDamaged { tornBytes = bytes.count - segments[index].size }
+    // Sync the recovered records: the program relies on them, but a killed process may have left them only in the
+    // page cache.
+    if isLast { try File(directory[fileName(start)]).truncate(to: isDamaged ? bytes.count : segments[index].size) }
   }
 
   func append(_ content: [UInt8]) throws(StorageError) {
-    precondition(!isDamaged, "a program removes damaged records before it appends")
+    precondition(!isDamaged, "corrupt records must be removed before appending")
     if segments.last.map({ $0.size >= segmentSize }) ?? true {
       try sync()
       segments.append(Segment(first: end))
@@ -90,7 +92,8 @@ final class SegmentedLog {
     if tail == nil { tail = try File(directory[fileName(last)]) }
     try tail?.append(unwritten[...])
     try tail?.sync()
-    (unwritten, durable) = ([], end)
+    unwritten = []
+    durable = end
   }
 
   func truncate(keeping position: Int) throws(StorageError) {
@@ -103,19 +106,22 @@ final class SegmentedLog {
       try File(directory[fileName(last.first)]).truncate(to: last.size)
     }
     if position < first { try store(first: position) }
-    (end, durable, isDamaged) = (position, position, false)
+    end = position
+    durable = position
+    isDamaged = false
   }
 
   func discard(before position: Int) throws(StorageError) {
     guard position > first else { return }
     try sync()
-    // Records behind damage must not become readable again.
+    // Records after a corrupt one must not become readable again.
     if isDamaged, position > end { try truncate(keeping: end) }
     try store(first: position)
     try removeDiscarded()
     guard position > end else { return }
     try removeSegments(from: 0)
-    (end, durable) = (position, position)
+    end = position
+    durable = position
   }
 
   private func store(first position: Int) throws(StorageError) {
@@ -130,7 +136,7 @@ final class SegmentedLog {
     }
   }
 
-  /// The newest segment goes first, so that a crash leaves no gap.
+  /// Deletes the segments that start at or after `position`, newest first, so that a crash leaves no gap.
   private func removeSegments(from position: Int) throws(StorageError) {
     tail = nil
     while let last = segments.last, last.first >= position {

@@ -1,7 +1,7 @@
 #ifndef FAULTLINE_CLIENTS_H
 #define FAULTLINE_CLIENTS_H
 
-// The files in `Programs/Machine/Clients`, as UTF-8 with a zero at the end.
+// The contents of the files in `Programs/Machine/Clients`, as null-terminated UTF-8 strings.
 extern const char *const faultline_client_library;
 extern const char *const faultline_client_etcd;
 extern const char *const faultline_client_http;

@@ -3,11 +3,11 @@ import FaultlineProcesses
 import FaultlineScenarios
 
 extension MachineSystem: MachineAccess {
-  func attach(_ words: [String], to process: Int) -> (any AttachedCommand)? {
+  func attach(_ arguments: [String], to process: Int) -> (any AttachedCommand)? {
     let host = hosts[process]
     guard case .isolated = host.kind else { return nil }
-    let command = UserCommand(words)
-    host.isVisited = host.role == nil
+    let command = UserCommand(arguments)
+    host.isInspectionOnly = host.role == nil
     host.tasks.append(command)
     return command
   }
@@ -30,24 +30,24 @@ extension MachineSystem: MachineAccess {
 }
 
 private final class UserCommand: HostTask, AttachedCommand {
-  /// Empty for a shell.
-  private let words: [String]
+  /// The program and its arguments, or empty to start a shell.
+  private let arguments: [String]
   private var process: VirtualProcess?
   private var output = [UInt8]()
   private var errors = [UInt8]()
   private(set) var end: (code: Int32, reason: String?)?
 
-  init(_ words: [String]) { self.words = words }
+  init(_ arguments: [String]) { self.arguments = arguments }
 
   var deadline: Instant { process == nil ? .zero : .never }
   var waitsForInput: Bool { process?.waitsForInput ?? false }
 
   func advance(on host: MachineHost) -> Bool {
-    let words = words.isEmpty ? [host.image?.program("/bin/bash", searching: "") ?? "/bin/sh"] : words
+    let arguments = arguments.isEmpty ? [host.image?.program("/bin/bash", searching: "") ?? "/bin/sh"] : arguments
     do {
       process =
         try process
-        ?? host.program.launch(.list(words), number: .max, hasInput: true, mergesOutput: false, on: host)
+        ?? host.program.launch(.list(arguments), number: .max, hasInput: true, mergesOutput: false, on: host)
         as? VirtualProcess
     } catch {
       end = (127, "\(error)")
@@ -66,7 +66,7 @@ private final class UserCommand: HostTask, AttachedCommand {
 
   func end(on host: MachineHost) {
     process = nil
-    end = (137, "\(host.name) has gone down")
+    end = (137, "\(host.name) went down")
   }
 
   func takeOutput() -> (output: [UInt8], errors: [UInt8]) {

@@ -1,24 +1,24 @@
 import FaultlineCompression
 import FaultlineSockets
 
-/// A connection of the host itself, over which it exchanges HTTP/1.1 messages with a program on the same machine (RFC 9112). A
-/// library cannot be used, because the socket is one of the simulated network.
+/// An HTTP/1.1 connection (RFC 9112) between the simulator and a program on the same simulated machine. An HTTP
+/// library cannot be used, because the socket belongs to the simulated network.
 struct HTTPConnection {
   struct Message {
-    /// `HTTP/1.1 200 OK`, or `POST /v1/traces HTTP/1.1`.
+    /// The start line, such as `HTTP/1.1 200 OK` or `POST /v1/traces HTTP/1.1`.
     let start: String
-    /// By their names in small letters.
+    /// The header values, keyed by lowercase name.
     let headers: [String: String]
     var body: [UInt8] = []
   }
 
-  private static let mostBytes = 64 << 20
+  private static let maxBytes = 64 << 20
   private static let lineEnd = Array("\r\n".utf8)
 
   let socket: Int
   private var unsent: [UInt8] = []
   private var received: [UInt8] = []
-  /// Whether no more bytes will come.
+  /// Whether the connection will receive no more bytes.
   private(set) var isAtEnd = false
 
   init(_ socket: Int) { self.socket = socket }
@@ -27,16 +27,16 @@ struct HTTPConnection {
     unsent += (([start] + headers + ["", body]).joined(separator: "\r\n")).utf8
   }
 
-  /// Sends and receives what is possible, and returns the next whole message.
+  /// Sends and receives without blocking, and returns the next complete message, if any.
   mutating func exchange(on stack: inout NetworkStack) -> Message? {
     if !unsent.isEmpty { unsent.removeFirst(unsent.withUnsafeBytes { try? stack.send(socket, $0) } ?? 0) }
     let isReadable = !stack.events(of: socket).isDisjoint(with: [.readable, .error, .hangup])
     while isReadable, !isAtEnd {
-      var room = [UInt8](repeating: 0, count: max(1, stack.unreadBytes(of: socket)))
+      var buffer = [UInt8](repeating: 0, count: max(1, stack.unreadBytes(of: socket)))
       do {
-        let count = try room.withUnsafeMutableBytes { try stack.receive(socket, into: $0).count }
-        received += room[..<count]
-        isAtEnd = count == 0 || received.count > Self.mostBytes
+        let count = try buffer.withUnsafeMutableBytes { try stack.receive(socket, into: $0).count }
+        received += buffer[..<count]
+        isAtEnd = count == 0 || received.count > Self.maxBytes
       } catch {
         isAtEnd = error as? SocketError != .wouldBlock
         break
@@ -66,9 +66,9 @@ struct HTTPConnection {
         if size == 0 { break }
       }
     } else {
-      // A response without a length ends with its connection.
-      let usual = message.start.hasPrefix("HTTP/") ? (isAtEnd ? rest.count : .max) : 0
-      let length = headers["content-length"].flatMap { UInt32($0) }.map(Int.init) ?? usual
+      // A response without Content-Length ends when the connection closes.
+      let defaultLength = message.start.hasPrefix("HTTP/") ? (isAtEnd ? rest.count : .max) : 0
+      let length = headers["content-length"].flatMap { UInt32($0) }.map(Int.init) ?? defaultLength
       guard rest.count >= length else { return nil }
       message.body = Array(rest.prefix(length))
       rest = rest.dropFirst(length)

@@ -2,32 +2,34 @@ import FaultlineHistories
 import FaultlineNode
 import FaultlineSystem
 
-/// What a program states about itself, as one JSON object in either of two forms:
+/// An assertion reported by a program, as a JSON object in one of two formats:
 ///
 ///     {"assert": "always", "name": "one owner", "condition": false, "details": {"owners": 2}}
 ///     {"antithesis_assert": {"assert_type": "always", "message": "one owner", "hit": true, "condition": false, …}}
 enum ProgramAssertion {
-  /// - Parameter property: the kind and the name, such as `sometimes: a leader is elected`.
-  case broken(property: String, detail: String)
-  /// - Parameter holds: false if it is only declared, or if its condition was not true.
+  /// A violated assertion. `property` is its kind and name, such as `always: one owner`.
+  case violated(property: String, detail: String)
+  /// An assertion that must be satisfied at least once. `holds` is false if it was only declared, or if its
+  /// condition was false.
   case awaited(property: String, holds: Bool)
-  /// One that is never reached proves nothing, and is no failure either.
+  /// An assertion that does not have to be reached and was not violated.
   case optional
-  /// With words that follow the name of the host.
+  /// An assertion that could not be parsed. The error message is phrased to follow the host name.
   case malformed(String)
 
   private static let kinds = ["always", "sometimes", "reachable", "unreachable"]
 
-  /// Whether the line is a message of an SDK that says nothing about the program's state.
+  /// Whether the line is blank or an SDK message that carries no assertion or lifecycle event.
   static func isBookkeeping(_ line: String) -> Bool {
     let start = line.prefix(30)
     return line.allSatisfy(\.isWhitespace) || start.contains(#""antithesis_sdk""#)
       || start.contains(#""antithesis_guidance""#)
   }
 
-  /// The SDKs send a message with the operands of each comparison, or with the parts of a compound condition.
+  /// Parses an SDK guidance message, which holds the operands of a comparison or the parts of a compound condition.
   ///
-  /// - Returns: a score that grows as the program comes closer to what is sought; nil if the line is no such message.
+  /// - Returns: a score that increases as the program approaches the target condition, or nil if the line is not a
+  ///   guidance message.
   static func guidance(in line: String) -> (name: String, score: Double)? {
     guard line.utf8.starts(with: #"{"antithesis_guidance""#.utf8),
       let body = Value(line: line)?["antithesis_guidance"],
@@ -38,19 +40,20 @@ enum ProgramAssertion {
     return score.isFinite ? (name, body["maximize"] == .truth(false) ? -score : score) : nil
   }
 
-  /// nil if the line is about something else. Text before the object is ignored, such as that of a logger or of another stream.
+  /// Parses an output line, or returns nil if it contains no assertion. Text before the JSON object, such as a
+  /// logger prefix or interleaved output, is ignored.
   init?(_ whole: String) {
-    // Servers write many lines.
+    // Reject ordinary lines cheaply, because servers write many of them.
     guard let start = whole.utf8.firstIndex(of: UInt8(ascii: "{")),
       whole.utf8[start...].firstRange(of: #"assert""#.utf8) != nil
     else { return nil }
     let line = String(whole[start...])
-    func refusal(_ expected: String) -> Self {
+    func invalid(_ expected: String) -> Self {
       .malformed("wrote the assertion '\(line.prefix(200))'; expected \(expected)")
     }
     guard let json = Value(line: line) else {
       guard whole.hasPrefix(#"{"assert""#) || whole.hasPrefix(#"{"antithesis_assert""#) else { return nil }
-      self = refusal("a JSON object")
+      self = invalid("a JSON object")
       return
     }
     guard let body = json["antithesis_assert"] ?? (json["assert"] == nil ? nil : json) else { return nil }
@@ -58,25 +61,25 @@ enum ProgramAssertion {
     var kind = (body["assert"] ?? body["assert_type"])?.text ?? ""
     if kind == "reachability" { kind = mustBeHit ? "reachable" : "unreachable" }
     guard Self.kinds.contains(kind), let name = (body["name"] ?? body["message"] ?? body["id"])?.text else {
-      self = refusal("one of always, sometimes, reachable and unreachable, with a name")
+      self = invalid("one of always, sometimes, reachable and unreachable, with a name")
       return
     }
     let isHit = body["hit"] != .truth(false)
     let condition = kind.hasSuffix("reachable") ? .truth(kind == "reachable") : body["condition"]
     guard !isHit || condition == .truth(true) || condition == .truth(false) else {
-      self = refusal("true or false in `condition`")
+      self = invalid("true or false in `condition`")
       return
     }
     let property = "\(kind): \(name.prefix(200))"
     let holds = isHit && condition == .truth(true)
     if isHit, !holds, kind != "sometimes" {
-      self = .broken(property: property, detail: Self.evidence(in: body))
+      self = .violated(property: property, detail: Self.evidence(in: body))
     } else {
       self = kind == "unreachable" || !mustBeHit ? .optional : .awaited(property: property, holds: holds)
     }
   }
 
-  /// ` in grant (lock.c:7), with {"owners":2}`
+  /// Formats an assertion's source location and details, such as ` in grant (lock.c:7), with {"owners":2}`.
   private static func evidence(in body: Value) -> String {
     let location = body["location"]
     let function = location?["function"]?.text.flatMap { $0.isEmpty ? nil : " in \($0)" } ?? ""

@@ -6,20 +6,20 @@ import FaultlineWorld
 struct Scrape {
   struct Sample {
     let name: String
-    /// Names and values in turn.
+    /// Alternating label names and values.
     var labels: [String] = []
     let value: Double
   }
 
   let job: String
   let interval: Nanoseconds
-  /// How long it has taken.
+  /// The duration of the scrape.
   let age: Nanoseconds
-  /// Empty if it has failed.
+  /// The scraped samples, or empty if the scrape failed.
   let samples: [Sample]
 }
 
-/// Reads the metrics of the server at each multiple of an interval, once the cluster is ready.
+/// Scrapes the server's metrics at a fixed interval once the cluster is ready.
 final class Scraper: HostTask {
   private let settings: ServerSettings.Program.Metrics
   private var connection: HTTPConnection?
@@ -29,17 +29,17 @@ final class Scraper: HostTask {
   init(_ settings: ServerSettings.Program.Metrics) { self.settings = settings }
 
   func advance(on host: MachineHost) -> Bool {
-    if let answer = connection?.exchange(on: &host.network.stack) {
-      finish(samples(in: answer, on: host), on: host)
+    if let response = connection?.exchange(on: &host.network.stack) {
+      finish(samples(in: response, on: host), on: host)
     } else if let connection, connection.isAtEnd || deadline <= host.clock {
       finish([], on: host)
     }
-    guard host.life.isReady else {
+    guard host.lifecycle.isReady else {
       deadline = .never
       return true
     }
     guard deadline <= host.clock || deadline == .never else { return true }
-    // A server that has just started would be found down.
+    // Skip the first scrape, which would report a starting server as down.
     let isDue = deadline != .zero
     let interval = settings.interval.count
     deadline = Instant(nanoseconds: (host.clock.nanoseconds / interval + 1) * interval)
@@ -51,7 +51,7 @@ final class Scraper: HostTask {
     startedAt = host.clock
     guard let address = host.network.stack.listener(on: settings.port) else { return finish([], on: host) }
     var new = HTTPConnection(host.network.stack.open(isStream: true))
-    // The call throws while the connection is being made.
+    // `connect` throws while the connection is still in progress.
     try? host.network.stack.connect(new.socket, to: address)
     new.send(
       "GET \(settings.path) HTTP/1.1",
@@ -62,7 +62,7 @@ final class Scraper: HostTask {
   private func finish(_ samples: [Scrape.Sample], on host: MachineHost) {
     end(on: host)
     let job = settings.job ?? Hosts.role(of: host.name)
-    host.statements.scrapes.append(
+    host.stepObservations.scrapes.append(
       Scrape(job: job, interval: settings.interval, age: host.clock - startedAt, samples: samples))
   }
 
@@ -70,23 +70,23 @@ final class Scraper: HostTask {
     if let connection = connection.take() { host.network.stack.close(connection.socket) }
   }
 
-  private func samples(in answer: HTTPConnection.Message, on host: MachineHost) -> [Scrape.Sample] {
-    func complain(_ found: String, _ expected: String) -> [Scrape.Sample] {
-      host.statements.complaints.append(
-        "answered the scrape of :\(settings.port)\(settings.path) with \(found); expected \(expected)")
+  private func samples(in response: HTTPConnection.Message, on host: MachineHost) -> [Scrape.Sample] {
+    func reportInvalid(_ found: String, _ expected: String) -> [Scrape.Sample] {
+      host.stepObservations.parseErrors.append(
+        "responded to the scrape of :\(settings.port)\(settings.path) with \(found); expected \(expected)")
       return []
     }
-    let status = answer.start.split(separator: " ").dropFirst().first ?? ""
-    // A server in trouble may refuse for a while.
+    let status = response.start.split(separator: " ").dropFirst().first ?? ""
+    // An unhealthy server may temporarily return 5xx.
     guard status == "200" else {
-      return status.hasPrefix("5") ? [] : complain("'\(answer.start.prefix(80))'", "200")
+      return status.hasPrefix("5") ? [] : reportInvalid("'\(response.start.prefix(80))'", "200")
     }
     var samples: [Scrape.Sample] = []
-    for line in answer.body.split(separator: UInt8(ascii: "\n")) {
+    for line in response.body.split(separator: UInt8(ascii: "\n")) {
       guard let first = line.first(where: { $0 > 32 }), first != UInt8(ascii: "#") else { continue }
       guard let sample = Scrape.Sample(line) else {
-        return complain(
-          "'\(String(decoding: line.prefix(80), as: UTF8.self))'", "the text format of Prometheus or OpenMetrics")
+        return reportInvalid(
+          "'\(String(decoding: line.prefix(80), as: UTF8.self))'", "the Prometheus or OpenMetrics text format")
       }
       samples.append(sample)
     }
@@ -95,7 +95,7 @@ final class Scraper: HostTask {
 }
 
 extension Scrape.Sample {
-  /// Reads `name{label="value"} 1.5`. A timestamp or an exemplar after it is ignored.
+  /// Parses a line such as `name{label="value"} 1.5`, ignoring a trailing timestamp or exemplar.
   fileprivate init?(_ line: ArraySlice<UInt8>) {
     var rest = line
     func skip(_ character: Unicode.Scalar) -> Bool {

@@ -5,10 +5,11 @@ import FaultlineSockets
 import FaultlineSystem
 import FaultlineWorld
 
-/// Receives OTLP/HTTP on the node itself, as the agent of a collector would. It keeps spans, and drops metrics and logs.
+/// An OTLP/HTTP receiver that runs on the node, like a collector agent. Stores spans and discards metrics and logs.
 final class TraceReceiver: HostTask {
   private static let port: UInt16 = 4_318
-  /// The variables of OpenTelemetry's SDKs. By default they would keep spans for five seconds, and lose them in a crash.
+  /// The environment variables for OpenTelemetry SDKs. By default, the SDKs buffer spans for five seconds and would
+  /// lose them in a crash.
   static let environment = [
     "OTEL_EXPORTER_OTLP_ENDPOINT": "http://127.0.0.1:\(port)", "OTEL_EXPORTER_OTLP_PROTOCOL": "http/protobuf",
     "OTEL_BSP_SCHEDULE_DELAY": "200",
@@ -18,7 +19,7 @@ final class TraceReceiver: HostTask {
   private var connections: [HTTPConnection] = []
   var deadline: Instant { listener == nil ? .zero : .never }
 
-  /// The header `traceparent` of an operation (W3C Trace Context, section 3.2).
+  /// Returns the `traceparent` header value for an operation (W3C Trace Context, section 3.2).
   static func context(of request: RequestID) -> String {
     let number = String(request.rawValue, radix: 16)
     return "00-\(ExportedTelemetry.operationTrace)\(String(repeating: "0", count: 16 - number.count))\(number)"
@@ -29,11 +30,11 @@ final class TraceReceiver: HostTask {
     let socket = try listener ?? listen(on: &host.network.stack)
     listener = socket
     while let (new, _) = try? host.network.stack.accept(socket) { connections.append(HTTPConnection(new)) }
-    for place in connections.indices.reversed() {
-      while let request = connections[place].exchange(on: &host.network.stack) {
-        answer(request, over: &connections[place], on: host)
+    for index in connections.indices.reversed() {
+      while let request = connections[index].exchange(on: &host.network.stack) {
+        respond(request, over: &connections[index], on: host)
       }
-      if connections[place].isAtEnd { host.network.stack.close(connections.remove(at: place).socket) }
+      if connections[index].isAtEnd { host.network.stack.close(connections.remove(at: index).socket) }
     }
     return true
   }
@@ -41,7 +42,7 @@ final class TraceReceiver: HostTask {
   private func listen(on stack: inout NetworkStack) throws -> Int {
     var options = SocketOptions()
     options.reusesAddress = true
-    options.takesIPv6 = true
+    options.acceptsIPv6 = true
     let socket = stack.open(isStream: true)
     stack.configure(socket, options)
     try stack.bind(socket, to: SocketAddress(ip: SocketAddress.any, port: Self.port))
@@ -49,18 +50,18 @@ final class TraceReceiver: HostTask {
     return socket
   }
 
-  private func answer(
+  private func respond(
     _ request: HTTPConnection.Message, over connection: inout HTTPConnection, on host: MachineHost
   ) {
     let isJSON = request.headers["content-type"]?.hasPrefix("application/json") ?? false
     var status = "200 OK"
     if request.start.hasPrefix("POST /v1/traces") {
-      // Both encodings become the same JSON, without the fields that the receiver does not know.
+      // Normalize both encodings to the same JSON, dropping unknown fields.
       let bytes =
         isJSON
         ? Value(line: String(decoding: request.body, as: UTF8.self)).map(OTLPMessage.traces.encode) : request.body
       if let decoded = bytes.flatMap({ OTLPMessage.traces.decode($0[...]) }) {
-        host.statements.spans += decoded["resourceSpans"]?.elements ?? []
+        host.stepObservations.spans += decoded["resourceSpans"]?.elements ?? []
       } else {
         status = "400 Bad Request"
       }
@@ -68,8 +69,8 @@ final class TraceReceiver: HostTask {
       status = "404 Not Found"
     }
     if status != "200 OK" {
-      host.statements.complaints.append(
-        "sent '\(request.start.prefix(80))' to its receiver of traces; expected OTLP/HTTP in protobuf or JSON")
+      host.stepObservations.parseErrors.append(
+        "sent '\(request.start.prefix(80))' to its trace receiver; expected OTLP/HTTP in protobuf or JSON")
     }
     let (type, body) = isJSON ? ("application/json", "{}") : ("application/x-protobuf", "")
     connection.send("HTTP/1.1 \(status)", ["Content-Type: \(type)", "Content-Length: \(body.count)"], body: body)

@@ -3,7 +3,7 @@ import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineSystem
 
-/// A JSON message, as the processes write and read it.
+/// A Maelstrom message: one line of JSON that a process reads or writes.
 package struct LineMessage: WireMessage {
   private final class Content: Sendable {
     let line: [UInt8]
@@ -19,26 +19,26 @@ package struct LineMessage: WireMessage {
     }
   }
 
-  /// The kinds of sender and receiver.
+  /// The category of a message, determined by its sender and receiver.
   enum Route: UInt8 {
-    /// Between nodes.
+    /// A message between nodes.
     case message
-    /// From a client to a node.
+    /// A request from a client to a node.
     case request
-    /// From a node to a client.
+    /// A reply from a node to a client.
     case reply
-    /// Between a node and a service.
+    /// A message between a node and a service.
     case service
   }
 
   private let content: Content
   let route: Route
   package var kind: UInt8 { route.rawValue }
-  /// What is added to the kind on the wire. The first byte of a packet is lower.
+  /// The offset added to `kind` in the wire format. It distinguishes lines from packets, whose first byte is lower.
   static let firstByte: UInt8 = 128
   package static let kinds: [StaticString] = ["message", "request", "reply", "service"]
 
-  /// - Parameter line: the whole message, of which `body` is a part.
+  /// Creates a message from its complete encoded `line` and the `body` parsed from it.
   init(_ route: Route, line: [UInt8], body: Value) {
     self.route = route
     content = Content(line, body)
@@ -53,7 +53,7 @@ package struct LineMessage: WireMessage {
   var body: Value { content.body }
   var type: String { body["type"]?.text ?? "" }
 
-  /// The numbers in the message that may be elements of a set or messages of a log, in no order.
+  /// The integers in the message that may be set elements or log messages, in no particular order.
   var values: [Int64] {
     func numbers(in json: Value) -> [Int64] {
       switch json {

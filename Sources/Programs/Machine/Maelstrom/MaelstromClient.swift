@@ -7,13 +7,13 @@ import FaultlineWorkloads
 
 /// A client of nodes that speak Maelstrom's protocol. It sends each request once and waits for the reply.
 final class MaelstromClient: HostRole {
-  /// The message for a function (https://github.com/jepsen-io/maelstrom/blob/main/doc/workloads.md).
+  /// The request format for a function (https://github.com/jepsen-io/maelstrom/blob/main/doc/workloads.md).
   private struct Request: Sendable {
     let function: Function
     let type: String
-    /// The member that has the operation's value.
+    /// The request field that holds the operation's value.
     let argument: String?
-    /// The member of the reply that has the result.
+    /// The reply field that holds the result.
     let result: String?
 
     init(_ function: Function, _ type: String, argument: String? = nil, result: String? = nil) {
@@ -46,44 +46,44 @@ final class MaelstromClient: HostRole {
 
   static let functions = requests.map(\.function)
 
-  /// What a node answered when the client read its copy of the data.
-  struct Reading: Sendable {
+  /// A node's response to a read of its replica.
+  struct ReplicaRead: Sendable {
     let value: Value
-    let askedAt: Instant
-    /// The read if it is no operation of the workload.
+    let requestedAt: Instant
+    /// The operation and outcome of a monitoring read, or nil for a workload operation.
     var watching: (operation: Operation, outcome: Outcome)?
   }
 
-  private struct Call {
+  private struct PendingCall {
     let number: Int64
-    /// nil for a read with which the client watches changes spread.
+    /// The request ID, or nil for a read that only monitors propagation.
     let id: RequestID?
     let operation: Operation
     let request: Request
     let node: Int
     let sentAt: Instant
     let deadline: Instant
-    /// What it has sent for the logs.
+    /// The log offsets sent with the request.
     let offsets: Value?
   }
 
-  /// The time between two watching reads of each node.
+  /// The interval between monitoring reads of each node.
   private static let readInterval = Nanoseconds.milliseconds(500)
-  /// The errors after which the request has certainly had no effect.
+  /// The error codes that guarantee that the request had no effect.
   private static let definiteErrors: Set<Int64> = [1, 10, 11, 12, 14, 20, 21, 22, 30]
 
   private let plan: MaelstromPlan
   private let servers: [Int]
   private var lastCall: Int64 = 0
   private var turn = 0
-  /// In the order of their timeouts.
-  private var calls: [Call] = []
-  /// nil before the first step.
+  /// The pending calls, sorted by deadline.
+  private var calls: [PendingCall] = []
+  /// The time of the next monitoring reads, or nil before the first step.
   private var watchAt: Instant?
-  /// Where the client goes on to read the logs: under nil for its operations, and under a node for that node's copy.
+  /// The next log offsets to read, keyed by node index for monitoring reads and by nil for workload operations.
   private var memories: [Int?: ClientMemory] = [:]
-  // What the last message has brought.
-  private(set) var reading: Reading?
+  // The results of the most recently received message.
+  private(set) var reading: ReplicaRead?
   private(set) var problem: String?
 
   init(number: Int, _ plan: MaelstromPlan) {
@@ -108,7 +108,7 @@ final class MaelstromClient: HostRole {
       end(calls.removeFirst(), .unknown("timeout"), on: host)
     }
     guard watchAt ?? .zero <= host.clock else { return }
-    for read in watchAt == nil ? [] : plan.watchingReads {
+    for read in watchAt == nil ? [] : plan.monitoringReads {
       for server in servers { send(read, to: server, for: nil, on: host) }
     }
     watchAt = plan.isReplicated ? host.clock + Self.readInterval : .never
@@ -118,7 +118,7 @@ final class MaelstromClient: HostRole {
     _ operation: Operation, to node: Int, for id: RequestID?, timeout: Nanoseconds? = nil, on host: MachineHost
   ) {
     guard let request = Self.requests.first(where: { $0.function == operation.function }) else {
-      preconditionFailure("a scenario has only functions that its client has")
+      preconditionFailure("a scenario must use only functions that its client supports")
     }
     lastCall += 1
     var body: [String: Value] = ["type": .text(request.type), "msg_id": .integer(lastCall)]
@@ -128,7 +128,7 @@ final class MaelstromClient: HostRole {
     if let argument = request.argument { body[argument] = operation.value }
     let deadline = host.clock + (timeout ?? plan.timeout)
     calls.insert(
-      Call(
+      PendingCall(
         number: lastCall, id: id, operation: operation, request: request, node: node, sentAt: host.clock,
         deadline: deadline, offsets: body["offsets"]),
       at: calls.indices.partitioningIndex { calls[$0].deadline > deadline })
@@ -141,9 +141,9 @@ final class MaelstromClient: HostRole {
   func receive(_ line: LineMessage, from sender: Endpoint, on host: MachineHost, _ context: inout StepContext) {
     reading = nil
     problem = nil
-    // A reply after the timeout is too late. Its request has ended with an unknown outcome.
-    guard let place = calls.firstIndex(where: { $0.number == line.body["in_reply_to"]?.integer }) else { return }
-    let call = calls.remove(at: place)
+    // Ignore a reply that arrives after the timeout. Its request already ended with an unknown outcome.
+    guard let position = calls.firstIndex(where: { $0.number == line.body["in_reply_to"]?.integer }) else { return }
+    let call = calls.remove(at: position)
     guard line.type != "error" else {
       return end(call, Self.outcome(ofError: line.body, call.request.function), on: host)
     }
@@ -153,12 +153,12 @@ final class MaelstromClient: HostRole {
     guard line.type == "\(call.request.type)_ok", result == nil || value.map(shape.fits) == true else {
       let member = result.map { ", and \(shape.rawValue) in `\($0)`" } ?? ""
       problem =
-        "answered a request `\(call.request.type)` with \(line.body.json); "
+        "responded to `\(call.request.type)` with \(line.body.json); "
         + "expected the type `\(call.request.type)_ok`\(member)"
       return end(call, .unknown("malformed reply"), on: host)
     }
-    if let value, plan.watchingReads.contains(where: { $0.function == call.request.function }) {
-      reading = Reading(value: value, askedAt: call.sentAt)
+    if let value, plan.monitoringReads.contains(where: { $0.function == call.request.function }) {
+      reading = ReplicaRead(value: value, requestedAt: call.sentAt)
     }
     memories[call.id == nil ? call.node : nil, default: plan.memory].remember(call.operation, .ok(value))
     end(call, .ok(value), on: host)
@@ -168,13 +168,13 @@ final class MaelstromClient: HostRole {
     let code = body["code"]?.integer ?? 13
     // A key that does not exist has no value.
     if function == .get, code == 20 { return .ok(.null) }
-    // The node has compared, and found another value.
+    // The comparison failed: the key is missing or has another value.
     if function == .cas, code == 20 || code == 22 { return .mismatch }
     let error = (code == 30 ? "conflict: " : "") + "\(code)" + (body["text"]?.text.map { " \($0)" } ?? "")
     return definiteErrors.contains(code) ? .failed(error) : .unknown(error)
   }
 
-  private func end(_ call: Call, _ outcome: Outcome, on host: MachineHost) {
+  private func end(_ call: PendingCall, _ outcome: Outcome, on host: MachineHost) {
     var outcome = outcome
     outcome.server = plan.names[call.node]
     outcome.argument = call.offsets

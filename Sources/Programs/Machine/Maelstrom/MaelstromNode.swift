@@ -6,21 +6,22 @@ import FaultlineTelemetry
 
 /// Runs a program that speaks Maelstrom's protocol on its standard input and output.
 final class MaelstromNode: HostRole {
-  /// How long a program may take to answer a request of the simulator, and how many messages it may write at one moment.
-  private static let mostAnswerTime = Nanoseconds.seconds(10)
-  private static let mostMessages = 100_000
-  /// The name under which the simulator initializes the nodes. Clients are numbered from 1.
+  /// The timeout for the program's response to a simulator request.
+  private static let responseTimeout = Nanoseconds.seconds(10)
+  /// The maximum number of messages that the program may write at one instant.
+  private static let maxMessages = 100_000
+  /// The sender name that the simulator uses to initialize nodes. Clients are numbered from 1.
   private static let simulator = "c0"
 
   private let plan: MaelstromPlan
   private let program: MaelstromSettings.Program
   private var process: (any HostedProcess)?
   private var isInitialized = false
-  /// The request of the simulator that the program has not answered yet.
+  /// The simulator request that is still waiting for the program's response.
   private(set) var awaited: (type: String, number: Int64, until: Instant)?
   /// Whether the program has sent a message to another node.
-  private var hasAskedNodes = false
-  /// The messages that wait until the program is initialized.
+  private var hasContactedNodes = false
+  /// The messages queued until the program is initialized.
   private var waiting: [[UInt8]] = []
   private var sent: UInt64 = 0
   private var received: UInt64 = 0
@@ -42,8 +43,8 @@ final class MaelstromNode: HostRole {
 
   func receive(_ line: LineMessage, from sender: Endpoint, on host: MachineHost, _ context: inout StepContext) {
     received += 1
-    // A program may use a service or ask other nodes before it answers `init`.
-    let mayArrive = isInitialized || line.route == .service || line.route == .message && hasAskedNodes
+    // A program may send requests to services or other nodes before it responds to `init`.
+    let mayArrive = isInitialized || line.route == .service || line.route == .message && hasContactedNodes
     guard let process, mayArrive else { return waiting.append(line.line) }
     host.write(line.line, to: process)
   }
@@ -56,47 +57,47 @@ final class MaelstromNode: HostRole {
       host.takeAssertion(in: line)
     }
     let lines = process.takeLines()
-    guard lines.count <= Self.mostMessages else {
+    guard lines.count <= Self.maxMessages else {
       let type = (try? Value(json: lines[lines.count / 2]))?["body"]?["type"]?.text ?? ""
       throw ProcessFailure(
         violating: MessageBudget.invariant,
         "wrote \(lines.count) messages, such as `\(type)`, at one moment of virtual time")
     }
     for line in lines where !line.isEmpty { try pass(line, on: host) }
-    let hasCrashed = try host.judgeCrashes(of: process, errors, allowed: program.allowedCrashes)
+    let hasCrashed = try host.checkCrashes(of: process, errors, allowed: program.allowedCrashes)
     if let end = process.end { try host.exit(after: end, of: process, isAllowed: hasCrashed) }
     guard let awaited, awaited.until <= host.clock else { return }
-    let seconds = Self.mostAnswerTime.count / 1_000_000_000
-    throw failure("process-answers", "did not answer `\(awaited.type)` within \(seconds) s", on: host)
+    let seconds = Self.responseTimeout.count / 1_000_000_000
+    throw failure("process-answers", "did not respond to `\(awaited.type)` within \(seconds) s", on: host)
   }
 
   private func failure(_ invariant: StaticString, _ what: String, on host: MachineHost) -> ProcessFailure {
-    let words = host.recentOutput.last.map { ". Its last line on standard error is “\($0.prefix(300))”" } ?? ""
-    return ProcessFailure(violating: invariant, what + words)
+    let suffix = host.recentOutput.last.map { ". Its last line on standard error is “\($0.prefix(300))”" } ?? ""
+    return ProcessFailure(violating: invariant, what + suffix)
   }
 
-  // MARK: Requests of the simulator
+  // MARK: Simulator requests
 
   private func start(on host: MachineHost) throws {
-    var command = program.wholeCommand
+    var command = program.effectiveCommand
     command.isCovered = true
     process = try host.launch(command, number: 0, hasInput: true, mergesOutput: false)
     let nodes = plan.names.prefix(plan.nodes).map(Value.text)
-    ask("init", number: 1, ["node_id": .text(host.name), "node_ids": .list(nodes)], on: host)
+    sendRequest("init", number: 1, ["node_id": .text(host.name), "node_ids": .list(nodes)], on: host)
   }
 
-  private func ask(_ type: String, number: Int64, _ members: [String: Value], on host: MachineHost) {
-    guard let process else { preconditionFailure("a program starts before it is asked") }
-    awaited = (type, number, host.clock + Self.mostAnswerTime)
+  private func sendRequest(_ type: String, number: Int64, _ members: [String: Value], on host: MachineHost) {
+    guard let process else { preconditionFailure("a program must start before it receives requests") }
+    awaited = (type, number, host.clock + Self.responseTimeout)
     let body = members.merging(["type": .text(type), "msg_id": .integer(number)]) { $1 }
     host.write(LineMessage(.request, from: Self.simulator, to: host.name, body).line, to: process)
   }
 
-  private func takeAnswer(_ body: Value, _ text: String, on host: MachineHost) throws {
+  private func handleResponse(_ body: Value, _ text: String, on host: MachineHost) throws {
     guard let process, let request = awaited, body["in_reply_to"]?.integer == request.number else { return }
     guard body["type"]?.text == "\(request.type)_ok" else {
       throw failure(
-        "messages-are-valid", "answered `\(request.type)` with '\(text)'; expected the type `\(request.type)_ok`",
+        "messages-are-valid", "responded to `\(request.type)` with '\(text)'; expected the type `\(request.type)_ok`",
         on: host)
     }
     awaited = nil
@@ -109,24 +110,24 @@ final class MaelstromNode: HostRole {
           Value.list(topology.neighbors(of: node, among: plan.nodes).map { .text(plan.names[$0]) })
         )
       }
-      ask("topology", number: 2, ["topology": .map(Dictionary(uniqueKeysWithValues: neighbors))], on: host)
+      sendRequest("topology", number: 2, ["topology": .map(Dictionary(uniqueKeysWithValues: neighbors))], on: host)
     }
     for line in exchange(&waiting, with: []) { host.write(line, to: process) }
   }
 
   // MARK: Messages
 
-  /// Sends a line that the program has written.
+  /// Validates a line written by the program and forwards it to its destination.
   private func pass(_ line: [UInt8], on host: MachineHost) throws {
     let text = String(decoding: line.prefix(200), as: UTF8.self)
     func invalid(_ what: String) -> ProcessFailure { failure("messages-are-valid", what, on: host) }
     guard let message = try? Value(json: line) else {
-      throw invalid("wrote a line to standard output that is not JSON: '\(text)'; expected messages alone")
+      throw invalid("wrote a line to standard output that is not JSON: '\(text)'; expected only messages")
     }
     guard let receiver = message["dest"]?.text, let body = message["body"], body["type"]?.text != nil else {
       throw invalid("wrote a message without `dest`, or without a `type` in its `body`: '\(text)'")
     }
-    guard receiver != Self.simulator else { return try takeAnswer(body, text, on: host) }
+    guard receiver != Self.simulator else { return try handleResponse(body, text, on: host) }
     guard let endpoint = plan.endpoint(named: receiver) else {
       throw invalid("wrote a message to '\(receiver)', which does not exist: '\(text)'")
     }
@@ -134,7 +135,7 @@ final class MaelstromNode: HostRole {
     let route: LineMessage.Route =
       index < plan.nodes ? .message : index < plan.nodes + plan.clients ? .reply : .service
     sent += 1
-    if route == .message { hasAskedNodes = true }
+    if route == .message { hasContactedNodes = true }
     host.send(LineMessage(route, line: line, body: body), to: endpoint)
   }
 }

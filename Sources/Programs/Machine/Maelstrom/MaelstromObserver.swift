@@ -3,14 +3,14 @@ import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineTelemetry
 
-/// Watches the messages of nodes that speak Maelstrom's protocol: whether they form a storm, and how changes spread.
+/// Observes Maelstrom messages to detect message storms and to track how changes propagate.
 struct MaelstromObserver: Sendable {
   private let plan: MaelstromPlan
   private(set) var replicas: ReplicatedValue
   private var budget: MessageBudget
-  /// The messages between nodes, and between nodes and services.
+  /// The number of node-to-node and node-to-service messages, in either direction.
   private var serverMessages = 0
-  /// For each node that is up, the request of the simulator that it has not answered, and since when.
+  /// The pending simulator request of each running node, and the time it was sent.
   private var awaited: [(type: String, since: Instant)?]
 
   init(_ plan: MaelstromPlan) {
@@ -34,14 +34,14 @@ struct MaelstromObserver: Sendable {
       isReaction = message.route != .request
       let node = sender.host.index < plan.nodes ? sender.host.index : nil
       for value in plan.isReplicated && !plan.isCounter ? message.values : [] {
-        replicas.hear(value, on: host.index, from: node, at: now)
+        replicas.recordReceipt(value, on: host.index, from: node, at: now)
       }
     case .message(_, let sender):
       guard let client = host.role as? MaelstromClient else { break }
       let node = sender.host.index
       if let reading = client.reading {
         replicas.read(reading, on: node, at: now)
-        Self.record(reading, of: host, at: now, in: &report.watchingReads)
+        Self.record(reading, of: host, at: now, in: &report.monitoringReads)
       }
       if let problem = client.problem {
         report.violate("replies-are-valid", on: node, at: now, "\(plan.names[node]) \(problem)")
@@ -51,7 +51,7 @@ struct MaelstromObserver: Sendable {
     default: break
     }
     var sent: [LineMessage] = []
-    effects.items.lendEach { effect in
+    effects.items.forEachBorrowed { effect in
       if case .send(.line(let message), _, _, _) = effect { sent.append(message) }
       if case .reply(let number, let outcome) = effect { replicas.end(number.rawValue, outcome.kind, at: now) }
     }
@@ -63,12 +63,12 @@ struct MaelstromObserver: Sendable {
   }
 
   private static func record(
-    _ reading: MaelstromClient.Reading, of client: MachineHost, at now: Instant, in events: inout [HistoryEvent]
+    _ reading: MaelstromClient.ReplicaRead, of client: MachineHost, at now: Instant, in events: inout [HistoryEvent]
   ) {
     guard let (operation, outcome) = reading.watching else { return }
-    // The workload's own numbers are far below these.
+    // Count down from the maximum to avoid the workload's operation numbers.
     let number = UInt64.max - UInt64(events.count)
-    let begunAt = max(.zero, now - (client.clock - reading.askedAt))
+    let begunAt = max(.zero, now - (client.clock - reading.requestedAt))
     for (kind, time, fields) in [
       (HistoryEvent.Kind.invoke, begunAt, operation.arguments), (.outcome(.ok), now, outcome.results),
     ] {
@@ -79,7 +79,7 @@ struct MaelstromObserver: Sendable {
     }
   }
 
-  /// Returns a description of the storm if this message is one too many.
+  /// Counts a message. Returns a description of the message storm if it exhausts the budget.
   private mutating func count(_ message: LineMessage, from process: Int, isReaction: Bool, at now: Instant)
     -> String?
   {
@@ -88,21 +88,21 @@ struct MaelstromObserver: Sendable {
     if now <= plan.end { serverMessages += 1 }
     guard process < plan.nodes else { return nil }
     return isReaction
-      ? budget.noteReaction(ofType: message.type, at: now) : budget.noteOwnMessage(ofType: message.type, at: now)
+      ? budget.noteReaction(ofType: message.type, at: now) : budget.noteUnsolicitedMessage(ofType: message.type, at: now)
   }
 
   mutating func observeCrash(of process: Int) { if process < plan.nodes { awaited[process] = nil } }
 
-  func doubts(at end: Instant) -> [String] {
-    // A node that has just started owes no answer yet.
-    let patience = Nanoseconds.seconds(1)
-    var doubts: [String] = []
-    for case (let node, let request?) in awaited.enumerated() where end - request.since >= patience {
-      doubts.append("\(plan.names[node]) had not answered `\(request.type)` when the run ended")
+  func inconclusiveReasons(at end: Instant) -> [String] {
+    // A node that just started is not expected to have responded yet.
+    let gracePeriod = Nanoseconds.seconds(1)
+    var inconclusiveReasons: [String] = []
+    for case (let node, let request?) in awaited.enumerated() where end - request.since >= gracePeriod {
+      inconclusiveReasons.append("\(plan.names[node]) had not responded to `\(request.type)` when the run ended")
     }
-    guard plan.isReplicated, end - .zero > patience, !replicas.unread.isEmpty else { return doubts }
+    guard plan.isReplicated, end - .zero > gracePeriod, !replicas.unread.isEmpty else { return inconclusiveReasons }
     let names = replicas.unread.map { plan.names[$0] }
-    return doubts + ["\(names.listed) answered none of the reads with which clients watch changes spread"]
+    return inconclusiveReasons + ["\(names.listed) never responded to the reads that monitor propagation"]
   }
 
   func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures] {

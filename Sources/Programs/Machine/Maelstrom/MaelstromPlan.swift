@@ -3,7 +3,7 @@ import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineWorkloads
 
-/// What all hosts of a run share whose nodes speak the protocol of Maelstrom: JSON messages, one on each line
+/// The configuration shared by all hosts of a run that uses the Maelstrom protocol, one JSON message per line
 /// (https://github.com/jepsen-io/maelstrom/blob/main/doc/protocol.md).
 final class MaelstromPlan: Sendable {
   /// The names of all hosts: the nodes, the clients, and the services.
@@ -12,14 +12,14 @@ final class MaelstromPlan: Sendable {
   let clients: Int
   /// How long a client waits for the reply to a request.
   let timeout: Nanoseconds
-  /// When the planned duration is over. Measures do not count the settle and verify phases.
+  /// The end of the planned duration. Measures exclude the settle and verify phases that follow.
   let end: Instant
-  /// nil unless the nodes are told their neighbors.
+  /// The topology sent to the nodes, or nil if the workload has none.
   let topology: BroadcastTopology?
-  /// The reads with which clients watch changes spread; empty unless each node has a copy of the same data.
-  let watchingReads: [Operation]
+  /// The reads that clients use to monitor propagation. Empty unless every node replicates the same data.
+  let monitoringReads: [Operation]
   let isCounter: Bool
-  /// That of a client that has just started.
+  /// The initial state of each client.
   let memory: ClientMemory
   private let numbers: [String: UInt32]
 
@@ -31,17 +31,18 @@ final class MaelstromPlan: Sendable {
     timeout = scenario.workload?.timeout ?? .seconds(1)
     end = .zero + scenario.duration
     topology = (workload as? Broadcast)?.topology
-    watchingReads = workload is Register || workload?.needsFinalReads == true ? [] : workload?.finalReads ?? []
+    monitoringReads = workload is Register || workload?.needsFinalReads == true ? [] : workload?.finalReads ?? []
     memory = ClientMemory(workload ?? Register())
     isCounter = workload is Counter
     numbers = Dictionary(uniqueKeysWithValues: names.enumerated().map { ($1, UInt32($0)) })
   }
 
-  var isReplicated: Bool { !watchingReads.isEmpty }
+  var isReplicated: Bool { !monitoringReads.isEmpty }
 
   func endpoint(named name: String) -> Endpoint? { numbers[name].map { Endpoint(NodeID($0)) } }
 
-  /// The nodes to which a client sends its requests. Each node belongs to one client, if there are not more clients.
+  /// Returns the nodes to which a client sends requests. Each node has exactly one client, unless clients outnumber
+  /// nodes.
   func servers(ofClient client: Int) -> [Int] {
     clients > nodes ? [client % nodes] : Array(stride(from: client, to: nodes, by: clients))
   }

@@ -4,7 +4,7 @@ import FaultlineProcesses
 import FaultlineSystem
 import FaultlineTelemetry
 
-/// A service that nodes can use, as Maelstrom provides them
+/// A simulated Maelstrom service that nodes can call
 /// (https://github.com/jepsen-io/maelstrom/blob/main/doc/services.md).
 final class MaelstromService: HostRole {
   enum Kind: String, CaseIterable, Sendable {
@@ -14,14 +14,14 @@ final class MaelstromService: HostRole {
     case sequential = "seq-kv"
     /// An eventually consistent store with two replicas, in which the last write to a key wins.
     case eventual = "lww-kv"
-    /// Gives out ascending numbers.
+    /// A timestamp oracle that issues increasing numbers.
     case timestamps = "lin-tso"
   }
 
-  /// A state of the store. Each value has the time of its last write.
+  /// A snapshot of the store. Each value carries the timestamp of its last write.
   private struct State: Sendable {
     var values: [Value: (value: Value, time: Int64)] = [:]
-    /// A Lamport clock: it counts the writes of this replica, and follows the others.
+    /// A Lamport clock, incremented on each write and advanced when replicas merge.
     var clock: Int64 = 0
 
     mutating func write(_ value: Value, to key: Value) {
@@ -32,14 +32,14 @@ final class MaelstromService: HostRole {
 
   private let kind: Kind
   private var nextTimestamp: Int64 = 0
-  /// The last states of the store, or its replicas.
+  /// The most recent states of the store, or the replicas of an eventually consistent store.
   private var states: [State]
-  /// The number of states before the first one in `states`.
-  private var forgotten = 0
-  /// For each node, the last state that it has seen.
+  /// The number of states discarded from the front of `states`.
+  private var discardedCount = 0
+  /// The sequence number of the latest state that each node has observed.
   private var seen: [NodeID: Int] = [:]
 
-  private static let mostStates = 32
+  private static let maxStates = 32
 
   init(_ kind: Kind) {
     self.kind = kind
@@ -64,20 +64,20 @@ final class MaelstromService: HostRole {
     case .linearizable: state = 0
     case .sequential:
       guard body["type"] == "read" else {
-        // Writes happen in the latest state, which the writer has then seen.
+        // A write applies to the latest state, which then counts as observed by the writer.
         states.append(states.last!)
-        if states.count > Self.mostStates {
+        if states.count > Self.maxStates {
           states.removeFirst()
-          forgotten += 1
+          discardedCount += 1
         }
-        seen[node] = forgotten + states.count - 1
+        seen[node] = discardedCount + states.count - 1
         return Self.handle(body, &states[states.count - 1])
       }
-      let first = max(forgotten, seen[node] ?? 0)
-      let count = UInt64(forgotten + states.count - first)
+      let first = max(discardedCount, seen[node] ?? 0)
+      let count = UInt64(discardedCount + states.count - first)
       let chosen = first + Int(context.choose(.serviceState, slot: 1, below: count))
       seen[node] = chosen
-      state = chosen - forgotten
+      state = chosen - discardedCount
     case .eventual:
       let source = Int(context.choose(.serviceState, slot: 1, below: 4))
       if source < 2 {

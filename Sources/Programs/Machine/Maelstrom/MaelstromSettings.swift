@@ -8,9 +8,9 @@ import FaultlineTelemetry
 import FaultlineWorkloads
 import FaultlineWorld
 
-/// The settings of the program `external`: which program runs on each node.
+/// The settings of the `external` program, which runs a Maelstrom executable on each node.
 package struct MaelstromSettings: Hashable, Sendable {
-  /// What runs on a node.
+  /// The command and process settings of a node.
   struct Program: Hashable, Sendable {
     var command = ProcessCommand([])
     var allowedCrashes: [TextPattern] = []
@@ -18,17 +18,17 @@ package struct MaelstromSettings: Hashable, Sendable {
     var isIsolated = true
     var isRealTime = false
 
-    var wholeCommand: ProcessCommand {
+    var effectiveCommand: ProcessCommand {
       var whole = command
-      whole.environment.merge(ProcessCommand.standardEnvironment) { own, _ in own }
+      whole.environment.merge(ProcessCommand.defaultEnvironment) { overrides, _ in overrides }
       return whole
     }
   }
 
   private let nodes: [String]
   private var program = Program()
-  /// By the number of the node.
-  private var own: [Int: Program] = [:]
+  /// Per-node overrides, keyed by node index.
+  private var overrides: [Int: Program] = [:]
   package private(set) var variantNames: [String] = []
   private var variants: [Program] = []
 
@@ -36,8 +36,8 @@ package struct MaelstromSettings: Hashable, Sendable {
 }
 
 extension MaelstromSettings: ProcessSettings {
-  // The section stands in the place of the program's name. Nodes are numbered as in Maelstrom, whose programs may compute
-  // the names.
+  // The settings section replaces the program name. Nodes are numbered as in Maelstrom, because programs may
+  // compute node names.
   package static let about = ProgramDescription(
     "external", section: "program", messageKinds: LineMessage.kinds.map { "\($0)" },
     client: ClientDescription(
@@ -50,40 +50,40 @@ extension MaelstromSettings: ProcessSettings {
   }
 
   private static let programKeys =
-    Section("An unmodified program of any language that speaks Maelstrom's protocol.", Program()) {
+    Section("An unmodified program in any language that speaks Maelstrom's protocol.", Program()) {
       Key(
-        "command", \.command.words, .command,
-        "The program and its arguments: `[./node, --verbose]` or `[python3, node.py]`. Files are relative to the scenario."
+        "command", \.command.arguments, .command,
+        "The program and its arguments: `[./node, --verbose]` or `[python3, node.py]`. Paths are relative to the scenario."
       ).required
       Key(
         "environment", \.command.environment, .texts,
-        "More environment variables: `{LOG_LEVEL: debug}`. Each process has `PATH`, `HOME`, `LANG` and `TZ`."
+        "Additional environment variables: `{LOG_LEVEL: debug}`. Each process has `PATH`, `HOME`, `LANG` and `TZ`."
       ).otherwise("none")
       Key(
         "threads", \.command.shufflesThreads, .word(["in_order": false, "random": true]),
         "Which thread of a process runs next: the one that has waited longest, or a random one, which finds races.")
-      Key("allow_crashes", \.allowedCrashes, .patterns, ProcessCrash.allowance).otherwise("none")
+      Key("allow_crashes", \.allowedCrashes, .patterns, ProcessCrash.allowCrashesHelp).otherwise("none")
         .written { !$0.allowedCrashes.isEmpty }
       Key(
         "isolated", \.isIsolated, .flag,
-        "Whether the nodes have their own files, user and network, as servers do, if the system allows it."
+        "Whether each node gets its own file system, user and network, provided that the host supports isolation."
       ).page("how-to/your-own-programs.md#isolation")
       Key(
-        "mounts", \.mounts, .mounts, "Further files and directories of the real machine that isolated nodes can read."
+        "mounts", \.mounts, .mounts, "Additional host files and directories that isolated nodes can read."
       )
       .written { !$0.mounts.isEmpty }.otherwise("none")
       Key(
         "time", \.isRealTime, .word(["virtual": false, "real": true]),
-        "With `real`, the processes run in real time, and the run cannot be repeated. This is also how they run if the system does not allow `ptrace`."
+        "With `real`, the processes run in real time, and the run is not reproducible. Real time is also used if the host does not allow `ptrace`."
       )
     }
 
-  /// A node can have another program, which is also how nodes of two versions form a cluster.
+  /// The per-node keys. A node can override the program, for example to form a mixed-version cluster.
   package static var nodeKeys: Section<MaelstromSettings> { keys([]) }
   package static var variantKeys: Section<MaelstromSettings> { keys([]) }
 
   package mutating func read(_ field: Field, ofNode node: NodeID) throws(ScenarioError) {
-    own[node.index] = try Self.programKeys.read(field, over: program)
+    overrides[node.index] = try Self.programKeys.read(field, over: program)
   }
 
   package mutating func read(_ field: Field, ofVariant name: String) throws(ScenarioError) {
@@ -91,58 +91,58 @@ extension MaelstromSettings: ProcessSettings {
     variantNames.append(name)
   }
 
-  package func written(ofNode node: NodeID) -> Spelling.Pairs { own[node.index].map(Self.programKeys.write) ?? [] }
-  package func written(ofVariant place: Int) -> Spelling.Pairs { Self.programKeys.write(variants[place]) }
+  package func written(ofNode node: NodeID) -> CanonicalYAML.Pairs { overrides[node.index].map(Self.programKeys.write) ?? [] }
+  package func written(ofVariant index: Int) -> CanonicalYAML.Pairs { Self.programKeys.write(variants[index]) }
 
-  package func check(_ section: Field?, _ cluster: Place, nodes: Int) throws(ScenarioError) {
+  package func check(_ section: Field?, _ cluster: FileLocation, nodes: Int) throws(ScenarioError) {
     guard section == nil else { return }
     throw ScenarioError(at: cluster, "the program 'external' has no command; expected {command: [./node]}")
   }
 
-  private var programs: [Program] { nodes.indices.map { own[$0] ?? program } + variants }
+  private var programs: [Program] { nodes.indices.map { overrides[$0] ?? program } + variants }
 
   package var obstacle: String? {
     MachineImage(name: "", hosts: [], mounts: programs.flatMap(\.mounts).map { .init($0, at: $0) }).missingMount
-      .map { "\($0) does not exist, and the nodes are to read it" }
+      .map { "\($0) does not exist and cannot be mounted" }
   }
   package func finalReads(of workload: any Workload) -> FinalReads { .afterSettling }
   package var runsCommands: Bool { false }
   package var notes: [String] { [] }
   package var imageNotes: [String] { [] }
   package var hasHealthChecks: Bool { false }
-  package var isRealTime: Bool { programs.contains(where: \.isRealTime) || VirtualMachine.obstacle != nil }
-  package var realTimeReason: String? { programs.contains(where: \.isRealTime) ? nil : VirtualMachine.obstacle }
+  package var isRealTime: Bool { programs.contains(where: \.isRealTime) || VirtualMachine.unavailableReason != nil }
+  package var realTimeReason: String? { programs.contains(where: \.isRealTime) ? nil : VirtualMachine.unavailableReason }
 
   package func without(node: Int) -> MaelstromSettings? {
     var settings = MaelstromSettings(Self.nodeNames(count: nodes.count - 1))
     settings.program = program
     settings.variants = variants
     settings.variantNames = variantNames
-    for other in nodes.indices where other != node { settings.own[other < node ? other : other - 1] = own[other] }
+    for other in nodes.indices where other != node { settings.overrides[other < node ? other : other - 1] = overrides[other] }
     return settings
   }
 
   package func portable(in directory: String) -> MaelstromSettings {
     func portable(_ program: Program) -> Program {
       var program = program
-      program.command.words = CommandWords.portable(program.command.words, in: directory)
+      program.command.arguments = CommandResolver.portable(program.command.arguments, in: directory)
       return program
     }
     var settings = self
     settings.program = portable(program)
-    settings.own = own.mapValues(portable)
+    settings.overrides = overrides.mapValues(portable)
     settings.variants = variants.map(portable)
     return settings
   }
 
-  // MARK: The run
+  // MARK: Run planning
 
-  /// Returns the kind of machine of each node. All have the same one.
+  /// Returns the machine kind for each node. All nodes use the same kind.
   private func machines(in cluster: MachineCluster) -> [MachineHost.Kind] {
-    if isRealTime { return Array(repeating: .realTime(RunDirectory(), RealTimeMachine.Start()), count: nodes.count) }
-    guard programs.allSatisfy(\.isIsolated), VirtualMachine.isolationObstacle == nil,
-      let mounts = MachineImage.mounts(showing: Set(programs).flatMap { $0.wholeCommand.realDirectories + $0.mounts })
-    else { return Array(repeating: .shared(RunDirectory()), count: nodes.count) }
+    if isRealTime { return Array(repeating: .realTime(ScratchDirectory(), RealTimeMachine.Start()), count: nodes.count) }
+    guard programs.allSatisfy(\.isIsolated), VirtualMachine.isolationUnavailableReason == nil,
+      let mounts = MachineImage.mounts(showing: Set(programs).flatMap { $0.effectiveCommand.hostDirectories + $0.mounts })
+    else { return Array(repeating: .shared(ScratchDirectory()), count: nodes.count) }
     return nodes.enumerated().map {
       let image = MachineImage(name: $1, hosts: [($1, cluster.ip(of: $0))], mounts: mounts)
       return .isolated { _ in image }
@@ -157,27 +157,27 @@ extension MaelstromSettings: ProcessSettings {
     let kinds = machines(in: cluster) + Array(repeating: .simulated, count: shared.names.count - nodes.count)
     let hosts = kinds.enumerated().map { MachineHost($0, of: cluster, $1, limits: .init(), reachesOthers: false) }
     var requests = scenario.workload?.arrivals(nodes: nodes.count) { $0 }
-    // The protocol cannot say that a key is expected to be absent.
+    // The protocol cannot express a compare-and-set that expects an absent key.
     requests?.source.adapt = { operation, _, _ in if operation.expected == .null { operation.expected = 0 } }
     let routes = nodes.indices.map { Route(client: nodes.count, server: $0) }
     var plan = scenario.plan(seed: seed, hosts: hosts, variants: variants, requests, routes: routes, telemetry) {
       index, variant in
       let client = index - nodes.count
-      if client < 0 { return MaelstromNode(variant ?? own[index] ?? program, shared) }
+      if client < 0 { return MaelstromNode(variant ?? overrides[index] ?? program, shared) }
       if client < shared.clients { return MaelstromClient(number: client, shared) }
       return MaelstromService(MaelstromService.Kind.allCases[client - shared.clients])
     }
     plan.interface.messageKinds = Self.messageKinds
-    // A client or a service cannot tell a copy from a second request, and Maelstrom never sends one.
-    plan.kindsWithoutCopies = [LineMessage.Route.request, .reply, .service].map(\.rawValue)
+    // Clients and services cannot detect duplicates, and Maelstrom never duplicates their messages.
+    plan.neverDuplicatedKinds = [LineMessage.Route.request, .reply, .service].map(\.rawValue)
     return plan
   }
 
-  package func check(_ place: FaultPlace, _ field: Field) throws(ScenarioError) {
+  package func check(_ trigger: FaultTrigger, _ field: Field) throws(ScenarioError) {
     if isRealTime {
-      throw field.keyError("a process that runs in real time cannot be halted at a place; remove it")
+      throw field.keyError("a process that runs in real time cannot be halted by a trigger; remove it")
     }
-    try place.check(field, commands: place.nodes.map { (own[$0.index] ?? program).command.words })
+    try trigger.check(field, commands: trigger.nodes.map { (overrides[$0.index] ?? program).command.arguments })
   }
 
   package func checker(_ scenario: Scenario, seed: UInt64) -> MachineChecker {
@@ -190,7 +190,7 @@ extension MaelstromSettings: InputDeclaring {
     var inputs = DeclaredInputs()
     inputs.variables = ["PATH", "HOME"]
     if isRealTime {
-      inputs.untracedCommands = Set(programs.map(\.wholeCommand))
+      inputs.untracedCommands = Set(programs.map(\.effectiveCommand))
       inputs.trees = Set(programs.flatMap(\.mounts))
     }
     return [inputs]
@@ -200,5 +200,5 @@ extension MaelstromSettings: InputDeclaring {
 extension Scenario.Measure {
   static let messagesPerOperation = Scenario.Measure(
     "messages_per_operation", .count, needsOperations: true,
-    "The messages between nodes, and between nodes and services, for each operation of a client.")
+    "The number of messages between nodes, or between nodes and services, per client operation.")
 }

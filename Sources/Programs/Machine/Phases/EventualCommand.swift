@@ -1,17 +1,17 @@
 import FaultlinePrimitives
 import FaultlineScenarios
 
-/// Runs the command of an `eventually` expectation until it succeeds or its time is over.
+/// Retries the command of an `eventually` expectation until it succeeds or times out.
 final class EventualCommand: HostTask {
-  /// The time that the attempt at the limit has to end.
+  /// The extra time allowed for the final attempt, which starts at the deadline.
   private static let grace = Nanoseconds.seconds(1)
 
   private let check: EventualCheck
   private let schedule: RetrySchedule
-  private var job: Job?
+  private var job: RepeatingCommand?
   private var begunAt = Instant.zero
   private var retryAt = Instant.zero
-  private var unread: Job.Result?
+  private var unread: RepeatingCommand.Result?
   private var lastFailure: String?
 
   init(_ check: EventualCheck, start: Instant) {
@@ -26,8 +26,8 @@ final class EventualCommand: HostTask {
     }
   }
 
-  /// Returns whether the report has the result.
-  func follow(_ simulation: inout MachineSimulation, _ hosts: [MachineHost], _ context: SettleContext) -> Bool {
+  /// Advances the check. Returns true once its result is stored in the report.
+  func poll(_ simulation: inout MachineSimulation, _ hosts: [MachineHost], _ context: SettleContext) -> Bool {
     let host = context.nodes.map { hosts[$0] }.first { check.node == nil || check.node == $0.name }
     let result =
       if let host { attempt(on: host, &simulation) } else {
@@ -52,7 +52,7 @@ final class EventualCommand: HostTask {
       return .failed("on \(host.name), \(lastFailure ?? otherwise)")
     }
     guard job == nil, now >= retryAt, host.role != nil else { return nil }
-    job = Job(command, label: "eventually")
+    job = RepeatingCommand(command, label: "eventually")
     begunAt = now
     host.tasks.append(self)
     simulation.wake(host.index)

@@ -2,7 +2,8 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineWorkloads
 
-/// Makes sure that a restart is followed by a read of old data. If clients overwrote every key first, a loss could not show.
+/// Ensures that old data is read after each restart. If clients overwrote every key first, data loss would go
+/// undetected.
 ///
 /// The witness is the key with the last acknowledged write, which is the most likely one to be lost. Until it has been read after
 /// the restart, clients read it instead of overwriting it.
@@ -27,7 +28,7 @@ struct LossWitness {
     }
   }
 
-  /// The read that takes the place of an operation; nil if the operation can be sent.
+  /// Returns the read to send instead of `operation`, or nil if the operation can be sent unchanged.
   func replacement(for operation: Operation) -> Operation? {
     guard let key = unread?.key, operation.key == key, Self.overwrites(operation) else { return nil }
     var read = Operation(.get, key: key)

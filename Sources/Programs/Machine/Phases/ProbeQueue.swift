@@ -2,48 +2,50 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
 
-/// An operation that a client sends for the settle or the verify phase, and not for the workload.
+/// An operation that a client sends in the settle or verify phase, outside the regular workload.
 struct Probe {
   let request: RequestID
   let operation: Operation
   let timeout: Nanoseconds
-  /// Whether the client has to drop its connections first.
+  /// Whether the client must close its connections before sending the probe.
   let reconnects: Bool
 }
 
-/// A client, and the server that it is to ask.
+/// A client and the server to which it sends requests.
 struct Route: Hashable {
   let client: Int
-  /// nil if the client finds its server itself.
+  /// The server's index, or nil if the client selects a server itself.
   let server: Int?
 }
 
-/// Sends operations one at a time, and retries each until it succeeds or the time is over.
+/// Sends probes one at a time, retrying each until it succeeds or the deadline passes.
 struct ProbeQueue {
   struct Entry {
-    /// What has not come back if all attempts fail.
+    /// The subject that is reported as not recovered if all attempts fail.
     let subject: ServiceLedger.Subject
-    /// The attempts use them in turn.
+    /// The routes to try, in round-robin order.
     let routes: [Route]
     var isFinalRead = false
-    /// Makes the operation for an attempt, with an unused number; nil if the workload has no such operation.
+    /// Creates the operation for an attempt, with an unused operation number. Returns nil if the workload has no
+    /// matching operation.
     let make: (_ attempt: Int) -> (number: UInt64, operation: Operation)?
   }
 
-  /// A final read can be large, and a drain that times out makes the run inconclusive.
-  private static let shortestReadTimeout = Nanoseconds.seconds(10)
-  /// One failure can come from a lost packet or an old connection.
-  private static let fewestAttempts = 2
-  /// After so many entries have failed on a route, its other entries are dropped.
-  private static let mostFailuresOfRoute = 3
-  /// A write that changes nothing is followed by another one at once, up to this many times in a run.
-  private static let mostNoOps = 200
+  /// The minimum timeout for a final read. The read can be large, and a drain that times out makes the run
+  /// inconclusive.
+  private static let minReadTimeout = Nanoseconds.seconds(10)
+  /// The minimum number of attempts per route. A single failure may be due to a lost packet or a stale connection.
+  private static let minAttempts = 2
+  /// The number of failed entries after which a route's remaining entries are dropped.
+  private static let maxFailuresPerRoute = 3
+  /// The maximum number of times per run that a no-op write is retried immediately with another write.
+  private static let maxNoOps = 200
 
   private let hosts: [MachineHost]
   private let timeout: Nanoseconds
   private var entries: ArraySlice<Entry> = []
   private var inFlight: (probe: Probe, sentAt: Instant)?
-  /// These three belong to the first entry.
+  // The retry state of the first entry: `attempts`, `schedule` and `retryAt`.
   private var attempts = 0
   private var schedule: RetrySchedule?
   private var retryAt = Instant.zero
@@ -58,11 +60,11 @@ struct ProbeQueue {
 
   private var ledger: ServiceLedger { hosts[0].ledger }
 
-  func isDead(_ route: Route) -> Bool { failures[route, default: 0] >= Self.mostFailuresOfRoute }
+  func isDead(_ route: Route) -> Bool { failures[route, default: 0] >= Self.maxFailuresPerRoute }
 
   mutating func append(_ more: [Entry]) { entries += more }
 
-  /// Returns whether all entries are done.
+  /// Handles the last probe's outcome and sends the next probe. Returns true once all entries are done.
   mutating func advance(_ simulation: inout MachineSimulation, _ settling: RetrySchedule) -> Bool {
     let now = simulation.now
     if let (probe, sentAt) = inFlight {
@@ -76,15 +78,15 @@ struct ProbeQueue {
         finishEntry()
         continue
       }
-      // Thousands of final reads can take longer than the limit, so each has its own.
+      // Thousands of final reads can exceed the settle limit, so each gets its own deadline.
       let own = schedule ?? (entry.checksRoute ? settling : settling.restarted(at: now))
       schedule = own
       let route = entry.routes[attempts % entry.routes.count]
       made.operation.server = route.server.map { hosts[$0].name }
-      let least = entry.isFinalRead ? Self.shortestReadTimeout : .zero
+      let minimum = entry.isFinalRead ? Self.minReadTimeout : .zero
       let probe = Probe(
         request: RequestID(made.number), operation: made.operation,
-        timeout: max(timeout, least, own.backoff(at: now)),
+        timeout: max(timeout, minimum, own.backoff(at: now)),
         reconnects: reconnected.insert(route.client).inserted)
       inFlight = (probe, now)
       hosts[route.client].probe = probe
@@ -95,8 +97,8 @@ struct ProbeQueue {
   }
 
   private mutating func take(_ outcome: Outcome, of probe: Probe, sentAt: Instant, now: Instant) {
-    guard let entry = entries.first, let schedule else { preconditionFailure("a probe belongs to the first entry") }
-    if ServiceLedger.isNoOp(probe.operation, outcome), noOps < Self.mostNoOps { return noOps += 1 }
+    guard let entry = entries.first, let schedule else { preconditionFailure("a probe must belong to the first entry") }
+    if ServiceLedger.isNoOp(probe.operation, outcome), noOps < Self.maxNoOps { return noOps += 1 }
     let awaitsLock = !entry.checksRoute && ServiceLedger.isLockTaken(probe.operation, outcome)
     if ledger.isSuccess(outcome, of: probe.operation), !awaitsLock {
       if entry.isFinalRead { ledger.report.finalReads += 1 }
@@ -107,14 +109,14 @@ struct ProbeQueue {
     // Restarting a client is expensive, and most clients reconnect by themselves after an error.
     let isPowerOfTwo = attempts.nonzeroBitCount == 1
     if isPowerOfTwo || schedule.isOver(at: schedule.nextAttempt(after: now)) { reconnected.remove(route.client) }
-    // After one entry has used up the limit, the others do not wait again.
+    // Once one entry has timed out, the others do not wait for the full limit.
     let isLate = schedule.isOver(at: sentAt) || !failures.isEmpty
     let isHungTest = probe.operation.function == .test
-    guard isHungTest || isLate && attempts >= Self.fewestAttempts * entry.routes.count else {
+    guard isHungTest || isLate && attempts >= Self.minAttempts * entry.routes.count else {
       retryAt = schedule.nextAttempt(after: now)
       return
     }
-    failures[route, default: 0] += entry.checksRoute ? Self.mostFailuresOfRoute : 1
+    failures[route, default: 0] += entry.checksRoute ? Self.maxFailuresPerRoute : 1
     if !isHungTest { reportFailure(of: entry, probe.operation, outcome, schedule) }
     finishEntry()
   }
@@ -123,11 +125,11 @@ struct ProbeQueue {
   {
     let server = entry.isFinalRead ? operation.server.map { " on \($0)" } ?? "" : ""
     let detail =
-      "no \(entry.subject.words)\(server) succeeded in \(schedule.limitText) without a fault; "
+      "no \(entry.subject.phrase)\(server) succeeded in \(schedule.limitText) without a fault; "
       + "the last error was: \(outcome.error ?? "none")"
     let hasWorked = ledger[entry.subject].hasWorked && ledger[.kind(.init(operation))].hasWorked
     var failure = SettleReport.Failure(.serviceRecovers, detail, hasWorked: hasWorked)
-    if ServiceLedger.isLockTaken(operation, outcome) { failure.excuse = "a client may still hold the lock" }
+    if ServiceLedger.isLockTaken(operation, outcome) { failure.alternativeCause = "a client may still hold the lock" }
     ledger.report.failures.append(failure)
   }
 
@@ -140,7 +142,7 @@ struct ProbeQueue {
 }
 
 extension ProbeQueue.Entry {
-  /// Whether it asks if a server responds at all.
+  /// Whether the entry only checks that a server responds at all.
   fileprivate var checksRoute: Bool {
     switch subject {
     case .cluster, .server: true

@@ -2,20 +2,21 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
 
-/// The verifier for clients that choose their own operations. It cannot send probes, so the clients keep running until everything
-/// that they use has succeeded again.
+/// The verifier for clients that choose their own operations. It cannot send probes, so it keeps the clients
+/// running until every server, key and operation kind that they use has succeeded again.
 final class ReportedVerifier: ServiceVerifier {
-  /// After this many other successes, the clients are taken to have stopped using a server or a key.
+  /// The number of successes elsewhere after which a server or key is considered no longer in use.
   private static let successesUntilUnused = 100
-  /// A client can retry thousands of times in a second. After the first operations, it runs in bursts with growing pauses.
+  /// The number of operations before throttling starts. A client can retry thousands of times per second, so it
+  /// then runs in bursts with increasing pauses.
   private static let unthrottledOperations = 300
   private static let operationsInBurst = 30
 
   private let hosts: [MachineHost]
   private let clients: ArraySlice<MachineHost>
-  /// nil before the first call.
+  /// The subjects not yet known to have recovered, or nil before the first call to `settle`.
   private var unproven: [ServiceLedger.Subject]?
-  /// The operations that were in flight when settling began, and still are.
+  /// The operations that have been in flight since the settle phase began.
   private var inFlight: [RequestID] = []
   private var nextPause = 0
 
@@ -36,7 +37,8 @@ final class ReportedVerifier: ServiceVerifier {
     let candidates = inFlight.isEmpty ? unproven : nil
     let subjects = (candidates ?? ledger.unproven(since: context.healedAt)).filter { isAwaited($0, context) }
     unproven = subjects
-    // A client without timeouts waits forever on a connection that a power loss has ended. No server can fix that.
+    // A client without timeouts waits forever on a connection left half-open by a power loss. That is not the
+    // server's fault.
     inFlight.removeAll { ledger.open[$0].map { hasHalfOpenConnection($0.client) } ?? true }
     let isRunning = clients.contains { ($0.role as? ReportingClient)?.isRunning ?? true }
     if isRunning, !subjects.isEmpty || !inFlight.isEmpty {
@@ -61,9 +63,9 @@ final class ReportedVerifier: ServiceVerifier {
     {
       return false
     }
-    let standing = ledger[subject]
-    let lastUse = max(standing.success?.successesBefore ?? 0, standing.failure?.successesBefore ?? 0)
-    return !standing.isServing(since: context.healedAt) && ledger.successes - lastUse < Self.successesUntilUnused
+    let status = ledger[subject]
+    let lastUse = max(status.success?.successesBefore ?? 0, status.failure?.successesBefore ?? 0)
+    return !status.isServing(since: context.healedAt) && ledger.successes - lastUse < Self.successesUntilUnused
   }
 
   private func throttle(by pause: Nanoseconds) {
@@ -76,21 +78,22 @@ final class ReportedVerifier: ServiceVerifier {
     !WaitAnalysis(hosts).halfOpenConnections(of: hosts[client]).isEmpty
   }
 
-  /// nil if the clients gave up long before the limit. The run then lacks evidence, but shows no violation.
+  /// Returns the recovery failure for a subject, or nil if the clients stopped trying long before the deadline. In
+  /// that case the run lacks evidence but shows no violation.
   private func failure(of subject: ServiceLedger.Subject, _ context: SettleContext) -> SettleReport.Failure? {
     let schedule = context.schedule
     guard let last = ledger[subject].failure, last.invokedAt - schedule.start >= schedule.limit / 2 else {
       return nil
     }
     let detail =
-      "no \(subject.words) succeeded in \(schedule.limitText) without a fault; "
+      "no \(subject.phrase) succeeded in \(schedule.limitText) without a fault; "
       + "the last error was: \(last.outcome?.error ?? "none")"
     var failure = SettleReport.Failure(
       .serviceRecovers, hosts[0].secrets.sanitized(detail), hasWorked: ledger[subject].hasWorked)
     let client = hosts[last.client]
     let isConnected = !client.network.stack.connections.isEmpty && !hasHalfOpenConnection(last.client)
     let hasDialed = ledger.lastDials[last.client].map { $0 >= context.healedAt } ?? false
-    if !isConnected, !hasDialed { failure.excuse = "the client \(client.name) never reconnected" }
+    if !isConnected, !hasDialed { failure.alternativeCause = "the client \(client.name) never reconnected" }
     return failure
   }
 

@@ -6,37 +6,37 @@ import FaultlineWorld
 
 typealias MachineSimulation = Simulation<MachineProgram, MachineChecker>
 
-/// What is fixed once the faults have healed.
+/// The parameters of the settle and verify phases, determined once the faults have healed.
 struct SettleContext {
   let healedAt: Instant
-  /// The nodes that have to come back.
+  /// The nodes that must recover.
   let nodes: [Int]
-  /// The nodes that have to finish, because they do without faults.
+  /// The nodes that must run to completion, because they do so in the baseline run.
   let jobs: [Int]
   var schedule: RetrySchedule
 }
 
-/// Ends a run of real programs on a condition. After the planned duration, it extends the run until the faults have healed, the system
-/// has settled, and the verification is complete. docs/reference/verdicts.md describes the phases.
+/// Drives the final phases of a run of real programs. After the planned duration, it extends the run until the
+/// faults have healed, the system has settled, and verification is complete. See docs/reference/verdicts.md.
 ///
-/// It only records observations in a `SettleReport`, and decides no verdict.
+/// This class only records observations in a `SettleReport`; it does not decide the verdict.
 final class RunPhases {
   private enum Phase {
     case faults, healing
     case settling(SettleContext), verifying(SettleContext)
-    /// A node may have crashed during the verification.
+    /// Checks the nodes again, because one may have crashed during verification.
     case confirming(SettleContext)
     case complete
   }
 
-  /// The conditions are polled at this interval at first, and later at a fraction of the time that has passed.
-  private static let shortestInterval = Nanoseconds.milliseconds(10)
-  private static let longestInterval = Nanoseconds.milliseconds(250)
+  /// The initial polling interval. Later, the interval grows to a fraction of the elapsed time.
+  private static let minInterval = Nanoseconds.milliseconds(10)
+  private static let maxInterval = Nanoseconds.milliseconds(250)
   private static let pollsInElapsedTime: Int64 = 100
-  /// The default limit would take minutes of real time.
+  /// The settle limit for real-time runs, in which the default limit would take minutes.
   private static let realTimeLimit = Nanoseconds.seconds(10)
-  /// How long interrupted actions are retried. A command that has already had its effect fails every time.
-  private static let timeForActions = Nanoseconds.seconds(30)
+  /// The time limit for retrying interrupted actions. A command that already took effect may fail on every retry.
+  private static let actionRetryTimeout = Nanoseconds.seconds(30)
 
   private let scenario: Scenario
   private let hosts: [MachineHost]
@@ -47,7 +47,7 @@ final class RunPhases {
   private var actionRetries: (schedule: RetrySchedule, next: Instant)?
   private var isServing = false
   private var commands: [EventualCommand] = []
-  /// What processes were waiting for while the last operations of the workload were in flight.
+  /// Descriptions of what processes were blocked on while the last workload operations were in flight.
   private var clientWaits: [String] = []
   private var stuckNodes: [Int] = []
 
@@ -58,28 +58,29 @@ final class RunPhases {
   }
 
   private var ledger: ServiceLedger { hosts[0].ledger }
-  private var life: ClusterLife { hosts[0].life }
+  private var lifecycle: ClusterLifecycle { hosts[0].lifecycle }
 
-  /// Whether an operation has ended since the last call of `advance`, which can then send the next one at once.
-  var hasNews: Bool { if case .faults = phase { false } else { ledger.completions != seenCompletions } }
+  /// Whether an operation completed since the last call to `advance`, which can then send the next one immediately.
+  var hasNewCompletions: Bool { if case .faults = phase { false } else { ledger.completions != seenCompletions } }
 
-  /// Called between two events: whenever the run reaches its current end, and if there are news.
+  /// Advances the phases and extends the run if needed. Called between events, when the run reaches its current end
+  /// or an operation completes.
   func advance(_ simulation: inout MachineSimulation) {
-    guard life.isReady, simulation.checker.processes?.limit == nil else { return }
+    guard lifecycle.isReady, simulation.checker.processes?.limit == nil else { return }
     seenCompletions = ledger.completions
     while let next = nextPhase(&simulation) { phase = next }
     guard !ledger.isComplete else { return }
     let interval = (simulation.now - begunAt) / Self.pollsInElapsedTime
-    simulation.extend(by: min(max(Self.shortestInterval, interval), Self.longestInterval))
+    simulation.extend(by: min(max(Self.minInterval, interval), Self.maxInterval))
   }
 
-  /// nil if the current phase continues.
+  /// Advances the current phase. Returns the next phase, or nil if the current one continues.
   private func nextPhase(_ simulation: inout MachineSimulation) -> Phase? {
     switch phase {
     case .faults:
       begunAt = simulation.now
       simulation.stopInjectingFaults()
-      life.template?.stopDrivers()
+      lifecycle.template?.stopDrivers()
       return .healing
     case .healing:
       // The last test can wait ten minutes for a server in a crash loop.
@@ -110,20 +111,20 @@ final class RunPhases {
   private func haveActionsEnded(_ simulation: inout MachineSimulation) -> Bool {
     guard simulation.canResumeActions, simulation.healedCore == nil else { return true }
     let now = simulation.now
-    let (schedule, next) = actionRetries ?? (RetrySchedule(start: now, limit: Self.timeForActions), now)
+    let (schedule, next) = actionRetries ?? (RetrySchedule(start: now, limit: Self.actionRetryTimeout), now)
     guard !schedule.isOver(at: now) else { return true }
     guard now >= next else { return false }
-    simulation.resumeAction(within: Self.timeForActions)
+    simulation.resumeAction(within: Self.actionRetryTimeout)
     actionRetries = (schedule, schedule.nextAttempt(after: now))
     return false
   }
 
-  /// Each generated operation has a timeout, so this wait needs no limit.
+  /// Whether all generated operations have completed. Each has a timeout, so this wait needs no deadline.
   private func haveOperationsEnded(at now: Instant) -> Bool {
     guard let workload = scenario.workload, workload.isGenerated,
       let oldest = ledger.open.values.min(by: { ($0.invokedAt, $0.client) < ($1.invokedAt, $1.client) })
     else { return true }
-    // The timeout kills a hung test, and its connections with it.
+    // Analyze now, because the timeout kills a hung test and closes its connections.
     if workload.operations.base is TestRuns, clientWaits.isEmpty, now - oldest.invokedAt >= workload.timeout / 2 {
       let analysis = WaitAnalysis(hosts)
       clientWaits =
@@ -137,9 +138,9 @@ final class RunPhases {
   private func beginSettling(_ simulation: inout MachineSimulation, healedAt: Instant) -> SettleContext {
     let exits = simulation.checker.processes?.exits ?? []
     let present = (simulation.healedCore ?? Array(scenario.cluster.nodes.indices)).filter {
-      !life.absent.contains($0)
+      !lifecycle.absent.contains($0)
     }
-    // A server is right to refuse to start with damaged files.
+    // A server may legitimately refuse to start with damaged files.
     let refusing = present.filter { node in
       hosts[node].isDamaged && exits.contains { $0.process == node && $0.reason == .diskError }
         && hosts[node].service != .ready
@@ -175,8 +176,8 @@ final class RunPhases {
   private func settle(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool {
     backOffRestarts(&simulation, context.schedule)
     if !isServing { isServing = verifier?.settle(&simulation, context) ?? true }
-    commands.removeAll { $0.follow(&simulation, hosts, context) }
-    let test = life.template?.runningCommand
+    commands.removeAll { $0.poll(&simulation, hosts, context) }
+    let test = lifecycle.template?.runningCommand
     guard test == nil || context.schedule.isOver(at: simulation.now) else { return false }
     guard isServing, commands.isEmpty, areNodesDecided(&simulation, context) else { return false }
     if let test {
@@ -187,18 +188,19 @@ final class RunPhases {
     return true
   }
 
-  /// A crash loop would otherwise cost hundreds of starts.
+  /// Increases the restart delay, so that a crash loop does not cause hundreds of starts.
   private func backOffRestarts(_ simulation: inout MachineSimulation, _ schedule: RetrySchedule) {
     simulation.setRestartDelay(max(scenario.cluster.restartAfter, schedule.backoff(at: simulation.now)))
   }
 
-  /// Whether all nodes are back, or the report names those that have missed the limit.
+  /// Returns true once all nodes have recovered or the deadline has passed. Adds the nodes that did not recover to
+  /// the report.
   private func areNodesDecided(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool {
     let now = simulation.now
     let exits = simulation.checker.processes?.exits ?? []
     let checksCrashLoop = !scenario.settle.skipped.contains(.noCrashLoop)
     let failures = context.nodes.compactMap { node in
-      let watch = NodeWatch(host: hosts[node], hasClients: verifier != nil, checksCrashLoop: checksCrashLoop)
+      let watch = NodeRecoveryCheck(host: hosts[node], hasClients: verifier != nil, checksCrashLoop: checksCrashLoop)
       return watch.failure(exits, at: now, context).map { (node: node, failure: $0) }
     }
     guard failures.isEmpty || context.schedule.isOver(at: now) else { return false }
@@ -214,8 +216,8 @@ final class RunPhases {
     ledger.isComplete = true
     guard !ledger.report.failures.isEmpty else { return }
     let silent = context.nodes.filter { node in
-      let standing = ledger[.server(hosts[node].name)]
-      return standing.failure != nil && !standing.isServing(since: context.healedAt)
+      let status = ledger[.server(hosts[node].name)]
+      return status.failure != nil && !status.isServing(since: context.healedAt)
     }
     ledger.report.waits += (stuckNodes + silent).prefix(1).compactMap { analysis.describe(hosts[$0]) }
     let damaged = Set(stuckNodes + silent).sorted().map { hosts[$0] }.filter(\.isDamaged).map(\.name)

@@ -3,12 +3,13 @@ import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineWorkloads
 
-/// Records which servers, keys and kinds of operations serve clients. All hosts of a run share the object.
+/// Tracks client successes and failures per server, key and operation kind. All hosts of a run share one instance.
 final class ServiceLedger {
-  /// Operations that can fail independently of the others.
+  /// A class of operations that can fail independently of other classes.
   struct Kind: Hashable {
     let function: Function
-    /// A system that rejects all writes still commits read-only transactions.
+    /// Whether the operation is a transaction with a write. A system that rejects all writes still commits
+    /// read-only transactions.
     let isWritingTransaction: Bool
 
     init(_ operation: Operation) {
@@ -17,7 +18,7 @@ final class ServiceLedger {
         operation.name == "txn" && operation.value?.elements.contains { $0.elements.first != "r" } == true
     }
 
-    var words: String { isWritingTransaction ? "transaction with a write" : "`\(function.name)`" }
+    var phrase: String { isWritingTransaction ? "transaction with a write" : "`\(function.name)`" }
   }
 
   enum Subject: Hashable {
@@ -26,13 +27,13 @@ final class ServiceLedger {
     case kind(Kind)
     case key(Value, Kind)
 
-    /// Follows "no": `operation on n2`.
-    var words: String {
+    /// A noun phrase that follows "no" in messages, such as `operation on n2`.
+    var phrase: String {
       switch self {
       case .cluster: "operation"
       case .server(let name): "operation on \(name)"
-      case .kind(let kind): kind.words
-      case .key(let key, let kind): "\(kind.words) of the key \(key)"
+      case .kind(let kind): kind.phrase
+      case .key(let key, let kind): "\(kind.phrase) of the key \(key)"
       }
     }
   }
@@ -42,12 +43,12 @@ final class ServiceLedger {
     let client: Int
     let invokedAt: Instant
     var outcome: Outcome?
-    /// The ledger's number of successes when it ended.
+    /// The ledger's total success count when the attempt completed.
     var successesBefore = 0
   }
 
   /// The most recently invoked success and failure of a subject.
-  struct Standing {
+  struct SubjectStatus {
     var success: Attempt?
     var failure: Attempt?
 
@@ -59,16 +60,16 @@ final class ServiceLedger {
   }
 
   private let workload: (any Workload)?
-  private var standings: [Subject: Standing] = [:]
-  /// In the order of their first use.
+  private var statuses: [Subject: SubjectStatus] = [:]
+  /// All subjects, in order of first use.
   private var subjects: [Subject] = []
   private(set) var open: [RequestID: Attempt] = [:]
   private(set) var successes = 0
   private(set) var completions = 0
-  /// Greater than the number of any generated operation so far.
+  /// An operation number greater than that of any operation generated so far.
   private(set) var nextNumber: UInt64 = 0
   private(set) var last: (request: RequestID, outcome: Outcome)?
-  /// By client, when it last opened a connection or sent a datagram.
+  /// The time at which each client last opened a connection or sent a datagram.
   var lastDials: [Int: Instant] = [:]
   var witness: LossWitness?
   var report = SettleReport()
@@ -76,10 +77,10 @@ final class ServiceLedger {
 
   init(_ workload: (any Workload)? = nil) { self.workload = workload }
 
-  subscript(subject: Subject) -> Standing { standings[subject] ?? Standing() }
+  subscript(subject: Subject) -> SubjectStatus { statuses[subject] ?? SubjectStatus() }
 
-  /// The subjects without a success since the heal and since their last failure. Clients do not use every key again, so a key
-  /// counts only if it has failed after the heal.
+  /// Returns the subjects that have not succeeded since the heal or their last failure, whichever is later. Clients
+  /// do not revisit every key, so a key is included only if it failed after the heal.
   func unproven(since heal: Instant) -> [Subject] {
     subjects.filter { subject in
       if case .key = subject, self[subject].failure.map({ $0.invokedAt < heal }) ?? true { return false }
@@ -89,7 +90,7 @@ final class ServiceLedger {
 
   func isSuccess(_ outcome: Outcome, of operation: Operation) -> Bool {
     guard outcome.kind == .fail else { return outcome.kind == .ok }
-    // A client with its own history reports a failed comparison in this way.
+    // A client that reports its own history represents a compare-and-set mismatch as a failure without an error.
     guard outcome.error != nil else { return operation.function == .cas && workload?.isGenerated == false }
     return Self.isLockTaken(operation, outcome)
   }
@@ -129,14 +130,14 @@ final class ServiceLedger {
     if !Self.isLockTaken(operation, outcome) { affected.append(.kind(Kind(operation))) }
     if let server = outcome.server ?? operation.server { affected.append(.server(server)) }
     if let key = operation.key { affected.append(.key(key, Kind(operation))) }
-    let slot: WritableKeyPath<Standing, Attempt?> = hasSucceeded ? \.success : \.failure
+    let slot: WritableKeyPath<SubjectStatus, Attempt?> = hasSucceeded ? \.success : \.failure
     for subject in affected where attempt.invokedAt >= self[subject][keyPath: slot]?.invokedAt ?? .zero {
-      if standings[subject] == nil { subjects.append(subject) }
-      standings[subject, default: Standing()][keyPath: slot] = attempt
+      if statuses[subject] == nil { subjects.append(subject) }
+      statuses[subject, default: SubjectStatus()][keyPath: slot] = attempt
     }
   }
 
-  /// The operations of a crashed client never end.
+  /// Discards the pending operations of a crashed client, which will never complete.
   func dropOperations(of client: Int) {
     for (request, attempt) in open.sorted(by: { $0.key.rawValue < $1.key.rawValue }) where attempt.client == client
     {

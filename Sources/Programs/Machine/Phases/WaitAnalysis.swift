@@ -4,13 +4,13 @@ import FaultlineSockets
 
 /// Describes what the processes of a stuck system are waiting for.
 struct WaitAnalysis {
-  private static let mostProcesses = 3
+  private static let maxProcesses = 3
 
   private let hosts: [MachineHost]
 
   init(_ hosts: [MachineHost]) { self.hosts = hosts }
 
-  /// The peers of the host's outgoing connections that exist only on its own side.
+  /// Returns the remote addresses of the host's outgoing connections that no longer exist on the peer.
   func halfOpenConnections(of host: MachineHost) -> [SocketAddress] {
     host.network.stack.rows.compactMap { row in
       guard row.state == .established, let remote = row.remote, let peer = host.cluster.host(at: remote.ip),
@@ -24,7 +24,8 @@ struct WaitAnalysis {
     }
   }
 
-  /// `app has a connection to db:6379 that the peer no longer has (python3 waits in recvfrom)`, for each such host.
+  /// One description per host with a half-open connection, such as `app has a connection to db:6379 that the peer
+  /// no longer has (python3 waits in recvfrom)`.
   var halfOpen: [String] {
     hosts.compactMap { host in
       halfOpenConnections(of: host).first.map { peer in
@@ -34,14 +35,14 @@ struct WaitAnalysis {
     }
   }
 
-  /// `on n1, python3 waits in pause`; nil if no process is blocked.
+  /// Describes a host's blocked processes, such as `on n1, python3 waits in pause`. Returns nil if none is blocked.
   func describe(_ host: MachineHost) -> String? { blockedProcesses(of: host).map { "on \(host.name), \($0)" } }
 
   private func blockedProcesses(of host: MachineHost) -> String? {
-    // A shell that waits for its child says nothing.
+    // Omit shells that are only waiting for a child.
     let blocked = (host.virtual?.processes ?? []).filter { ![[], ["wait4"]].contains($0.blockingCalls) }
     let clauses = Set(blocked.map { "\(host.secrets.sanitized($0.name)) waits in \($0.blockingCalls.listed)" })
       .sorted()
-    return clauses.isEmpty ? nil : clauses.prefix(Self.mostProcesses).joined(separator: ", ")
+    return clauses.isEmpty ? nil : clauses.prefix(Self.maxProcesses).joined(separator: ", ")
   }
 }

@@ -4,21 +4,23 @@ import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineWorkloads
 
-/// Finds out through the clients whether the system serves again. Each method is called until it returns true.
+/// Uses the clients to verify that the system serves requests again. Each method is polled until it returns true.
 protocol ServiceVerifier: AnyObject {
   func settle(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool
   func verify(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool
 }
 
-/// The verifier for generated workloads. It probes each server, reads everything through each, and then probes the kinds of
-/// operations and the keys that have not succeeded since the heal. Writes come last, because they would hide a loss.
+/// The verifier for generated workloads. It probes each server, reads all data through each server, and then probes
+/// the operation kinds and keys that have not succeeded since the heal. Writes come last, because they could hide
+/// data loss.
 final class WorkloadVerifier: ServiceVerifier {
   private enum Stage { case new, probingServers, waitingToRead(until: Instant), reading, probingWrites }
 
-  /// How many generated operations are searched for one with a certain function and key.
+  /// The maximum number of generated operations to scan for one with a given function and key.
   private static let searchLength: UInt64 = 20_000
-  /// The final reads of some workloads need a few operations to reach their full number.
-  private static let fewestOperations: UInt64 = 8
+  /// The minimum operation count used to derive final reads. Some workloads produce their full set of reads only
+  /// after a few operations.
+  private static let minOperations: UInt64 = 8
 
   private let scenario: Scenario
   private let plan: Scenario.WorkloadPlan
@@ -30,7 +32,7 @@ final class WorkloadVerifier: ServiceVerifier {
   private var stage = Stage.new
   private var reads: [Operation] = []
   private var nextRead = RequestID.firstFinal
-  /// The time that replicas have to converge; nil before the first round of final reads has ended.
+  /// The retry schedule for replica convergence, or nil until the first round of final reads completes.
   private var convergence: RetrySchedule?
 
   init(
@@ -54,9 +56,10 @@ final class WorkloadVerifier: ServiceVerifier {
   func settle(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool {
     if case .new = stage {
       routes.removeAll { $0.server.map { !context.nodes.contains($0) } ?? false }
-      reads = plan.hasFinalReads ? workload.finalReads(after: max(Self.fewestOperations, ledger.nextNumber)) : []
+      reads = plan.hasFinalReads ? workload.finalReads(after: max(Self.minOperations, ledger.nextNumber)) : []
       for index in reads.indices { generator.adapt?(&reads[index], 0, choices) }
-      // A test is expensive, and fails if the nodes are not back. It runs in the verify phase, and only if none has passed.
+      // A test is expensive and fails until the nodes recover, so it runs in the verify phase, and only if none has
+      // passed.
       if !(workload is TestRuns) { queue.append(routes.map(serverProbe)) }
       stage = .probingServers
     }
@@ -69,12 +72,12 @@ final class WorkloadVerifier: ServiceVerifier {
       guard workload.hasPlainReads, !reads.isEmpty else {
         return generate { $0.function == workload.probedFunctions[0] }
       }
-      // Another key for each attempt, so that a dead key does not look like a dead server.
+      // Use a different key for each attempt, so that an unavailable key does not look like an unavailable server.
       return (ledger.nextNumber, reads[attempt % reads.count])
     }
   }
 
-  /// The next unused operation of the workload that matches. Its values are as unique as those of all others.
+  /// Returns the next unused workload operation that matches, which preserves the uniqueness of written values.
   private func generate(where matches: (Operation) -> Bool) -> (number: UInt64, operation: Operation)? {
     for number in ledger.nextNumber..<(ledger.nextNumber + Self.searchLength) {
       let operation = generator.request(number: number, choices: choices)
@@ -89,7 +92,7 @@ final class WorkloadVerifier: ServiceVerifier {
     let now = simulation.now
     while queue.advance(&simulation, context.schedule) {
       switch stage {
-      case .new: preconditionFailure("the system settles before it is verified")
+      case .new: preconditionFailure("the system must settle before it is verified")
       case .probingServers: stage = .waitingToRead(until: now + replicationPause)
       case .waitingToRead(let time):
         guard now >= time else { return false }
@@ -112,7 +115,8 @@ final class WorkloadVerifier: ServiceVerifier {
     return false
   }
 
-  /// Some checkers expect the first final reads to be complete, although earlier reads may be stale.
+  /// The delay before the final reads. Some checkers allow earlier reads to be stale but require the first final
+  /// reads to be complete.
   private var replicationPause: Nanoseconds {
     let isReplicated = scenario.cluster.nodes.count > 1
     return isReplicated && !reads.isEmpty && !(workload is Register)
@@ -122,7 +126,7 @@ final class WorkloadVerifier: ServiceVerifier {
   private var comparesReplicas: Bool { scenario.expectations.contains(.equalReplicas) }
 
   private var finalReads: [ProbeQueue.Entry] {
-    // The first server is read again at the end, which shows whether a late write has come between the reads.
+    // Read the first server again at the end, to detect a delayed write between the reads.
     (routes + routes.prefix(comparesReplicas ? 1 : 0)).flatMap { route in
       reads.map { read in
         let subject = read.key.map { ServiceLedger.Subject.key($0, .init(read)) } ?? .kind(.init(read))
@@ -138,7 +142,7 @@ final class WorkloadVerifier: ServiceVerifier {
     guard !reads.isEmpty, comparesReplicas || !(workload is Register) else { return true }
     let events = simulation.history()
     if comparesReplicas, routes.count > 1 {
-      guard case .held = workload.compareReplicas(in: events, from: ledger.report.lastRound) else { return false }
+      guard case .passed = workload.compareReplicas(in: events, from: ledger.report.lastRound) else { return false }
     }
     let history = try? History(events, processes: hosts.map(\.name), workload.vocabulary)
     return history.flatMap { workload.missingData(in: $0) } == nil
@@ -151,7 +155,8 @@ final class WorkloadVerifier: ServiceVerifier {
     case .kind(let kind): matches = { ServiceLedger.Kind($0) == kind }
     case .key(let key, let kind): matches = { $0.key == key && ServiceLedger.Kind($0) == kind }
     }
-    // Any server will do, because a replica may reject writes. The one that last accepted them is asked first.
+    // Success on any server suffices, because a replica may reject writes. Try the one that last accepted them
+    // first.
     let last = ledger[subject].success.flatMap { $0.outcome?.server ?? $0.operation.server }
     var live = routes.filter { !queue.isDead($0) }
     if let best = live.firstIndex(where: { $0.server.map { hosts[$0].name } == last }) { live.swapAt(0, best) }

@@ -6,26 +6,26 @@ import FaultlineWorkloads
 
 /// A client that runs one command for each operation. The operation lasts from the start of the command to its end.
 final class CommandClient: HostRole {
-  private struct Call {
+  private struct PendingCall {
     let request: RequestID
     let operation: Operation
     let command: OperationCommand
     let process: any HostedProcess
     let deadline: Instant
-    /// nil unless the client has chosen it.
+    /// The server that the client selected, or nil if it did not select one.
     let server: String?
     var output: [String] = []
     var errors: [String] = []
   }
 
-  /// Each operation is a real process.
-  private static let mostCalls = 100
+  /// The maximum number of concurrent operations, each of which is a real process.
+  private static let maxCalls = 100
 
   private let settings: ClientSetup
   private let timeout: Nanoseconds
   private let readsLists: Bool
-  /// In the order of their deadlines.
-  private var calls: [Call] = []
+  /// The pending calls, sorted by deadline.
+  private var calls: [PendingCall] = []
 
   init(_ settings: ClientSetup, _ workload: Scenario.WorkloadPlan) {
     self.settings = settings
@@ -38,14 +38,14 @@ final class CommandClient: HostRole {
 
   func begin(_ operation: Operation, _ request: RequestID, _ probe: Probe?, on host: MachineHost) throws {
     guard let command = settings.client.operations[operation.function] else {
-      preconditionFailure("a scenario has a command for each operation of its workload")
+      preconditionFailure("a scenario must have a command for each workload operation")
     }
-    guard calls.count < Self.mostCalls else {
+    guard calls.count < Self.maxCalls else {
       throw ProcessFailure(
-        limit: "\(Self.mostCalls) commands at a time",
-        "was to run another command; give the workload more clients, a lower rate or a shorter timeout")
+        limit: "\(Self.maxCalls) commands at a time",
+        "could not start another command; give the workload more clients, a lower rate or a shorter timeout")
     }
-    // The absence of a key is an empty text.
+    // An absent value expands to an empty string.
     var values = Dictionary(uniqueKeysWithValues: operation.arguments.map { ("\($0)", $1 == .null ? "" : "\($1)") })
     let choosesServer = operation.server == nil && command.namesServer
     let server = choosesServer ? settings.server(choice: avalanche(request.rawValue), on: host) : nil
@@ -58,12 +58,12 @@ final class CommandClient: HostRole {
       command.command, number: request.rawValue, values, mergesOutput: false, on: host)
     let deadline = host.clock + (probe?.timeout ?? timeout)
     calls.append(
-      Call(
+      PendingCall(
         request: request, operation: operation, command: command, process: process, deadline: deadline,
         server: server))
   }
 
-  private func end(_ call: Call, with outcome: Outcome, on host: MachineHost) {
+  private func end(_ call: PendingCall, with outcome: Outcome, on host: MachineHost) {
     var outcome = outcome
     outcome.server = call.server
     host.effects.append(.reply(call.request, host.secrets.masked(outcome)))

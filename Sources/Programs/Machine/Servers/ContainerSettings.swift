@@ -2,7 +2,7 @@ import FaultlineLanguage
 import FaultlineProcesses
 import FaultlineSystem
 
-/// The container image of a node, and what the scenario changes in its configuration.
+/// A node's container image and the scenario's overrides of the image configuration.
 struct ContainerSettings: Hashable, Sendable {
   var source: String?
   var entrypoint: [String]?
@@ -11,46 +11,48 @@ struct ContainerSettings: Hashable, Sendable {
   var volumes: [Volume] = []
   var temporary: [String] = []
 
-  /// nil if the node has the software of the real machine. A run does not start with an image that cannot be loaded.
+  /// The loaded image, or nil if the node uses the host's software. Load errors are reported before the run starts.
   var image: ContainerImage? { source.flatMap { try? ContainerImage.at($0) } }
 
   @KeyList<Self>
   static var keys: [Key<Self>] {
     Key(
       "image", \Self.source, .image,
-      "A container image: a reference, or the path of an OCI directory, an archive of `docker save` or a root directory."
+      "A container image: a reference, or the path of an OCI directory, a `docker save` archive or a root directory."
     ).page("how-to/images.md")
-    Key("entrypoint", \Self.entrypoint, .list("a program and its arguments"), "The words before `command`.")
-      .otherwise("that of the image")
-    Key("user", \Self.user, .text, "The user of all commands in the image: `postgres` or `999:999`.")
-      .otherwise("that of the image")
-    Key("workdir", \Self.directory, .text, "Their working directory.").otherwise("that of the image")
+    Key("entrypoint", \Self.entrypoint, .list("a program and its arguments"), "The program and arguments that precede `command`.")
+      .otherwise("from the image")
+    Key("user", \Self.user, .text, "The user that runs all commands in the image: `postgres` or `999:999`.")
+      .otherwise("from the image")
+    Key("workdir", \Self.directory, .text, "The working directory of all commands in the image.").otherwise("from the image")
     Key(
       "volumes", \Self.volumes, .volumes,
-      "Further volumes of the image: `[/var/lib/app, \"logs:/logs\", \"./app.conf:/etc/app.conf:ro\"]`."
+      "Additional volumes to mount: `[/var/lib/app, \"logs:/logs\", \"./app.conf:/etc/app.conf:ro\"]`."
     ).written { !$0.volumes.isEmpty }.otherwise("none").page("how-to/images.md#files")
-    Key("tmpfs", \Self.temporary, .list("absolute paths"), "Folders of the image that are in memory.")
+    Key("tmpfs", \Self.temporary, .list("absolute paths"), "Container directories that are kept in memory.")
       .written { !$0.temporary.isEmpty }.otherwise("none")
   }
 
-  /// The command of the server. As with Docker, another entry point does not get the image's arguments.
+  /// Returns the full server command. As in Docker, overriding the entry point discards the image's default
+  /// arguments.
   func command(_ given: ServerCommand?) -> ServerCommand? {
     guard let image else { return given }
-    let first = entrypoint ?? image.entrypoint.map(\.withoutPlaceholders)
-    let words = first + (given?.words ?? (entrypoint == nil ? image.command.map(\.withoutPlaceholders) : []))
+    let first = entrypoint ?? image.entrypoint.map(\.escapingPlaceholders)
+    let words = first + (given?.words ?? (entrypoint == nil ? image.command.map(\.escapingPlaceholders) : []))
     return words.isEmpty ? nil : .list(words)
   }
 
-  mutating func makePortable(in place: String) {
-    source = source?.relative(to: place)
-    for index in volumes.indices { volumes[index].source = volumes[index].source.relative(to: place) }
+  mutating func makePortable(in base: String) {
+    source = source?.relative(to: base)
+    for index in volumes.indices { volumes[index].source = volumes[index].source.relative(to: base) }
   }
 }
 
 extension String {
-  /// A name stays as it is, and a path stays one that no reader takes for a name.
-  func relative(to place: String) -> String {
-    guard hasPrefix("/"), case let path = relativePath(self, from: place) else { return self }
+  /// Makes an absolute path relative, with a leading dot so that it cannot be mistaken for a name. Returns other
+  /// strings unchanged.
+  func relative(to base: String) -> String {
+    guard hasPrefix("/"), case let path = relativePath(self, from: base) else { return self }
     return path.hasPrefix(".") ? path : "./" + path
   }
 }
@@ -59,17 +61,17 @@ extension Format<String> {
   static let image = Format(
     read: { field throws(ScenarioError) in
       let source = imageSource(
-        try field.text("an image, such as redis:7 or ./redis.tar"), in: field.value.place.directory)
+        try field.text("an image, such as redis:7 or ./redis.tar"), in: field.value.location.directory)
       if let path = imagePath(of: source) { try TrustBoundary.current.authorize(path, namedBy: field) }
       return source
     },
-    write: Spelling.quoted, schema: ["type": "string"])
+    write: CanonicalYAML.quoted, schema: ["type": "string"])
 }
 
 extension Format<[Volume]> {
   fileprivate static let volumes = Format(
     read: { field throws(ScenarioError) in try field.list("a list of volumes").map(Volume.init(reading:)) },
-    write: { Spelling.list($0.map { Spelling.quoted($0.text) }) },
+    write: { CanonicalYAML.list($0.map { CanonicalYAML.quoted($0.text) }) },
     schema: ["type": "array", "items": ["type": "string"]])
 }
 
@@ -85,8 +87,8 @@ extension Volume {
     self.init(target)
     self.isReadOnly = isReadOnly
     source = parts.first ?? ""
-    guard source.hasPrefix(".") || isReal else { return }
-    source = try TrustBoundary.current.authorize(absolutePath(source, in: field.value.place.directory), namedBy: field)
+    guard source.hasPrefix(".") || isHostPath else { return }
+    source = try TrustBoundary.current.authorize(absolutePath(source, in: field.value.location.directory), namedBy: field)
   }
 
   fileprivate var text: String { (source.isEmpty ? "" : source + ":") + target + (isReadOnly ? ":ro" : "") }

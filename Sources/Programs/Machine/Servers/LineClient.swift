@@ -7,17 +7,18 @@ import FaultlineSystem
 import FaultlineTelemetry
 import FaultlineWorkloads
 
-/// A client that is one program. It reads an operation as a JSON line, and answers with the outcome before it gets the next one:
+/// A client backed by a long-running program, which reads one operation at a time as a JSON line and responds with
+/// the outcome:
 ///
 ///     {"f": "put", "key": "k1", "value": 3, "server": "n1", "workload": "register"}
 ///     {"type": "ok"}
 ///
-/// A program that does not answer in time is killed, so that nothing of the operation is left in it, and starts again for the next one.
+/// If the program times out, it is killed to discard the operation's state, and restarted for the next operation.
 final class LineClient: HostRole {
-  private struct Call {
+  private struct PendingCall {
     let request: RequestID
     let operation: Operation
-    /// Until it is sent, when it fails for having waited too long.
+    /// The queueing deadline until the call is sent, and the response deadline afterward.
     var deadline: Instant
     var argument: Value?
     var server = ""
@@ -29,8 +30,8 @@ final class LineClient: HostRole {
   private var memory: ClientMemory
   private var process: (any HostedProcess)?
   private var starts: UInt64 = 0
-  private var current: Call?
-  private var waiting: ArraySlice<Call> = []
+  private var current: PendingCall?
+  private var waiting: ArraySlice<PendingCall> = []
 
   init(_ settings: ClientSetup, _ plan: Scenario.WorkloadPlan) {
     self.settings = settings
@@ -40,11 +41,11 @@ final class LineClient: HostRole {
 
   var program: ServerSettings.Program? { settings.program }
 
-  /// It keeps to one server, unless an operation names another.
+  /// Returns the client's default server, which it uses unless an operation specifies another.
   private func server(on host: MachineHost) -> String { settings.server(choice: UInt64(settings.number), on: host) }
 
-  /// The program starts a little before its first operation, so that connecting delays none. Leaving operations out then does not
-  /// change the timing of the others.
+  /// The program's start time, shortly before its first operation so that connecting delays no operation. Removing
+  /// operations then does not change the timing of the others.
   private var startAt: Instant { plan.start - min(.milliseconds(100), plan.start - .zero) }
 
   var deadline: Instant {
@@ -54,11 +55,11 @@ final class LineClient: HostRole {
   func begin(_ operation: Operation, _ request: RequestID, _ probe: Probe?, on host: MachineHost) throws {
     if probe?.reconnects == true {
       // A built-in client reconnects on request. Only a restart is certain to close the connections of any other program.
-      if settings.client.ready == nil { process = nil }
+      if settings.client.builtIn == nil { process = nil }
       // A lock is lost with the connection, as after a timeout.
       memory.remember(operation, .unknown("reconnected"))
     }
-    waiting.append(Call(request: request, operation: operation, deadline: host.clock + plan.timeout, probe: probe))
+    waiting.append(PendingCall(request: request, operation: operation, deadline: host.clock + plan.timeout, probe: probe))
     try advance(on: host)
   }
 
@@ -79,28 +80,29 @@ final class LineClient: HostRole {
   }
 
   private func noteReplacement(on host: MachineHost) {
-    if settings.client.ready == nil, current?.probe == nil { host.ledger.report.replacedClients += 1 }
+    if settings.client.builtIn == nil, current?.probe == nil { host.ledger.report.replacedClients += 1 }
   }
 
-  /// - Parameter first: the server of the first operation, if that is not the client's usual one.
+  /// Launches the client program. `first` is the server of the first operation, or nil for the client's default
+  /// server.
   private func start(for first: String? = nil, on host: MachineHost) throws {
     var program = settings.program
     var command = settings.client.command ?? .list([])
-    let searchPath = [program.wholeEnvironment["PYTHONPATH"], MachineImage.workingDirectory]
+    let searchPath = [program.effectiveEnvironment["PYTHONPATH"], MachineImage.workingDirectory]
     program.environment["PYTHONPATH"] = searchPath.compactMap(\.self).joined(separator: ":")
     program.environment["FAULTLINE_SERVER"] = program.environment["FAULTLINE_SERVER"] ?? first ?? server(on: host)
     program.environment["FAULTLINE_OPTIONS"] = Value.map(settings.client.options.mapValues(Value.text)).json
-    if starts == 0 { try host.disk?.create("faultline_client.py", ReadyClient.library) }
-    if let ready = settings.client.ready {
-      if starts == 0 { try host.disk?.create("client.py", ready.source) }
-      command = ready.command
+    if starts == 0 { try host.disk?.create("faultline_client.py", BuiltInClient.library) }
+    if let builtIn = settings.client.builtIn {
+      if starts == 0 { try host.disk?.create("client.py", builtIn.source) }
+      command = builtIn.command
       program.environment["FAULTLINE_TIMEOUT_NS"] = "\(plan.timeout.count)"
     }
     process = try program.launch(command, number: starts, hasInput: true, mergesOutput: false, on: host)
     starts += 1
   }
 
-  private func send(_ call: Call, on host: MachineHost) throws {
+  private func send(_ call: PendingCall, on host: MachineHost) throws {
     if process == nil { try start(for: call.operation.server, on: host) }
     guard let process else { return }
     var call = call
@@ -146,18 +148,18 @@ final class LineClient: HostRole {
     }
     guard let end = process.end else { return }
     let failure = host.failure(after: end, of: process)
-    guard let ready = settings.client.ready else { throw failure.ofClient }
+    guard let builtIn = settings.client.builtIn else { throw failure.ofClient }
     throw ProcessFailure(
-      brokenClient: "\(failure.detail). The client `\(ready.rawValue)` needs \(ready.requirement)")
+      brokenClient: "\(failure.detail). The client `\(builtIn.rawValue)` needs \(builtIn.requirement)")
   }
 
-  private static func malformed(_ call: Call, _ reason: String) -> ProcessFailure {
+  private static func malformed(_ call: PendingCall, _ reason: String) -> ProcessFailure {
     ProcessFailure(
       violating: "replies-are-valid",
       "got a successful response to `\(call.operation.name)` from \(call.server) that cannot be parsed: \(reason)")
   }
 
-  private static func success(of call: Call, _ value: Value?) throws -> Outcome {
+  private static func success(of call: PendingCall, _ value: Value?) throws -> Outcome {
     let function = call.operation.function
     let shape = ResultShape(of: function)
     // Go encodes an empty slice or map as null.
@@ -167,13 +169,13 @@ final class LineClient: HostRole {
     switch (function, value) {
     case (.cas, .truth(let isEqual)): return isEqual ? .ok() : .mismatch
     case (.cas, _), (.get, nil):
-      let expected = function == .cas ? "true, or false if the key had another value" : "what was read, or null"
+      let expected = function == .cas ? "true, or false if the key had another value" : "the value read, or null"
       throw ProcessFailure(
-        brokenClient: "answered `\(function.name)` without a result; expected in `value` \(expected)")
+        brokenClient: "responded to `\(function.name)` without a result; expected `value` to be \(expected)")
     case (.get, .text(let text)):
       guard Int64(text) != nil else { throw malformed(call, "found '\(text.prefix(200))'; expected an integer") }
-      throw ProcessFailure(brokenClient: "answered `get` with the string \"\(text)\"; expected a JSON number")
-    // A list to which nothing was appended is an absent key.
+      throw ProcessFailure(brokenClient: "responded to `get` with the string \"\(text)\"; expected a JSON number")
+    // An empty list is equivalent to an absent key.
     case (.get, _): return .ok(value == .list([]) ? .null : value)
     default: return .ok(Register.functions.contains(function) ? nil : value)
     }
@@ -190,18 +192,19 @@ final class LineClient: HostRole {
 }
 
 extension MachineHost {
-  /// Logs the output of a client that stays alive, and passes on each line that is meant as JSON and is no assertion.
+  /// Logs the output of a long-running client, and calls `take` for each line that looks like JSON and is not an
+  /// assertion.
   ///
-  /// - Throws: if a check of the client's own has failed.
+  /// - Throws: `ProcessFailure` if one of the client's own assertions failed.
   func readClient(_ process: any HostedProcess, _ take: (_ line: String, _ json: Value?) throws -> Void) throws {
-    func failure(_ words: String) -> ProcessFailure {
-      ProcessFailure(violating: "client-assertion", "reported: \(words)")
+    func failure(_ reason: String) -> ProcessFailure {
+      ProcessFailure(violating: "client-assertion", "reported: \(reason)")
     }
     for line in process.takeText() {
       try log(line)
       guard line.hasPrefix("{"), !takeAssertion(in: line) else { continue }
       let json = Value(line: line)
-      if json?["type"] == "violation" { throw failure("\(json?["error"] ?? "an assertion has failed")") }
+      if json?["type"] == "violation" { throw failure("\(json?["error"] ?? "an assertion failed")") }
       try take(line, json)
     }
     let errors = process.takeErrors()
@@ -209,7 +212,7 @@ extension MachineHost {
       try log("(standard error) \(line)")
       takeAssertion(in: line)
     }
-    // These are the last words after an `assert` of Python or Node.
+    // Python and Node.js end their output with this line after a failed `assert`.
     guard let end = process.end, end != .exited(0), let last = errors.last, last.hasPrefix("AssertionError") else {
       return
     }

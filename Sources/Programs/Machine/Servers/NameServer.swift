@@ -2,8 +2,8 @@ import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineSockets
 
-/// Answers queries for the addresses of the hosts (RFC 1035, section 4.1), where a container of Docker has its name server. Programs
-/// such as nginx and dig do not read `/etc/hosts`.
+/// A DNS server for host names (RFC 1035, section 4.1), at the address of Docker's embedded DNS server. Programs
+/// such as nginx and dig need it, because they do not read `/etc/hosts`.
 final class NameServer: HostTask {
   private static let headerSize = 12
 
@@ -15,7 +15,7 @@ final class NameServer: HostTask {
     self.socket = socket
     while let query = host.network.stack.nextDatagram(of: socket) {
       _ = try? host.network.stack.receive(socket, into: UnsafeMutableRawBufferPointer(start: nil, count: 0))
-      Self.answer(to: query.payload, host.image?.hosts ?? [])?.withUnsafeBytes {
+      Self.response(to: query.payload, host.image?.hosts ?? [])?.withUnsafeBytes {
         _ = try? host.network.stack.send(socket, $0, to: query.source)
       }
     }
@@ -35,8 +35,8 @@ final class NameServer: HostTask {
     return socket
   }
 
-  /// nil if the query is malformed.
-  private static func answer(to query: [UInt8], _ hosts: [(name: String, ip: UInt32)]) -> [UInt8]? {
+  /// Builds the response to a DNS query, or returns nil if the query is malformed.
+  private static func response(to query: [UInt8], _ hosts: [(name: String, ip: UInt32)]) -> [UInt8]? {
     var labels = [String]()
     var rest = query.dropFirst(headerSize)
     while let length = rest.popFirst().map(Int.init), length > 0 {
@@ -49,16 +49,18 @@ final class NameServer: HostTask {
     let known = hosts.filter { $0.name.lowercased() == name }
     let asksForIPv4 = rest.starts(with: [0, 1])
     let addresses = asksForIPv4 ? known.prefix(24).map(\.ip) : []
-    let (isResponse, hasRecursion, noSuchName): (UInt8, UInt8, UInt8) = (0x80, 0x80, 3)
-    var answer = Array(query[..<2])
-    answer += [isResponse | query[2] & 1, hasRecursion | (known.isEmpty ? noSuchName : 0)]
-    answer += [0, 1, 0, UInt8(addresses.count), 0, 0, 0, 0]
-    answer += query[headerSize..<rest.startIndex + 4]
+    let isResponse: UInt8 = 0x80
+    let hasRecursion: UInt8 = 0x80
+    let noSuchName: UInt8 = 3
+    var response = Array(query[..<2])
+    response += [isResponse | query[2] & 1, hasRecursion | (known.isEmpty ? noSuchName : 0)]
+    response += [0, 1, 0, UInt8(addresses.count), 0, 0, 0, 0]
+    response += query[headerSize..<rest.startIndex + 4]
     for ip in addresses {
-      // A pointer to the name of the question, the type A, the class IN, 600 s, and the length.
-      answer += [0xC0, 12, 0, 1, 0, 1, 0, 0, 2, 88, 0, 4]
-      answer += withUnsafeBytes(of: ip.bigEndian, Array.init)
+      // A pointer to the question name, type A, class IN, a TTL of 600 s, and the data length.
+      response += [0xC0, 12, 0, 1, 0, 1, 0, 0, 2, 88, 0, 4]
+      response += withUnsafeBytes(of: ip.bigEndian, Array.init)
     }
-    return answer
+    return response
   }
 }

@@ -3,10 +3,11 @@ import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineWorkloads
 
-/// The command for one function, and how its output tells the outcome.
+/// The command for one function, and the patterns that map its output to an outcome.
 struct OperationCommand: Hashable, Sendable {
-  /// The functions that can have a command, with what it has to do. It has the placeholders that these words name.
-  static let purposes: [(function: Function, words: String)] = [
+  /// The functions that support a command, each with a description. A command may use the placeholders that its
+  /// description mentions.
+  static let purposes: [(function: Function, description: String)] = [
     (.get, "prints the value of `${key}`"),
     (.put, "sets `${key}` to `${value}`"),
     (.delete, "removes `${key}`"),
@@ -14,34 +15,35 @@ struct OperationCommand: Hashable, Sendable {
     (.append, "appends `${value}` to the list `${key}`"),
     (.add, "adds `${value}` to the set `${key}`"),
     (.generate, "prints a new identifier"),
-    (.test, "runs tests, and has to exit with 0"),
+    (.test, "runs tests and must exit with 0"),
   ]
   static let functions = purposes.map(\.function)
 
   var command = ServerCommand.text("")
   var ok: TextPattern?
   var fail: TextPattern?
-  /// A `get` has found no key, or a `cas` another value.
+  /// The output pattern for a `get` of an absent key or a `cas` mismatch.
   var miss: TextPattern?
 
   var namesServer: Bool { command.line.contains("${server}") }
 
-  /// Test runners end with a count, and name the failures before it.
+  /// Extracts the failure message from a test runner's output, whose last line is usually only a count.
   private static func reason(ofFailedTest output: [String]) -> String {
     let lines = output.map { $0.split(whereSeparator: \.isWhitespace).joined(separator: " ") }.filter {
       !$0.isEmpty
     }
-    // Go has the message in the next line.
-    if let place = lines.firstIndex(where: { $0.hasPrefix("--- FAIL") }) {
-      return lines[place...].prefix(2).joined(separator: " ")
+    // Go prints the message on the next line.
+    if let index = lines.firstIndex(where: { $0.hasPrefix("--- FAIL") }) {
+      return lines[index...].prefix(2).joined(separator: " ")
     }
     guard let summary = lines.first(where: { $0.hasPrefix("FAILED ") }) else { return lines.last ?? "" }
-    // pytest cuts its summary at the width of a terminal.
+    // pytest truncates its summary to the terminal width.
     guard let message = lines.first(where: { $0.hasPrefix("E ") }) else { return summary }
     return "\(summary.split(separator: " - ")[0]) -\(message.dropFirst())"
   }
 
-  /// - Parameter readsLists: whether a `get` returns a list or a set.
+  /// Derives an operation's outcome from the command's exit status and output. `readsLists` is true if `get`
+  /// returns a collection.
   func outcome(of operation: Operation, _ end: ProcessEnd, _ output: [String], _ errors: [String], readsLists: Bool)
     throws
     -> Outcome
@@ -55,27 +57,27 @@ struct OperationCommand: Hashable, Sendable {
     }
     if miss?.find(in: all) != nil { return operation.function == .get ? .ok(.null) : .mismatch }
     let isFailed = fail?.find(in: all) != nil
-    guard !isFailed, end == .exited(0), let answer = ok.map({ $0.find(in: text) }) ?? text else {
+    guard !isFailed, end == .exited(0), let response = ok.map({ $0.find(in: text) }) ?? text else {
       let reason = (output + errors).last { !$0.isEmpty }.map { String($0.prefix(200)) }
       return Outcome(isFailed ? .fail : .info, error: reason ?? "the command \(end)")
     }
-    if operation.function == .get { return .ok(try Self.integers(in: answer, readsLists: readsLists)) }
-    // The other functions of a store have no result. That of any other function is the text.
+    if operation.function == .get { return .ok(try Self.integers(in: response, readsLists: readsLists)) }
+    // The remaining register functions have no result. All other functions return the output.
     guard !Register.functions.contains(operation.function) else { return .ok() }
-    guard !answer.isEmpty else { return .unknown("the command printed nothing") }
+    guard !response.isEmpty else { return .unknown("the command printed nothing") }
     // `07` and `7` are different identifiers.
-    guard let number = Int64(answer), String(number) == answer else { return .ok(.text(answer)) }
+    guard let number = Int64(response), String(number) == response else { return .ok(.text(response)) }
     return .ok(.integer(number))
   }
 
-  private static func integers(in answer: String, readsLists: Bool) throws -> Value {
-    let words = answer.split { $0.isWhitespace || $0 == "," }
+  private static func integers(in response: String, readsLists: Bool) throws -> Value {
+    let words = response.split { $0.isWhitespace || $0 == "," }
     let values = words.compactMap { Int64($0).map(Value.integer) }
     guard values.count == words.count, readsLists || values.count <= 1 else {
       throw ProcessFailure(
         violating: "output-is-valid",
-        "ran `get`, which printed '\(answer.prefix(200))'; expected \(readsLists ? "integers" : "an integer") or nothing. "
-          + "Unless the server has damaged the value, give `get` a pattern for `ok`, `absent` or `fail`")
+        "ran `get`, which printed '\(response.prefix(200))'; expected \(readsLists ? "integers" : "an integer") or nothing. "
+          + "Unless the server corrupted the value, give `get` a pattern for `ok`, `absent` or `fail`")
     }
     return values.isEmpty ? .null : readsLists ? .list(values) : values[0]
   }

@@ -11,10 +11,10 @@ package struct PacketMessage: WireMessage {
     "arp-reply",
   ]
   package var kind: UInt8 { packet.kind.rawValue }
-  /// The header has about the size of those of IP and TCP.
+  /// The encoded size in bytes. The header is about as large as the IP and TCP headers combined.
   package var wireSize: Int { 53 + packet.payload.count }
 
-  /// `port 32768 → 6379, 6 bytes: PING\r\n`
+  /// A one-line description, such as `port 32768 → 6379, 6 bytes: PING\r\n`.
   package var summary: String {
     if packet.kind == .arpRequest || packet.kind == .arpReply {
       return SocketAddress.text(UInt32(truncatingIfNeeded: packet.sequence))
@@ -31,12 +31,12 @@ package struct PacketMessage: WireMessage {
       case 32..<127: text.unicodeScalars.append(Unicode.Scalar(byte))
       default: text += (byte < 16 ? "\\x0" : "\\x") + String(byte, radix: 16)
       }
-      if text.utf8.count >= Self.longestSummary { return text + "…" }
+      if text.utf8.count >= Self.maxSummaryLength { return text + "…" }
     }
     return text
   }
 
-  private static let longestSummary = 1_900
+  private static let maxSummaryLength = 1_900
 
   private var words: [UInt64] {
     let ends = [(packet.source, packet.timeToLive), (packet.destination, packet.typeOfService)]
@@ -59,7 +59,7 @@ package struct PacketMessage: WireMessage {
     func address(_ word: UInt64) -> SocketAddress {
       SocketAddress(ip: UInt32(truncatingIfNeeded: word >> 16), port: UInt16(truncatingIfNeeded: word))
     }
-    let kind: Packet.Kind = try reader.value(expected: "a kind of packet")
+    let kind: Packet.Kind = try reader.value(expected: "a packet kind")
     let source = try reader.word64()
     let destination = try reader.word64()
     var packet = Packet(kind, from: address(source), to: address(destination), connection: try reader.word64())

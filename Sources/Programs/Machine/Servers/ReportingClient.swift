@@ -7,8 +7,8 @@ import FaultlineSystem
 import FaultlineTelemetry
 import FaultlineWorkloads
 
-/// A client that is one program. It chooses its operations, and reports them as JSON lines with the fields of Jepsen's
-/// histories:
+/// A client backed by a program that chooses its own operations and reports them as JSON lines in Jepsen's history
+/// format:
 ///
 ///     {"type": "invoke", "f": "write", "key": "x", "value": 3, "server": "n1", "process": 0}
 ///     {"type": "ok", "process": 0}
@@ -22,19 +22,19 @@ final class ReportingClient: HostRole {
   ]
 
   private let settings: ClientSetup
-  /// `never` if the settle phase decides it.
+  /// The time at which the client stops, or `never` if the settle phase stops it.
   private let stopsAt: Instant
   private var isStopped = false
   private var process: (any HostedProcess)?
   private(set) var deadline: Instant
-  /// The operations without an outcome, by the client's own name for the thread that waits for each.
+  /// The pending operations, keyed by the thread identifier in the `process` field.
   private var open: [Value?: (request: RequestID, function: Function, since: Instant)] = [:]
 
   var program: ServerSettings.Program? { settings.program }
 
   var isRunning: Bool { !isStopped && process?.end == nil }
 
-  /// - Parameter stopsEarly: whether the workload ends before the planned duration.
+  /// Creates a client. `stopsEarly` is true if the workload ends before the planned duration.
   init(_ settings: ClientSetup, _ workload: Scenario.WorkloadPlan, stopsEarly: Bool) {
     self.settings = settings
     stopsAt = stopsEarly ? workload.stop : .never
@@ -48,7 +48,7 @@ final class ReportingClient: HostRole {
   }
 
   func advance(on host: MachineHost) throws {
-    if !isStopped { try follow(on: host) }
+    if !isStopped { try poll(on: host) }
     guard isStopped || host.clock >= stopsAt else { return }
     deadline = .never
     // Killing the client during an operation would hide a server that never responds.
@@ -60,7 +60,7 @@ final class ReportingClient: HostRole {
     }
   }
 
-  private func follow(on host: MachineHost) throws {
+  private func poll(on host: MachineHost) throws {
     if deadline <= host.clock, host.clock < stopsAt {
       deadline = stopsAt
       process = try settings.client.command.map {
@@ -107,7 +107,7 @@ final class ReportingClient: HostRole {
     host.effects.append(.reply(request, host.secrets.masked(outcome)))
   }
 
-  /// A list to which nothing was appended is an absent key.
+  /// Normalizes an empty list to null, because it is equivalent to an absent key.
   private static func value(_ json: Value) -> Value { json == .list([]) ? .null : json }
 
   private static func operation(_ json: Value) throws(Unexpected) -> Operation {

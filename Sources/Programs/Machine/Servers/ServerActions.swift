@@ -3,7 +3,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineWorld
 
-/// One thing that an operator does, as a scenario has it. Each kind uses only some of the properties.
+/// One step of an operator action, as configured in a scenario. Each kind uses only some of the properties.
 struct OperatorStep: Hashable, Sendable {
   enum Kind: String, CaseIterable, Sendable { case run, signal, stop, start, retire, files, wait }
 
@@ -20,24 +20,24 @@ struct OperatorStep: Hashable, Sendable {
     case windowChange = "WINCH"
 
     var number: Int32 { [1, 2, 3, 9, 10, 12, 15, 18, 19, 28][Self.allCases.firstIndex(of: self) ?? 0] }
-    var asksToEnd: Bool { [.interrupt, .quit, .kill, .terminate].contains(self) }
+    var requestsTermination: Bool { [.interrupt, .quit, .kill, .terminate].contains(self) }
   }
 
   var kind: Kind
-  /// nil for the node whose turn it is.
+  /// The target hosts, or nil for the node that the action is currently processing.
   var hosts: Selector?
   var command = ServerCommand.text("")
   var retries = false
   var signal = Signal.terminate
   var process: String?
-  /// The limit of `stop`, or the length of `wait`.
+  /// The timeout of `stop`, or the duration of `wait`.
   var time = Nanoseconds.seconds(10)
   var variant: Int?
   var files: [String: String] = [:]
 
   fileprivate var actionKind: ActionStep.Kind {
     switch kind {
-    case .run, .signal, .files: .order(self, endsServer: kind == .signal && signal.asksToEnd)
+    case .run, .signal, .files: .order(self, endsServer: kind == .signal && signal.requestsTermination)
     case .stop: .stop(ServerStop(signal: signal.number, within: time))
     case .start: .start(variant: variant)
     case .retire: .retire
@@ -65,7 +65,7 @@ extension OperatorStep {
   fileprivate static func stopKeys() -> [Key<Self>] {
     [
       Key("signal", \.signal, .word, "The signal that asks the server to stop, without `SIG`."),
-      Key("within", \.time, .positiveDuration, "After this time, a server that has not stopped is killed."),
+      Key("within", \.time, .positiveDuration, "The grace period after which a server that has not stopped is killed."),
     ]
   }
 
@@ -76,44 +76,44 @@ extension OperatorStep {
     .otherwise("unchanged")
   }
 
-  /// - Parameter isAlone: false for one of several `steps`, which need not name its nodes.
+  /// Returns the scenario keys of a step. `isAlone` is false for an entry in `steps`, where `nodes` is optional.
   fileprivate static func section(_ kind: Kind, _ context: FaultContext, isAlone: Bool) -> Section<Self> {
-    let placeholders = Placeholders(nodes: context.hosts.nodes, more: ["node", "node.ip"])
+    let placeholders = Placeholders(nodes: context.hosts.nodes, extraNames: ["node", "node.ip"])
     let selector = Format<Selector>.selector(context, hasOtherSide: !isAlone).ofNodes(context, unless: kind == .run)
-    let nodes = Key<Self>("nodes", \.hosts, selector, kind == .run ? "The nodes or clients." : "The nodes.")
+    let nodes = Key<Self>("nodes", \.hosts, selector, kind == .run ? "The nodes or clients that run the command." : "The target nodes.")
     let (explanation, keys): (String, [Key<Self>]) =
       switch kind {
       case .run:
         (
-          "A command runs on nodes or clients, with their environment. The action fails unless it exits with 0.",
+          "Runs a command on nodes or clients, with their environment. The action fails unless it exits with 0.",
           [
-            Key("command", \.command, placeholders.command, "The command.").required,
-            Key("retry", \.retries, .flag, "Whether it runs again every 500ms until it succeeds."),
+            Key("command", \.command, placeholders.command, "The command to run.").required,
+            Key("retry", \.retries, .flag, "Whether to retry the command every 500ms until it succeeds."),
           ]
         )
       case .signal:
         (
-          "Servers get a signal. After `TERM`, `INT`, `QUIT` or `KILL` they may exit, and then start again at once.",
+          "Sends a signal to servers. After `TERM`, `INT`, `QUIT` or `KILL` they may exit, and then restart immediately.",
           [
             Key("name", \.signal, .word, "The signal, such as `HUP` or `USR1`.").required,
-            Key("process", \.process, .text, "One of the node's further `processes`.").otherwise("the server"),
+            Key("process", \.process, .text, "The entry in the node's `processes` that receives the signal.").otherwise("the server"),
           ]
         )
       case .stop:
-        ("Servers are asked to stop, and start again when the fault ends. Their machines go on.", stopKeys())
+        ("Stops servers gracefully and restarts them when the fault ends. Their machines stay up.", stopKeys())
       case .start:
-        ("Nodes that are `absent` or retired start. The action ends when they are ready.", [variantKey(context)])
-      case .retire, .wait: ("Nodes are switched off for good. Clients and selectors pass over them.", [])
+        ("Starts `absent` or retired nodes. The action ends when they are ready.", [variantKey(context)])
+      case .retire, .wait: ("Shuts nodes down permanently. Clients and selectors skip them.", [])
       case .files:
         (
-          "Files in `/data` are replaced, durably.",
-          [Key("write", \.files, placeholders.files, "Their names and texts: `{server.conf: text}`.").required]
+          "Durably replaces files in `/data`.",
+          [Key("write", \.files, placeholders.files, "The file names and contents: `{server.conf: text}`.").required]
         )
       }
     return Section(explanation, Self(kind: kind)) { [isAlone ? nodes.required : nodes] + keys }
   }
 
-  /// The map of a step, or only its nodes if it needs nothing else.
+  /// Returns the format of a step: a map, or just a node selector if no other key is required.
   fileprivate static func format(_ kind: Kind, _ context: FaultContext, isAlone: Bool) -> Format<Self> {
     guard kind != .wait else {
       let duration = Format<Nanoseconds>.positiveDuration
@@ -136,7 +136,7 @@ extension OperatorStep {
       write: section.format.write, schema: ["anyOf": [section.schema, section.keys[0].schema]])
   }
 
-  /// A list of steps such as `[stop, {run: {command: restore}}, start]`.
+  /// Returns the format of a step list, such as `[stop, {run: {command: restore}}, start]`.
   fileprivate static func list(_ context: FaultContext) -> Format<[Self]> {
     let formats = Kind.allCases.map { (name: $0.rawValue, format: format($0, context, isAlone: false)) }
     let names = formats.map(\.name)
@@ -159,9 +159,9 @@ extension OperatorStep {
         return steps
       },
       write: { steps in
-        Spelling.list(
+        CanonicalYAML.list(
           steps.map { step in
-            Spelling.map(formats.filter { $0.name == step.kind.rawValue }.map { ($0.name, $0.format.write(step)) })
+            CanonicalYAML.map(formats.filter { $0.name == step.kind.rawValue }.map { ($0.name, $0.format.write(step)) })
           })
       },
       schema: ["type": "array", "items": ["anyOf": .list(maps + [["enum": .words(words)]])]])
@@ -179,7 +179,7 @@ extension Format<Selector> {
 
 // MARK: - Faults
 
-/// An action for the program `server`.
+/// An operator action that applies only to the `server` program.
 protocol ServerAction: Action {}
 
 extension ServerAction {
@@ -195,7 +195,7 @@ extension ServerSettings {
     SingleStep<Retire>.self, SingleStep<Files>.self, Upgrade.self, Steps.self,
   ]
 
-  // Each kind of fault has to be a type.
+  // Each fault kind needs its own type.
   private enum Run: StepName { static let kind = OperatorStep.Kind.run }
   private enum Signal: StepName { static let kind = OperatorStep.Kind.signal }
   private enum Stop: StepName { static let kind = OperatorStep.Kind.stop }
@@ -208,7 +208,7 @@ private protocol StepName: Sendable {
   static var kind: OperatorStep.Kind { get }
 }
 
-/// All hosts take one step at the same time.
+/// An action that performs one step on all selected hosts simultaneously.
 private struct SingleStep<Name: StepName>: ServerAction {
   static var key: String { Name.kind.rawValue }
   static var blank: Self { Self(step: OperatorStep(kind: Name.kind, hosts: .random)) }
@@ -219,7 +219,7 @@ private struct SingleStep<Name: StepName>: ServerAction {
     set { step.hosts = newValue }
   }
   var steps: [ActionStep] { [ActionStep(step.actionKind, on: nil)] }
-  var takesTurns: Bool { false }
+  var isRolling: Bool { false }
   var lasts: Bool { Name.kind == .stop }
 
   static func keys(_ context: FaultContext) -> [Key<Self>] {
@@ -242,12 +242,12 @@ private struct Upgrade: ServerAction {
   var start = OperatorStep(kind: .start)
 
   var steps: [ActionStep] { [stop, start].map { ActionStep($0.actionKind, on: nil) } }
-  var takesTurns: Bool { true }
+  var isRolling: Bool { true }
   var lasts: Bool { false }
 
   static func keys(_ context: FaultContext) -> [Key<Self>] {
-    settings("One server after another is stopped and started again. The next one follows when it is ready.") {
-      Key("nodes", \.hosts, .selector(context).ofNodes(context), "The nodes.").required
+    settings("Restarts servers one at a time, waiting for each to become ready.") {
+      Key("nodes", \.hosts, .selector(context).ofNodes(context), "The target nodes.").required
       OperatorStep.variantKey(context).within(\Self.start)
       OperatorStep.stopKeys().map { $0.within(\Self.stop) }
     }.map { $0.page("how-to/clusters.md#actions") }
@@ -265,16 +265,16 @@ private struct Steps: ServerAction {
   var list: [OperatorStep] = []
 
   var steps: [ActionStep] { list.map { ActionStep($0.actionKind, on: $0.hosts) } }
-  var takesTurns: Bool { true }
+  var isRolling: Bool { true }
   var lasts: Bool { false }
 
   static func keys(_ context: FaultContext) -> [Key<Self>] {
-    settings("Several actions in order, for one node after another. Each begins when the one before it has ended.")
+    settings("Runs a sequence of actions on one node at a time. Each starts when the previous one ends.")
     {
-      Key("nodes", \.hosts, .selector(context).ofNodes(context), "The nodes.").required
+      Key("nodes", \.hosts, .selector(context).ofNodes(context), "The target nodes.").required
       Key(
         "do", \.list, OperatorStep.list(context),
-        "The steps: `run`, `signal`, `stop`, `start`, `retire`, `files` and `wait`. One without `nodes` is for the node whose turn it is."
+        "The steps: `run`, `signal`, `stop`, `start`, `retire`, `files` and `wait`. A step without `nodes` applies to the current node."
       ).required
     }.map { $0.page("how-to/clusters.md#actions") }
   }

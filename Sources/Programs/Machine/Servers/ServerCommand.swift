@@ -9,7 +9,7 @@ enum ServerCommand: Hashable, Sendable {
   /// A program and its arguments.
   case list([String])
 
-  /// The program and its arguments. A text that consists of plain words needs no shell.
+  /// The program and its arguments. A command line without shell syntax runs without a shell.
   var words: [String] {
     switch self {
     case .list(let words): return words
@@ -24,7 +24,7 @@ enum ServerCommand: Hashable, Sendable {
     }
   }
 
-  func mapTexts(_ change: (String) -> String) -> ServerCommand {
+  func mapStrings(_ change: (String) -> String) -> ServerCommand {
     switch self {
     case .text(let text): .text(change(text))
     case .list(let words): .list(words.map(change))
@@ -40,8 +40,9 @@ enum ServerCommand: Hashable, Sendable {
 
 /// A placeholder for a list of nodes: `${peers|%name=http://%ip:2380|,}`.
 struct NodeList {
-  /// These select nodes besides the names of roles: all, those of the host's own role, and the same without the host.
-  static let words = ["nodes", "peers", "others"]
+  /// The group names available in addition to role names: all nodes, the nodes with the host's role, and those
+  /// nodes excluding the host.
+  static let builtInGroups = ["nodes", "peers", "others"]
 
   let group: String
   let format: String
@@ -49,7 +50,8 @@ struct NodeList {
 }
 
 extension String {
-  /// Replaces each list for which `value` returns a text. Braces in its format must be balanced.
+  /// Replaces each node list placeholder for which `value` returns a string. Braces in the list's format must be
+  /// balanced.
   func replacingLists(_ value: (NodeList) -> String?) -> String {
     guard let start = firstRange(of: "${") else { return self }
     let rest = self[start.upperBound...]
@@ -70,8 +72,8 @@ extension String {
     return self[..<start.upperBound] + String(rest).replacingLists(value)
   }
 
-  /// Replaces each `${name}` for which `value` returns a text. Names consist of small letters, digits, `-` and `.`, so that
-  /// `${HOME}` and `${1}` are left to the shell.
+  /// Replaces each `${name}` for which `value` returns a string. Names consist of lowercase letters, digits, `-`
+  /// and `.`, so that `${HOME}` and `${1}` are left to the shell.
   func replacingPlaceholders(_ value: (String) -> String?) -> String {
     let parts = split(separator: "${", omittingEmptySubsequences: false)
     return parts.dropFirst().reduce(String(parts.first ?? "")) { text, part in
@@ -85,21 +87,21 @@ extension String {
   }
 }
 
-/// The placeholders that a text of a scenario may contain.
+/// The placeholders allowed in a scenario string.
 struct Placeholders: Sendable {
   let nodes: [String]
-  /// Those of an operation.
-  var more: [String] = []
+  /// Additional placeholder names, such as an operation's arguments.
+  var extraNames: [String] = []
 
   func check(_ text: String, _ field: Field) throws(ScenarioError) {
-    let plain = more + ["name", "ip", "number"]
+    let plain = extraNames + ["name", "ip", "number"]
     let known = plain + nodes.map { "\($0).ip" } + ["dollar"]
     var unknown: String?
     _ = text.replacingPlaceholders { name in
       if unknown == nil, !known.contains(name) { unknown = name }
       return nil
     }
-    let groups = NodeList.words + Hosts.roles(of: nodes)
+    let groups = NodeList.builtInGroups + Hosts.roles(of: nodes)
     var wrong: NodeList?
     _ = text.replacingLists { list in
       if !groups.contains(list.group) || !["%name", "%ip", "%number"].contains(where: list.format.contains) {
@@ -115,7 +117,7 @@ struct Placeholders: Sendable {
     guard let unknown else { return }
     throw field.error(
       "found the placeholder ${\(unknown)}; expected \(alternatives(Array(known.prefix(plain.count + 1))))"
-        + " (a variable of the shell is written without braces)" + suggestion(for: unknown, among: known))
+        + " (write shell variables without braces)" + suggestion(for: unknown, among: known))
   }
 
   var texts: Format<[String: String]> {
@@ -124,18 +126,18 @@ struct Placeholders: Sendable {
     }
   }
 
-  /// Files in the working directory, with their texts.
+  /// The format of a map from file names in the working directory to file contents.
   var files: Format<[String: String]> {
     texts.checked { files, field throws(ScenarioError) in
       guard let name = files.keys.sorted().first(where: { $0.contains("/") || $0.allSatisfy { $0 == "." } }) else {
         return
       }
       throw (field.inner(name) ?? field).keyError(
-        "found a path; expected the name of a file, which `setup` can move")
+        "found a path; expected a file name (`setup` can move the file)")
     }
   }
 
-  /// A regular expression with placeholders.
+  /// The format of a regular expression that may contain placeholders.
   var pattern: Format<String> {
     Format.text.checked { text, field throws(ScenarioError) in
       try check(text, field)
@@ -153,7 +155,7 @@ struct Placeholders: Sendable {
         return commands
       },
       write: {
-        Spelling.map($0.sorted { $0.key < $1.key }.map { (Spelling.quoted($0.key), command.write($0.value)) })
+        CanonicalYAML.map($0.sorted { $0.key < $1.key }.map { (CanonicalYAML.quoted($0.key), command.write($0.value)) })
       },
       schema: ["type": "object", "additionalProperties": command.schema])
   }
@@ -168,7 +170,7 @@ struct Placeholders: Sendable {
         if case .list = field.value.content { return .list(words) } else { return .text(words[0]) }
       },
       write: {
-        if case .text(let text) = $0 { Spelling.quoted(text) } else { Spelling.list($0.words.map(Spelling.quoted)) }
+        if case .text(let text) = $0 { CanonicalYAML.quoted(text) } else { CanonicalYAML.list($0.words.map(CanonicalYAML.quoted)) }
       },
       schema: ["type": ["string", "array"], "items": ["type": ["string", "number", "boolean"]]])
   }

@@ -15,57 +15,57 @@ extension ServerSettings {
       Program.variantKeys(nodes).keys.map { $0.within(\.program) }
       Key(
         "init", \.initialization, Placeholders(nodes: nodes).command,
-        "A command that runs once on the first node, when all nodes are ready. That of a role runs when its own nodes are."
+        "A command that runs once on the first node, when all nodes are ready. A role's `init` runs when that role's nodes are ready."
       ).page("how-to/clusters.md#start")
-      Key("ready_within", \.readyWithin, .positiveDuration, "The time that the cluster has to become ready.")
+      Key("ready_within", \.readyWithin, .positiveDuration, "The timeout for the cluster to become ready.")
         .written { $0.readyWithin != ServerSettings(nodes: []).readyWithin }
-      Key("absent", \.absent, .nodes(nodes), "The nodes that are not there until an action starts them.")
+      Key("absent", \.absent, .nodes(nodes), "The nodes that stay out of the cluster until an action starts them.")
         .written { !$0.absent.isEmpty }.otherwise("none")
       Key("folder", \.directory, .directory, "The directory that all hosts can read as `/scenario`.").otherwise(
         "the directory of the scenario")
       Key(
         "mounts", \.mounts, .mounts,
-        "Further files and directories of the real machine that all hosts can read, besides `/usr`, `/opt` and `/etc`: `[/home/me/bin]`."
+        "Additional host files and directories that all nodes and clients can read, besides `/usr`, `/opt` and `/etc`: `[/home/me/bin]`."
       ).written { !$0.mounts.isEmpty }.otherwise("none")
       Key(
         "allow_volumes", \.allowedVolumes, .list("paths", Format<String>.directory.read),
-        "Host paths besides `folder` from which volumes may come, and which a Compose project may read."
+        "Host paths outside `folder` that may be used as volumes or read by a Compose project."
       )
       .written { !$0.allowedVolumes.isEmpty }.otherwise("none")
       Key("templates", \.templateDirectory, .text, "The directory of test templates, as the nodes see it.")
-        .otherwise("that of the images").page("how-to/existing-tests.md#test-templates")
+        .otherwise("from the images").page("how-to/existing-tests.md#test-templates")
       Key("template", \.template, .text, "The name of the template that runs, or `none`.").otherwise(
-        "the seed chooses")
+        "chosen by the seed")
       Key(
-        "notes", \.notes, .list("sentences"), "Warnings before a run, such as those about keys of a Compose file."
+        "notes", \.notes, .list("sentences"), "Warnings to print before a run, for example about Compose file keys."
       )
       .written { !$0.notes.isEmpty }.otherwise("none")
       Key("limits", \.limits, MachineLimits.keys.format, MachineLimits.keys.explanation)
         .written { $0.limits != MachineLimits() }.listing(MachineLimits.keys)
       Program.clientKey(nodes).within(\.program)
     } check: { settings, fields throws(ScenarioError) in
-      if settings.directory.isEmpty { settings.directory = absolutePath(".", in: fields.place.directory) }
+      if settings.directory.isEmpty { settings.directory = absolutePath(".", in: fields.location.directory) }
       guard settings.absent.count == nodes.count, let absent = fields.optional("absent") else { return }
-      throw absent.error("all nodes are absent; expected at least one that is there")
+      throw absent.error("all nodes are absent; expected at least one that is present")
     }
   }
 
   package static var nodeKeys: Section<ServerSettings> {
-    Section("What runs on this node.", ServerSettings(nodes: [])) {
+    Section("The server settings of this node.", ServerSettings(nodes: [])) {
       Program.keys([]).keys.map { $0.within(\.program) }
     }
   }
   package static var variantKeys: Section<ServerSettings> {
-    Section("What runs on a node.", ServerSettings(nodes: [])) {
+    Section("The server settings of a node.", ServerSettings(nodes: [])) {
       Program.variantKeys([]).keys.map { $0.within(\.program) }
     }
   }
 }
 
 extension ServerSettings.Program {
-  /// The keys of a role or of a single node.
+  /// Returns the scenario keys of a role or a single node.
   static func keys(_ nodes: [String]) -> Section<Self> {
-    Section("What runs on a node.", Self()) {
+    Section("The server settings of a node.", Self()) {
       variantKeys(nodes).keys
       Key(
         "after", \.after, .names(Hosts.roles(of: nodes), "names of roles"), "The roles that start before this one.")
@@ -74,12 +74,12 @@ extension ServerSettings.Program {
         "A command that runs once on the first node of the role, when all of its nodes are ready.")
       Key(
         "depends_on", \.dependencies, .conditions(nodes),
-        "The nodes that have to be `started`, `ready` or `finished` before this one starts.")
-      Key("hostname", \.hostname, .hostname, "The name of the machine, if it is not that of the node.")
+        "The nodes that must be `started`, `ready` or `finished` before this one starts.")
+      Key("hostname", \.hostname, .hostname, "The machine's hostname, if it differs from the node name.")
       Key(
         "aliases", \.aliases, .list("names", Format<String>.hostname.read),
-        "Further names under which all hosts find the node.")
-      Key("address", \.address, .address, "Its IPv4 address.")
+        "Additional hostnames that resolve to the node.")
+      Key("address", \.address, .address, "The node's IPv4 address.")
       clientKey(nodes)
     }
   }
@@ -90,13 +90,13 @@ extension ServerSettings.Program {
       .written { $0.client != ServerSettings.Client() }.listing(keys).page("how-to/servers.md#clients")
   }
 
-  /// The keys that a variant can have too.
+  /// Returns the scenario keys that a variant can override.
   static func variantKeys(_ nodes: [String]) -> Section<Self> {
     let placeholders = Placeholders(nodes: nodes)
     let leadership = Leadership.keys(placeholders)
     let readiness = Readiness.keys(placeholders)
     let health = Health.keys(placeholders)
-    return Section("What runs on a node.", Self()) {
+    return Section("The server settings of a node.", Self()) {
       Key(
         "command", \.command, placeholders.command,
         "The command that runs the server in the foreground. `${name}`, `${ip}` and `${number}` stand for the node, and `${n1.ip}` for the address of n1."
@@ -104,18 +104,18 @@ extension ServerSettings.Program {
       ContainerSettings.keys.map { $0.within(\Self.container) }
       Key(
         "setup", \.setup, placeholders.command,
-        "A command that runs before the server if the node's disk is empty. What it writes is durable.")
+        "A command that runs before the server if the node's disk is empty. Its writes are durable.")
       Key(
         "reuse_setup", \.reusesSetup, .flag,
-        "Whether all seeds share the files of the first `setup`, which then runs once and with a seed of its own."
+        "Whether all seeds share the files of the first `setup`, which then runs only once, with a separate seed."
       ).written { $0.reusesSetup }
       Key(
         "start_spread", \.startSpread, .duration(.zero ... .seconds(3_600)),
-        "The longest delay of a node's first start. The seed chooses one for each node."
+        "The maximum delay of a node's first start. The seed determines each node's delay."
       ).written { $0.startSpread != .zero }
       Key(
         "processes", \.processes, placeholders.commands,
-        "Further processes that start and stop with the server, by name: `{exporter: redis_exporter}`."
+        "Additional processes that start and stop with the server, by name: `{exporter: redis_exporter}`."
       ).written { !$0.processes.isEmpty }.otherwise("none")
       Key("ready", \.readiness, readiness.format, readiness.explanation).listing(readiness).otherwise("none")
         .page("how-to/clusters.md#start")
@@ -123,51 +123,51 @@ extension ServerSettings.Program {
         .page("how-to/compose.md#health-checks")
       Key(
         "files", \.files, placeholders.files,
-        "Files that are created in `/data` before `setup`, with their texts: `{server.conf: \"id ${number}\"}`. Those of a variant are written when a node starts it."
+        "Files that are created in `/data` before `setup`, with their contents: `{server.conf: \"id ${number}\"}`. A variant's files are written when a node starts that variant."
       ).otherwise("none")
-      Key("environment", \.environment, placeholders.texts, "More environment variables, for servers and clients.")
+      Key("environment", \.environment, placeholders.texts, "Additional environment variables for servers and clients.")
         .otherwise("none")
       Key(
         "threads", \.shufflesThreads, .word(["in_order": false, "random": true]),
         "Which thread runs next: the one that has waited longest, or a random one, which finds races.")
       Key(
         "on_exit", \.onExit, .word,
-        "Whether a server that exits by itself violates `safety`, or is restarted. With `finish` and `retry`, the exit code 0 ends its work, and another one is a violation or restarts it. It may always exit within ten seconds after an error of its disk."
+        "Whether a server that exits on its own violates `safety` or is restarted. With `finish` and `retry`, exit code 0 means that its work is complete; any other code is a violation (`finish`) or causes a restart (`retry`). An exit within ten seconds of a disk error is always allowed."
       )
-      Key("allow_crashes", \.allowedCrashes, .patterns, ProcessCrash.allowance).otherwise("none")
+      Key("allow_crashes", \.allowedCrashes, .patterns, ProcessCrash.allowCrashesHelp).otherwise("none")
         .written { !$0.allowedCrashes.isEmpty }
       Key("metrics", \.metrics, Metrics.keys.format, Metrics.keys.explanation).listing(Metrics.keys).otherwise(
         "none"
       )
       .page("how-to/server-telemetry.md#metrics")
-      Key("traces", \.exportsTraces, .flag, "Whether the node has a receiver for OTLP/HTTP on port 4318.")
+      Key("traces", \.exportsTraces, .flag, "Whether the node runs an OTLP/HTTP receiver on port 4318.")
         .written { $0.exportsTraces }.page("how-to/server-telemetry.md#traces")
       Key("leader", \.leader, leadership.format, leadership.explanation).listing(leadership)
         .otherwise("none")
       Key(
         "highlight", \.highlight, .pattern,
-        "A regular expression for lines of the output that the page shows among the causes of a failure.")
+        "A regular expression for output lines that the HTML report shows among the causes of a failure.")
     }
   }
 }
 
 extension MachineLimits {
   static let keys = Section(
-    "What the processes of each host may use together. A run that needs more is inconclusive.", Self()
+    "Resource limits for all processes of a machine combined. A run that exceeds them is inconclusive.", Self()
   ) {
-    Key("memory", \.memory, .size(1 << 20...1 << 44), "The memory, without files that are mapped.")
-    Key("threads", \.threads, .integer(1...1_000_000), "The number of threads. Each process has at least one.")
+    Key("memory", \.memory, .size(1 << 20...1 << 44), "The memory limit, excluding mapped files.")
+    Key("threads", \.threads, .integer(1...1_000_000), "The maximum number of threads. Each process has at least one.")
   }
 }
 
 extension ServerSettings.Program.Leadership {
   fileprivate static func keys(_ placeholders: Placeholders) -> Section<Self> {
-    Section("How faults find the `leader`: by the lines of a server's output, or by a command.", Self()) {
+    Section("How faults identify the `leader`: from server output, or by running a command.", Self()) {
       Key(
         "from", \.from, placeholders.pattern,
         "A regular expression for the line that a server writes when it becomes the leader, or for the output of `command`."
       ).otherwise("required without `command`")
-      Key("until", \.until, placeholders.pattern, "The same for the line that it writes when it no longer is.")
+      Key("until", \.until, placeholders.pattern, "A regular expression for the line that a server writes when it loses leadership.")
       Key(
         "command", \.command, placeholders.command, "A command that runs on each node, and succeeds on the leader.")
       Key("every", \.interval, .positiveDuration, "The pause between two runs of `command`.").written {
@@ -176,23 +176,23 @@ extension ServerSettings.Program.Leadership {
     } check: { leader, fields throws(ScenarioError) in
       if leader.command == nil { _ = try fields.required("from") }
       guard let other = fields.optional(leader.command == nil ? "every" : "until") else { return }
-      throw other.keyError("`every` goes with `command`, and `until` with lines of the output; remove it")
+      throw other.keyError("`every` requires `command`, and `until` cannot be used with `command`; remove it")
     }
   }
 }
 
 extension ServerSettings.Program.Readiness {
   fileprivate static func keys(_ placeholders: Placeholders) -> Section<Self> {
-    Section("When a server is ready. Workload, faults and `duration` count from when all are.", Self()) {
-      Key("port", \.port, .integer(1...65_535), "A port on which it has to listen.")
-      Key("line", \.line, placeholders.pattern, "A regular expression for a line that it has to write.")
+    Section("A server's readiness conditions. The workload, faults and `duration` start when all servers are ready.", Self()) {
+      Key("port", \.port, .integer(1...65_535), "A port on which the server must listen.")
+      Key("line", \.line, placeholders.pattern, "A regular expression for a line that the server must write.")
       Key(
         "command", \.command, placeholders.command, "A command that runs on the node every 100ms until it succeeds."
       )
-      Key("after_init", \.afterInit, placeholders.command, "The same, but only once all `init` commands have run.")
+      Key("after_init", \.afterInit, placeholders.command, "Like `command`, but starts only after all `init` commands have run.")
       Key(
         "any_port_or", \.settlingTime, .positiveDuration,
-        "It has to listen on any TCP port, or else to run for this time.")
+        "The server must either listen on any TCP port or run for this long.")
     } check: { readiness, fields throws(ScenarioError) in
       if readiness == Self() { _ = try fields.exactlyOne(of: ["port", "line", "command", "after_init"]) }
     }
@@ -201,23 +201,23 @@ extension ServerSettings.Program.Readiness {
 
 extension ServerSettings.Program.Health {
   fileprivate static func keys(_ placeholders: Placeholders) -> Section<Self> {
-    Section("A check that the server has to pass to be ready, and with `recovers` again after each fault.", Self())
+    Section("A health check that the server must pass to be ready and, with `recovers`, again after each fault.", Self())
     {
       Key("command", \.command, placeholders.command, "A command that runs on the node.").required
-      Key("every", \.interval, .positiveDuration, "The pause between two runs of it.")
-      Key("timeout", \.timeout, .positiveDuration, "The time after which it has failed.")
+      Key("every", \.interval, .positiveDuration, "The pause between health checks.")
+      Key("timeout", \.timeout, .positiveDuration, "The timeout of one health check.")
     }
   }
 }
 
 extension ServerSettings.Program.Metrics {
   fileprivate static let keys = Section(
-    "Where the server has its own metrics, in the text format of Prometheus.", Self()
+    "The endpoint that exposes the server's metrics in the Prometheus text format.", Self()
   ) {
-    Key("port", \.port, .integer(1...65_535), "The port for HTTP.").required
-    Key("path", \.path, .text, "The path.")
+    Key("port", \.port, .integer(1...65_535), "The HTTP port.").required
+    Key("path", \.path, .text, "The HTTP path.")
     Key("every", \.interval, .duration(.milliseconds(10) ... .seconds(86_400)), "The time between two scrapes.")
-    Key("job", \.job, .text, "The label `job` of its series.").otherwise("the name of the role")
+    Key("job", \.job, .text, "The `job` label of the scraped series.").otherwise("the name of the role")
   } check: { metrics, fields throws(ScenarioError) in
     guard !metrics.path.hasPrefix("/") || metrics.path.contains(where: \.isWhitespace) else { return }
     throw try fields.required("path").mismatch(expected: "a path such as /metrics")
@@ -226,17 +226,17 @@ extension ServerSettings.Program.Metrics {
 
 extension ServerSettings.Client {
   fileprivate static func keys(_ nodes: [String]) -> Section<Self> {
-    Section("What the clients of the `workload` run.", Self()) {
+    Section("The client program or commands that perform the `workload`.", Self()) {
       Key(
         "servers", \.servers,
         .names(nodes + Hosts.roles(of: nodes).filter { !nodes.contains($0) }, "names of nodes"),
-        "The nodes or roles that clients ask."
+        "The nodes or roles that clients send requests to."
       ).otherwise("all, or those of the client's role")
-      Key("ready", \.ready, .word, "A client that comes with Faultline, such as `etcd`, `postgres` or `redis`.")
+      Key("ready", \.builtIn, .word, "A built-in client, such as `etcd`, `postgres` or `redis`.")
         .page("how-to/clients.md")
       Key("image", \.image, .image, "The container image of the clients.").otherwise(
-        "that of the servers, but none with `ready`")
-      Key("options", \.options, .texts, "The options of a client that stays alive: `{isolation: read committed}`.")
+        "the server image, or none with `ready`")
+      Key("options", \.options, .texts, "The options of a long-running client: `{isolation: read committed}`.")
         .otherwise(
           "none"
         )
@@ -244,7 +244,7 @@ extension ServerSettings.Client {
       OperationCommand.purposes.map { kind, what in
         let keys = OperationCommand.keys(kind, what, nodes)
         let key = Key<Self>("\(kind.name)", \.operations[kind], keys.format, keys.explanation).otherwise("none")
-        // The documentation lists the keys that all operations have only once.
+        // Document the keys common to all operations only once.
         return kind == .get ? key.listing(keys) : key
       }
       Key(
@@ -252,19 +252,19 @@ extension ServerSettings.Client {
         "A program that runs on each client. It reads operations and writes their outcomes, or with the workload `own` writes its history."
       ).page("how-to/clients.md")
     } check: { client, fields throws(ScenarioError) in
-      if client.ready != nil,
+      if client.builtIn != nil,
         let other = (["command"] + OperationCommand.functions.map { "\($0.name)" }).compactMap(fields.optional)
           .first
       {
-        throw other.keyError("a ready client needs no command; remove one of the two")
+        throw other.keyError("a built-in client needs no command; remove one of the two")
       }
-      guard let ready = client.ready, let options = fields.optional("options") else { return }
+      guard let builtIn = client.builtIn, let options = fields.optional("options") else { return }
       for name in client.options.keys.sorted() {
         let field = options.inner(name) ?? options
-        guard ready.options.contains(name) else {
-          throw field.keyError("the client has no such option; expected \(alternatives(ready.options))")
+        guard builtIn.options.contains(name) else {
+          throw field.keyError("the client has no such option; expected \(alternatives(builtIn.options))")
         }
-        try ready.check(name, field)
+        try builtIn.check(name, field)
       }
     }
   }
@@ -275,23 +275,23 @@ extension OperationCommand {
     let arguments = ["key", "value", "expected"].filter { what.contains("${\($0)}") }
     return Section("The command that \(what).", Self()) {
       Key(
-        "command", \.command, Placeholders(nodes: nodes, more: ["server"] + arguments + ["traceparent"]).command,
-        "The command."
+        "command", \.command, Placeholders(nodes: nodes, extraNames: ["server"] + arguments + ["traceparent"]).command,
+        "The command to run."
       ).required
       Key(
         "ok", \.ok, .pattern,
-        "A regular expression that standard output contains after a success, besides the exit code 0. Its first group is the value that was read."
+        "A regular expression that standard output must match on success, in addition to exit code 0. Its first group captures the value that was read."
       )
       Key(
-        "fail", \.fail, .pattern, "A regular expression for output which proves that the operation had no effect.")
+        "fail", \.fail, .pattern, "A regular expression for output that proves that the operation had no effect.")
       if kind == .get {
         Key<Self>(
           "absent", \.miss, .pattern,
-          "A regular expression for output which says that the key has no value. Empty output says so too.")
+          "A regular expression for output indicating that the key has no value. Empty output means the same.")
       }
       if kind == .cas {
         Key<Self>(
-          "mismatch", \.miss, .pattern, "A regular expression for output which says that the key had another value."
+          "mismatch", \.miss, .pattern, "A regular expression for output indicating that the key had another value."
         ).required
       }
     }
@@ -301,15 +301,15 @@ extension OperationCommand {
 extension Format<String> {
   fileprivate static let directory = Format(
     read: { field throws(ScenarioError) in
-      let path = absolutePath(try field.text("a directory"), in: field.value.place.directory)
+      let path = absolutePath(try field.text("a directory"), in: field.value.location.directory)
       try TrustBoundary.current.authorize(path, namedBy: field)
       return path
     },
-    write: Spelling.quoted, schema: ["type": "string"])
+    write: CanonicalYAML.quoted, schema: ["type": "string"])
 
   fileprivate static let hostname = text.checked { name, field throws(ScenarioError) in
     let isPlain = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) }
-    guard isPlain, (1...64).contains(name.count) else { throw field.mismatch(expected: "the name of a host") }
+    guard isPlain, (1...64).contains(name.count) else { throw field.mismatch(expected: "a hostname") }
   }
 }
 
@@ -324,7 +324,7 @@ extension Format<UInt32> {
       }
       return parts.reduce(0) { $0 << 8 | UInt32($1 ?? 0) }
     },
-    write: { Spelling.quoted(SocketAddress.text($0)) }, schema: ["type": "string"])
+    write: { CanonicalYAML.quoted(SocketAddress.text($0)) }, schema: ["type": "string"])
 }
 
 extension Format<[String: ServerSettings.Program.Condition]> {
@@ -337,7 +337,7 @@ extension Format<[String: ServerSettings.Program.Condition]> {
         for (node, value) in field.entries ?? [] { conditions[node] = try condition.read(value) }
         return conditions
       },
-      write: { Spelling.map($0.sorted { $0.key < $1.key }.map { (Spelling.word($0.key), $0.value.rawValue) }) },
+      write: { CanonicalYAML.map($0.sorted { $0.key < $1.key }.map { (CanonicalYAML.word($0.key), $0.value.rawValue) }) },
       schema: ["type": "object", "additionalProperties": condition.schema])
   }
 }

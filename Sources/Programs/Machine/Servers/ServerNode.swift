@@ -10,38 +10,38 @@ final class ServerNode: HostRole {
     case new, settingUp, running
     case stopping(killsAt: Instant)
     case stopped
-    /// The command has done its work, and does not run again.
+    /// The command completed its work and will not run again.
     case finished
   }
 
-  /// A check that hangs has failed.
+  /// The timeout after which a readiness or leader check counts as failed.
   private static let checkTimeout = Nanoseconds.seconds(5)
-  private static let timeToEnd = Nanoseconds.seconds(10)
+  private static let terminationGracePeriod = Nanoseconds.seconds(10)
 
   private let settings: ServerSettings.Program
   private var phase = Phase.new
-  /// The setup command, or the server followed by the further processes with their names.
+  /// The running processes: either the setup command, or the server followed by the named additional processes.
   private var processes: [(name: String?, process: any HostedProcess)] = []
-  /// What takes the place of the setup command, and when that would have ended.
-  private var keptSetup: (setup: KeptSetup, end: Instant)?
-  /// The last signal that has asked a process to end, by the name of the process.
-  private var requestsToEnd: [String?: (signal: Int32, at: Instant)] = [:]
+  /// The cached result that replaces the setup command, and the time at which the command would have finished.
+  private var cachedSetup: (setup: CachedSetup, end: Instant)?
+  /// The last termination signal sent to each process, keyed by process name.
+  private var terminationRequests: [String?: (signal: Int32, at: Instant)] = [:]
 
-  // What the server still has to pass to be ready.
+  // The readiness conditions that the server has not met yet.
   private var awaitedPort: UInt16?
   private var awaitedLine: TextPattern?
-  private var check: Job?
-  private var lateCheck: Job?
+  private var check: RepeatingCommand?
+  private var lateCheck: RepeatingCommand?
   private var lastFailure: String?
-  /// Until then, it has to listen on some port.
+  /// The time at which the server counts as ready even if it is not listening on any port.
   private var settlesAt: Instant?
   private var awaitsHealth = false
   private var hasListened = false
-  private var healthCheck: Job?
+  private var healthCheck: RepeatingCommand?
 
   private var leaderLines: (from: TextPattern?, until: TextPattern?)
-  private var leaderCheck: Job?
-  /// When the server has last claimed to lead; nil if it does not.
+  private var leaderCheck: RepeatingCommand?
+  /// The time at which the server last claimed leadership, or nil if it is not the leader.
   private var leadsSince: Instant?
   private(set) var deadline = Instant.zero
 
@@ -49,17 +49,17 @@ final class ServerNode: HostRole {
 
   var program: ServerSettings.Program? { settings }
 
-  /// If two servers claim to lead, the later claim counts.
+  /// The server's leadership status. If two servers claim leadership, the later claim wins.
   var status: Status {
     Status(
       tags: settings.leader == nil || phase == .stopped ? 0 : leadsSince == nil ? 2 : 1,
       epoch: UInt64(clamping: leadsSince?.nanoseconds ?? 0))
   }
 
-  func service(on host: MachineHost) -> Service {
+  func service(on host: MachineHost) -> ServerPhase {
     switch phase {
     case .new, .settingUp: .starting
-    case .running: passesFirstChecks && (lateCheck == nil || !host.life.isInitialized) ? .ready : .starting
+    case .running: passesFirstChecks && (lateCheck == nil || !host.lifecycle.isInitialized) ? .ready : .starting
     case .stopping: .stopping
     case .stopped: .stopped
     case .finished: .ready
@@ -70,8 +70,8 @@ final class ServerNode: HostRole {
     awaitedPort == nil && awaitedLine == nil && check == nil && settlesAt == nil && !awaitsHealth
   }
 
-  /// Why the server is not ready; nil if it is.
-  func obstacle(on host: MachineHost) -> String? {
+  /// Returns the reason why the server is not ready, or nil if it is.
+  func notReadyReason(on host: MachineHost) -> String? {
     guard service(on: host) == .starting else { return nil }
     if phase == .new { return "`start_spread` still delayed the start" }
     guard phase == .running else { return "the setup command was still running" }
@@ -81,33 +81,34 @@ final class ServerNode: HostRole {
     return lastFailure.map { "the check \($0)" } ?? "the check had not ended"
   }
 
-  /// Why the server is not back after the faults; nil if it is.
+  /// Returns the reason why the server has not recovered from the faults, or nil if it has.
   ///
   /// - Parameter hasClients: whether a workload checks the service too.
-  func recoveryObstacle(on host: MachineHost, hasClients: Bool) -> String? {
-    guard phase == .running else { return obstacle(on: host) }
+  func unrecoveredReason(on host: MachineHost, hasClients: Bool) -> String? {
+    guard phase == .running else { return notReadyReason(on: host) }
     let stack = host.network.stack
     if let port = settings.readiness?.port, stack.listener(on: port) == nil {
       return "nothing listened on port \(port)"
     }
     if awaitsHealth { return "the health check \(lastFailure ?? "had not ended")" }
-    // Many servers write the line only at their first start.
-    if awaitedLine != nil { return hasClients && stack.acceptsConnections ? nil : obstacle(on: host) }
-    if check != nil || lateCheck != nil { return obstacle(on: host) }
-    // Some servers listen only while they lead.
-    let owesListener = host.hasListened && settings.leader == nil && settings.health == nil
-    return owesListener && !hasListened ? "it had not listened on any port since its restart" : nil
+    // Many servers write the readiness line only at their first start.
+    if awaitedLine != nil { return hasClients && stack.acceptsConnections ? nil : notReadyReason(on: host) }
+    if check != nil || lateCheck != nil { return notReadyReason(on: host) }
+    // Some servers listen only while they are the leader.
+    let mustListen = host.hasListened && settings.leader == nil && settings.health == nil
+    return mustListen && !hasListened ? "it had not listened on any port since its restart" : nil
   }
 
-  /// Makes the server pass its health check once more. Returns false if there is nothing to repeat.
+  /// Requires the server to pass its health check again, and optionally its readiness command. Returns false if
+  /// there is no check to rerun.
   func repeatChecks(includingReadiness: Bool) -> Bool {
     guard phase == .running else { return false }
     if includingReadiness, check == nil {
-      check = settings.readiness?.command.map { Job($0, timeout: Self.checkTimeout) }
+      check = settings.readiness?.command.map { RepeatingCommand($0, timeout: Self.checkTimeout) }
     }
     healthCheck?.skipPause()
     awaitsHealth = healthCheck != nil
-    // Minutes of retries at the usual pace would start thousands of processes.
+    // Minutes of retries at the normal interval would start thousands of processes.
     for job in [check, lateCheck, healthCheck] { job?.backsOff = true }
     return awaitsHealth || check != nil
   }
@@ -118,8 +119,8 @@ final class ServerNode: HostRole {
     if phase == .new, host.hasFinished { phase = .finished }
     if phase == .new, host.clock < earliestStart(on: host) { return deadline = earliestStart(on: host) }
     if phase == .new { try host.isSetUp ? startServer(on: host) : setUp(host) }
-    if phase == .settingUp { try followKeptSetup(on: host) }
-    for place in processes.indices.reversed() { try follow(place, on: host) }
+    if phase == .settingUp { try pollCachedSetup(on: host) }
+    for position in processes.indices.reversed() { try poll(position, on: host) }
     if phase == .running { try runChecks(on: host) }
     guard case .stopping(let killsAt) = phase else { return }
     deadline = processes.isEmpty || killsAt <= host.clock ? .never : killsAt
@@ -133,8 +134,8 @@ final class ServerNode: HostRole {
     leadsSince = nil
   }
 
-  private func follow(_ place: Int, on host: MachineHost) throws {
-    let (name, process) = processes[place]
+  private func poll(_ position: Int, on host: MachineHost) throws {
+    let (name, process) = processes[position]
     let lines = process.takeText()
     for line in lines {
       try host.log(name.map { "[\($0)] \(line)" } ?? line, isHighlighted: settings.highlight?.find(in: line) != nil)
@@ -142,21 +143,21 @@ final class ServerNode: HostRole {
       read(line, on: host)
     }
     if phase == .running, name == nil { host.dispensableCalls.observe(server: process) }
-    let hasCrashed = try host.judgeCrashes(of: process, lines, allowed: settings.allowedCrashes)
+    let hasCrashed = try host.checkCrashes(of: process, lines, allowed: settings.allowedCrashes)
     guard let end = process.end else { return }
-    processes.remove(at: place)
-    if phase == .running, wasAskedFor(end, of: name, at: host.clock) {
-      // The host starts the server again at once, so that no delay of ours counts as its time to recover.
-      begin(ServerStop(signal: OperatorStep.Signal.terminate.number, within: Self.timeToEnd), on: host)
+    processes.remove(at: position)
+    if phase == .running, wasRequested(end, of: name, at: host.clock) {
+      // Restart immediately, so that the simulator's restart delay does not count as recovery time.
+      begin(ServerStop(signal: OperatorStep.Signal.terminate.number, within: Self.terminationGracePeriod), on: host)
     }
     if case .stopping = phase, end.limit == nil {
       return host.note("\(name.map { "the process \($0)" } ?? "the server") \(end)")
     }
     if phase == .settingUp, end == .exited(0) { return try startServer(on: host) }
-    // A server that has a health check or has listened is no job, unless another node waits for its end.
-    let isJob = host.life.isJob(host.index) || !host.hasServed && settings.health == nil
+    // A server that has a health check or has listened is not a job, unless another node waits for it to finish.
+    let isJob = host.lifecycle.isJob(host.index) || !host.hasServed && settings.health == nil
     let hasWorked = phase == .running && name == nil && end == .exited(0) && isJob
-    if hasWorked, settings.onExit == .restart, settings.readiness?.settlingTime != nil { host.life.settle(host) }
+    if hasWorked, settings.onExit == .restart, settings.readiness?.settlingTime != nil { host.lifecycle.settle(host) }
     if hasWorked, [.finish, .retry].contains(settings.onExit) {
       processes = []
       phase = .finished
@@ -165,7 +166,7 @@ final class ServerNode: HostRole {
       lateCheck = nil
       leaderCheck = nil
       healthCheck = nil
-      host.statements.finish =
+      host.stepObservations.finish =
         "\(end)" + (host.recentOutput.last.map { " after writing “\($0.prefix(300))”" } ?? "")
       return host.note("the command has finished")
     }
@@ -176,14 +177,15 @@ final class ServerNode: HostRole {
       subject: phase == .settingUp ? "could not be set up: the command " : subject)
   }
 
-  /// Some servers answer a signal with an exit code other than 0. Long after the signal, such a code is a failure.
-  private func wasAskedFor(_ end: ProcessEnd, of name: String?, at now: Instant) -> Bool {
-    guard let (signal, time) = requestsToEnd[name], end.limit == nil else { return false }
-    return now - time <= Self.timeToEnd
+  /// Whether an exit was caused by a termination signal. Some servers exit with an arbitrary nonzero code when
+  /// signaled, which is accepted only shortly after the signal.
+  private func wasRequested(_ end: ProcessEnd, of name: String?, at now: Instant) -> Bool {
+    guard let (signal, time) = terminationRequests[name], end.limit == nil else { return false }
+    return now - time <= Self.terminationGracePeriod
       || [.exited(0), .exited(128 + signal), .killed(signal: signal)].contains(end)
   }
 
-  /// Takes what a line of the server says about its state.
+  /// Updates readiness and leadership from a line of server output.
   func read(_ line: String, on host: MachineHost) {
     if awaitedLine?.find(in: line) != nil { awaitedLine = nil }
     guard settings.leader?.command == nil else { return }
@@ -198,8 +200,8 @@ final class ServerNode: HostRole {
     return first + Nanoseconds(Int64(host.seed % UInt64(settings.startSpread.count + 1)))
   }
 
-  /// Writes the files that the disk does not have yet, or has from another variant. What the server itself has changed in
-  /// the others stays.
+  /// Writes the scenario files that are missing or come from another variant. The server's changes to the other
+  /// files are preserved.
   private func writeFiles(on host: MachineHost) throws {
     for (name, text) in settings.files.sorted(by: { $0.key < $1.key }) where host.writtenFiles[name] != text {
       try host.disk?.create(name, host.expand(text))
@@ -214,24 +216,24 @@ final class ServerNode: HostRole {
     try writeFiles(on: host)
     guard let setup = settings.setup else { return try startServer(on: host) }
     phase = .settingUp
-    keptSetup = kept(setup, on: host).map { ($0, host.clock + $0.duration) }
-    guard keptSetup == nil else { return }
+    cachedSetup = cached(setup, on: host).map { ($0, host.clock + $0.duration) }
+    guard cachedSetup == nil else { return }
     processes = [(nil, try settings.launch(setup, number: 1, mergesOutput: true, on: host))]
   }
 
-  private func kept(_ setup: ServerCommand, on host: MachineHost) -> KeptSetup? {
-    // A disk that replaces another one must not get the same random identifiers.
+  private func cached(_ setup: ServerCommand, on host: MachineHost) -> CachedSetup? {
+    // A replacement disk must not get the same random identifiers as the original.
     guard settings.reusesSetup, !host.hasEverBeenSetUp, let image = host.image, image.volumePaths.isEmpty,
-      host.life.template == nil
+      host.lifecycle.template == nil
     else { return nil }
-    let order = KeptSetup.Order(
+    let order = CachedSetup.SetupKey(
       settings.expand(setup, on: host), files: settings.files.mapValues { host.expand($0) }, image: image,
       ip: host.network.stack.ip, limits: host.limits, wall: host.wall)
-    return KeptSetup.of(order)
+    return CachedSetup.of(order)
   }
 
-  private func followKeptSetup(on host: MachineHost) throws {
-    guard let (setup, end) = keptSetup, let machine = host.virtual else { return }
+  private func pollCachedSetup(on host: MachineHost) throws {
+    guard let (setup, end) = cachedSetup, let machine = host.virtual else { return }
     guard end <= host.clock else { return deadline = end }
     setup.restore(on: machine)
     for line in setup.output {
@@ -247,29 +249,29 @@ final class ServerNode: HostRole {
     try writeFiles(on: host)
     phase = .running
     host.dispensableCalls.start(settings)
-    host.statements.hasStartedServer = true
-    // A server that starts again in the same incarnation of its host gets other random numbers.
+    host.stepObservations.hasStartedServer = true
+    // A server that restarts within the same host incarnation gets a new random seed.
     let first = host.jobs << 16
     host.jobs += 1
-    processes = try settings.commands(expandingLists: host.expandLists).enumerated().map { place, each in
-      let number = first + (place == 0 ? 0 : UInt64(place) + 1)
+    processes = try settings.commands(expandingLists: host.expandLists).enumerated().map { position, each in
+      let number = first + (position == 0 ? 0 : UInt64(position) + 1)
       var command = settings.expand(each.command, on: host)
       command.isCovered = true
       return (each.name, try host.launch(command, number: number, hasInput: false, mergesOutput: true))
     }
     awaitedPort = settings.readiness?.port
     awaitedLine = settings.readiness?.line.flatMap(host.pattern)
-    check = settings.readiness?.command.map { Job($0, timeout: Self.checkTimeout) }
-    lateCheck = settings.readiness?.afterInit.map { Job($0, timeout: Self.checkTimeout) }
+    check = settings.readiness?.command.map { RepeatingCommand($0, timeout: Self.checkTimeout) }
+    lateCheck = settings.readiness?.afterInit.map { RepeatingCommand($0, timeout: Self.checkTimeout) }
     settlesAt = settings.readiness?.settlingTime.map { host.clock + $0 }
     if let health = settings.health, let command = health.command {
-      healthCheck = Job(
+      healthCheck = RepeatingCommand(
         command, pause: health.interval, timeout: health.timeout, start: host.clock + health.interval / 4)
       awaitsHealth = true
     }
     guard let leader = settings.leader else { return }
     leaderLines = (leader.from.flatMap(host.pattern), leader.until.flatMap(host.pattern))
-    leaderCheck = leader.command.map { Job($0, pause: leader.interval, timeout: Self.checkTimeout) }
+    leaderCheck = leader.command.map { RepeatingCommand($0, pause: leader.interval, timeout: Self.checkTimeout) }
   }
 
   // MARK: Checks
@@ -289,7 +291,7 @@ final class ServerNode: HostRole {
     guard awaitedPort == nil, awaitedLine == nil else { return }
     check = try repeated(check, on: host)
     guard check == nil else { return }
-    if host.life.isInitialized { lateCheck = try repeated(lateCheck, on: host) }
+    if host.lifecycle.isInitialized { lateCheck = try repeated(lateCheck, on: host) }
     guard let leaderCheck else { return }
     if let result = try leaderCheck.advance(on: host) {
       let output = result.output.joined(separator: "\n")
@@ -306,14 +308,17 @@ final class ServerNode: HostRole {
         host.note("the health check \(result.failure ?? "has passed")")
       }
       lastFailure = result.failure
-      host.statements.health.append(result.failure)
-      if result.failure == nil { (awaitsHealth, host.hasServed) = (false, !host.life.isJob(host.index)) }
+      host.stepObservations.health.append(result.failure)
+      if result.failure == nil {
+        awaitsHealth = false
+        host.hasServed = !host.lifecycle.isJob(host.index)
+      }
     }
     deadline = min(deadline, healthCheck.deadline)
   }
 
-  /// Returns nil once the check has passed.
-  private func repeated(_ check: Job?, on host: MachineHost) throws -> Job? {
+  /// Advances a readiness check. Returns the check while it is pending, and nil once it has passed.
+  private func repeated(_ check: RepeatingCommand?, on host: MachineHost) throws -> RepeatingCommand? {
     guard let check else { return nil }
     if let result = try check.advance(on: host) {
       lastFailure = result.failure
@@ -325,12 +330,12 @@ final class ServerNode: HostRole {
 
   // MARK: Actions
 
-  /// Returns false if there is no such process.
+  /// Sends a signal to a process. Returns false if the process is not running.
   ///
-  /// - Parameter name: nil for the server.
+  /// - Parameter name: the name of an additional process, or nil for the server.
   func signal(_ signal: OperatorStep.Signal, to name: String?, on host: MachineHost) -> Bool {
     guard phase == .running, let receiver = processes.first(where: { $0.name == name }) else { return false }
-    if signal.asksToEnd { requestsToEnd[name] = (signal.number, host.clock) }
+    if signal.requestsTermination { terminationRequests[name] = (signal.number, host.clock) }
     send(signal.number, to: receiver.process, on: host)
     return true
   }
@@ -343,7 +348,7 @@ final class ServerNode: HostRole {
   private func begin(_ stop: ServerStop, on host: MachineHost) {
     switch phase {
     case .stopping, .stopped: return
-    // The setup begins again at the next start.
+    // An interrupted setup runs again at the next start.
     case .new, .settingUp, .finished: processes = []
     case .running: for (_, process) in processes { send(stop.signal, to: process, on: host) }
     }

@@ -5,7 +5,7 @@ import FaultlineSystem
 import FaultlineWorkloads
 
 extension ServerSettings {
-  /// What runs on a node. `ServerKeys.swift` explains the settings.
+  /// The server settings of one node. `ServerKeys.swift` documents each setting.
   struct Program: Hashable, Sendable {
     struct Leadership: Hashable, Sendable {
       var from: String?
@@ -52,7 +52,7 @@ extension ServerSettings {
     var onExit = Exit.violation
     var container = ContainerSettings()
     var health: Health?
-    /// By the names of nodes.
+    /// The `depends_on` conditions, keyed by node name.
     var dependencies: [String: Condition] = [:]
     var hostname: String?
     var aliases: [String] = []
@@ -65,44 +65,46 @@ extension ServerSettings {
     var client = Client()
     private(set) var isClient = false
 
-    /// The server, and then the further processes.
+    /// Returns the server command, followed by the commands of the additional processes.
     func commands(expandingLists expand: (String) -> String = { $0.replacingLists { _ in "list" } }) -> [(
       name: String?, command: ServerCommand
     )] {
-      guard let server = container.command(command?.mapTexts(expand)) else { return [] }
+      guard let server = container.command(command?.mapStrings(expand)) else { return [] }
       return [(nil, server)] + processes.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
     }
 
-    var wholeEnvironment: [String: String] {
-      var usual = MachineImage.environment.merging(exportsTraces ? TraceReceiver.environment : [:]) { $1 }
+    var effectiveEnvironment: [String: String] {
+      var defaults = MachineImage.environment.merging(exportsTraces ? TraceReceiver.environment : [:]) { $1 }
       if let image = container.image {
-        for name in ["HOME", "USER", "LANG", "TZ"] { usual[name] = nil }
-        usual["HOSTNAME"] = hostname ?? "${name}"
-        usual.merge(image.environment.mapValues(\.withoutPlaceholders)) { $1 }
+        for name in ["HOME", "USER", "LANG", "TZ"] { defaults[name] = nil }
+        defaults["HOSTNAME"] = hostname ?? "${name}"
+        defaults.merge(image.environment.mapValues(\.escapingPlaceholders)) { $1 }
       }
-      // Assertions in any other file would be lost in silence.
+      // These cannot be overridden, because assertions written to any other file would be silently lost.
       let forced = MachineImage.environment.filter { $0.key.hasPrefix("ANTITHESIS_") }
-      return environment.merging(usual) { own, _ in own }.merging(forced) { $1 }
+      return environment.merging(defaults) { own, _ in own }.merging(forced) { $1 }
     }
 
-    /// Clients have the image of their servers, without its volumes. A ready client needs Python, which few images have.
-    var ofClients: Program {
+    /// The settings for this server's clients, which use its image without its volumes. A built-in client does not
+    /// inherit the image, because few images include Python.
+    var clientProgram: Program {
       var program = self
       program.isClient = true
       program.hostname = nil
-      program.container = ContainerSettings(source: client.image ?? (client.ready == nil ? container.source : nil))
-      if client.ready != nil, client.image != nil { program.container.directory = MachineImage.workingDirectory }
+      program.container = ContainerSettings(source: client.image ?? (client.builtIn == nil ? container.source : nil))
+      if client.builtIn != nil, client.image != nil { program.container.directory = MachineImage.workingDirectory }
       return program
     }
 
-    func portable(in place: String) -> Program {
+    func portable(in baseDirectory: String) -> Program {
       var program = self
-      program.container.makePortable(in: place)
-      program.client.image = client.image?.relative(to: place)
+      program.container.makePortable(in: baseDirectory)
+      program.client.image = client.image?.relative(to: baseDirectory)
       return program
     }
 
-    /// New tasks that take metrics and traces. A client has the settings of its servers, but nothing to scrape.
+    /// Creates the tasks that collect metrics and traces. A client inherits its servers' settings but has no
+    /// metrics to scrape.
     func listeners(isClient: Bool) -> [any HostTask] {
       var tasks: [any HostTask] = []
       if let metrics, !isClient { tasks.append(Scraper(metrics)) }
@@ -110,24 +112,24 @@ extension ServerSettings {
       return tasks
     }
 
-    /// Starts a command with this environment.
+    /// Starts a command in this program's environment.
     ///
-    /// - Parameter more: the values of further placeholders.
+    /// - Parameter extraValues: the values of additional placeholders.
     func launch(
-      _ command: ServerCommand, number: UInt64, _ more: [String: String] = [:], hasInput: Bool = false,
+      _ command: ServerCommand, number: UInt64, _ extraValues: [String: String] = [:], hasInput: Bool = false,
       mergesOutput: Bool, on host: MachineHost
     ) throws -> any HostedProcess {
       try host.launch(
-        expand(command, more, on: host), number: number, hasInput: hasInput, mergesOutput: mergesOutput)
+        expand(command, extraValues, on: host), number: number, hasInput: hasInput, mergesOutput: mergesOutput)
     }
 
-    /// A list can become several words, and any other placeholder stays one.
-    func expand(_ command: ServerCommand, _ more: [String: String] = [:], on host: MachineHost) -> ProcessCommand {
+    /// Expands the placeholders in a command. Only a node list can expand to several arguments.
+    func expand(_ command: ServerCommand, _ extraValues: [String: String] = [:], on host: MachineHost) -> ProcessCommand {
       var expanded = ProcessCommand(
-        command.mapTexts(host.expandLists).words.map { host.expand(host.secrets.revealed(in: $0), more) },
-        environment: wholeEnvironment.mapValues { host.expand(host.secrets.revealed(in: $0)) },
+        command.mapStrings(host.expandLists).words.map { host.expand(host.secrets.revealed(in: $0), extraValues) },
+        environment: effectiveEnvironment.mapValues { host.expand(host.secrets.revealed(in: $0)) },
         shufflesThreads: shufflesThreads)
-      if host.life.template != nil { expanded.environment["ANTITHESIS_STOP_FAULTS"] = MachineImage.quietProgram }
+      if host.lifecycle.template != nil { expanded.environment["ANTITHESIS_STOP_FAULTS"] = MachineImage.stopFaultsProgram }
       guard let image = container.image, let account = try? image.account(container.user ?? image.user) else {
         return expanded
       }
@@ -139,45 +141,46 @@ extension ServerSettings {
   }
 
   struct Client: Hashable, Sendable {
-    /// Names of nodes and of roles.
+    /// The names of the nodes and roles that the client sends requests to.
     var servers: [String]?
     var operations: [Function: OperationCommand] = [:]
     var command: ServerCommand?
-    var ready: ReadyClient?
+    var builtIn: BuiltInClient?
     var image: String?
     var options: [String: String] = [:]
 
-    /// Whether generated operations go to one program that stays alive.
-    var staysAlive: Bool { ready != nil || command != nil && operations.isEmpty }
+    /// Whether generated operations are sent to a single long-running program.
+    var isLongRunning: Bool { builtIn != nil || command != nil && operations.isEmpty }
   }
 }
 
-/// What one client machine runs, and whom it asks.
+/// The program and target servers of one client machine.
 struct ClientSetup: Sendable {
   var program: ServerSettings.Program
-  /// The indices of the nodes.
+  /// The indices of the nodes that the client sends requests to.
   let servers: [Int]
-  /// Its number among the clients with the same settings, from 0.
+  /// The zero-based index of this client among those with the same settings.
   var number = 0
-  /// Whether nodes can join or leave, or clients differ, so that operations cannot name their servers in advance.
+  /// Whether the client selects the server for each operation. Servers cannot be assigned in advance if nodes can
+  /// join or leave, or if clients differ.
   var choosesServers = false
-  /// Whether any server exports traces.
+  /// Whether the client propagates trace context, which it does if any server exports traces.
   var passesContext = false
 
   var client: ServerSettings.Client { program.client }
 
-  /// The node that gets an operation which names none.
+  /// Selects the node for an operation that does not specify one.
   ///
-  /// - Parameter choice: decides among the nodes.
+  /// - Parameter choice: an index into the candidate nodes, taken modulo their count.
   func server(choice: UInt64, on host: MachineHost) -> String {
-    let serving = choosesServers ? servers.filter(host.life.serving.contains) : []
+    let serving = choosesServers ? servers.filter(host.lifecycle.serving.contains) : []
     let candidates = serving.isEmpty ? servers : serving
     return host.cluster.names[candidates[Int(choice % UInt64(candidates.count))]]
   }
 
-  /// - Parameter host: the index of a client with these settings.
+  /// Returns the routes from the client with index `host` to its servers.
   func routes(from host: Int) -> [Route] {
-    let namesServer = client.staysAlive || client.operations.values.contains(where: \.namesServer)
+    let namesServer = client.isLongRunning || client.operations.values.contains(where: \.namesServer)
     return namesServer ? servers.map { Route(client: host, server: $0) } : [Route(client: host, server: nil)]
   }
 }

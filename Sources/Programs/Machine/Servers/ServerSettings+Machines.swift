@@ -2,19 +2,19 @@ import FaultlineLanguage
 import FaultlineProcesses
 import FaultlineSystem
 
-/// The file systems of the hosts, and what they need of the real machine.
+/// Builds the file systems of the simulated machines and checks their requirements on the host.
 extension ServerSettings {
-  /// Those of the nodes, of their variants and of the clients.
+  /// The programs of all nodes, variants and clients.
   var allPrograms: [Program] {
     nodes.indices.map(program(of:)) + variants.flatMap(\.programs) + clients.map(\.program)
   }
 
-  /// The sources of the directories that one node can change and another one can read.
+  /// The sources of the directory volumes that one node can write and another can read.
   private var sharedVolumes: Set<String> {
     let uses = nodes.indices.flatMap { node in program(of: node).container.volumes.map { (node: node, volume: $0) }
     }
     let shared = Dictionary(grouping: uses, by: \.volume.source).filter { source, uses in
-      let isFile = uses[0].volume.isReal && CommandWords.exists(source) && !CommandWords.exists(source + "/.")
+      let isFile = uses[0].volume.isHostPath && CommandResolver.exists(source) && !CommandResolver.exists(source + "/.")
       return !source.isEmpty && !isFile && Set(uses.map(\.node)).count > 1 && !uses.allSatisfy(\.volume.isReadOnly)
     }
     return Set(shared.keys)
@@ -30,7 +30,7 @@ extension ServerSettings {
       return MachineImage(
         name: name, hosts: hosts, mounts: scenario + mounts.map { .init($0, at: $0) }, privileges: privileges)
     }
-    var order = ContainerFiles.Order(try ContainerImage.at(source))
+    var order = ContainerFiles.LayoutOptions(try ContainerImage.at(source))
     _ = try order.image.account(program.container.user ?? order.image.user)
     order.volumes = program.container.volumes
     for path in mounts {
@@ -47,17 +47,18 @@ extension ServerSettings {
     return machine
   }
 
-  /// Checks all host paths from which a machine is made, whichever key or default they come from.
+  /// Checks that access is allowed to every host path that a machine uses, whether it comes from a key or a
+  /// default.
   private func checkPrivileges(of program: Program) throws {
     guard let privileges else { return }
     var paths = [directory] + mounts
-    paths += program.container.volumes.filter(\.isReal).map(\.source)
+    paths += program.container.volumes.filter(\.isHostPath).map(\.source)
     if let image = program.container.source.flatMap(imagePath) { paths.append(image) }
     guard let denied = paths.first(where: { !privileges.allows($0) }) else { return }
     throw ProcessError(description: privileges.denial(of: denied))
   }
 
-  /// A Compose service sees only its volumes, as with Docker. Other machines have `/scenario`.
+  /// Returns the `/scenario` mount, or no mounts for a Compose service, which sees only its volumes as in Docker.
   private func scenarioMounts(for program: Program) -> [MachineImage.Mount] {
     let hasImage = program.container.source != nil
     if privileges != nil, hasImage, !program.isClient { return [] }
@@ -70,9 +71,9 @@ extension ServerSettings {
     for container in allPrograms.map(\.container) {
       guard container.source != nil || container == ContainerSettings() else {
         throw cluster.error(
-          "`entrypoint`, `user`, `workdir`, `volumes` and `tmpfs` are about an image; expected `image` too")
+          "`entrypoint`, `user`, `workdir`, `volumes` and `tmpfs` apply only to an image; expected `image` too")
       }
-      for volume in container.volumes where volume.isReal && !allowed.contains(where: volume.source.isWithin) {
+      for volume in container.volumes where volume.isHostPath && !allowed.contains(where: volume.source.isWithin) {
         throw cluster.error(
           "the volume \(volume.source) is outside of \(directory); allow it with --set cluster.server.allow_volumes=\(volume.source)"
         )
@@ -80,7 +81,7 @@ extension ServerSettings {
     }
   }
 
-  /// What the images and the volumes ask for in vain.
+  /// Warnings about image and volume settings that the simulator does not honor.
   package var imageNotes: [String] {
     var owners: [String: [String]] = [:]
     for (node, name) in nodes.enumerated() {
@@ -98,14 +99,14 @@ extension ServerSettings {
         notes.append("other nodes do not see changes of \(volume.target), because each has a copy")
       }
       if program.health == nil, !image.healthTest.isEmpty {
-        let test = Spelling.list(image.healthTest.map(Spelling.quoted))
+        let test = CanonicalYAML.list(image.healthTest.map(CanonicalYAML.quoted))
         notes.append(
-          "the HEALTHCHECK of the image has no effect; a Compose file can have it as `healthcheck: {test: \(test)}`"
+          "the HEALTHCHECK of the image has no effect; declare it in a Compose file as `healthcheck: {test: \(test)}`"
         )
       }
       if !["TERM", "15"].contains(image.stopSignal.trimmingPrefix("SIG")) {
         notes.append(
-          "the STOPSIGNAL \(quoted(image.stopSignal)) of the image has no effect; the fault `stop` has the key `signal`"
+          "the STOPSIGNAL \(quoted(image.stopSignal)) of the image has no effect; set `signal` on the `stop` fault"
         )
       }
       for note in notes { owners[note, default: []].append(name) }
@@ -113,24 +114,25 @@ extension ServerSettings {
     return owners.map { "\($1.joined(separator: ", ")): \($0)" }.sorted()
   }
 
-  /// It brings the images into the cache.
+  /// The reason why the servers cannot run on this host, or nil if they can. Loads the images into the cache as a
+  /// side effect.
   package var obstacle: String? {
-    if let reason = VirtualMachine.isolationObstacle {
+    if let reason = VirtualMachine.isolationUnavailableReason {
       return "servers cannot run here, because \(reason); docs/how-to/servers.md says how to allow this in a container"
     }
-    if allPrograms.contains(where: { $0.container.source != nil }), let reason = VirtualMachine.overlayObstacle {
-      return "images cannot run here, because \(reason); `faultline doctor` has the remedy"
+    if allPrograms.contains(where: { $0.container.source != nil }), let reason = VirtualMachine.overlayUnavailableReason {
+      return "images cannot run here, because \(reason); run `faultline doctor` for a fix"
     }
-    if let path = ([directory] + mounts).first(where: { !CommandWords.exists($0) }) {
-      return "\(path) does not exist, and the hosts are to read it"
+    if let path = ([directory] + mounts).first(where: { !CommandResolver.exists($0) }) {
+      return "\(path) does not exist and cannot be mounted"
     }
-    // Only a plain word is certain to be a file, and only a client is certain not to create it.
+    // Check only client scripts given as literal arguments, because a server might create its script at run time.
     let scripts = clients.compactMap { $0.client.command?.words.dropFirst().first }.filter {
       $0.hasPrefix("/scenario/")
     }
     for path in scripts.map({ directory + $0.dropFirst("/scenario".count) }) {
-      guard !path.contains("${"), !CommandWords.exists(path) else { continue }
-      return "there is no file \(path), and the clients are to run it"
+      guard !path.contains("${"), !CommandResolver.exists(path) else { continue }
+      return "the client script \(path) does not exist"
     }
     do {
       for program in allPrograms { _ = try machine(for: program) }
@@ -154,30 +156,30 @@ extension ServerSettings {
     }
     for setup in clients {
       let operations = OperationCommand.functions.map { setup.client.operations[$0]?.command }
-      commands += ([setup.client.command, setup.client.ready?.command] + operations).map { ($0, setup.program) }
+      commands += ([setup.client.command, setup.client.builtIn?.command] + operations).map { ($0, setup.program) }
     }
     for (command, program) in commands {
-      let path = secrets.revealed(in: program.wholeEnvironment["PATH"] ?? "")
-      let words = command?.mapTexts { $0.replacingLists { _ in "list" } }.words
+      let path = secrets.revealed(in: program.effectiveEnvironment["PATH"] ?? "")
+      let words = command?.mapStrings { $0.replacingLists { _ in "list" } }.words
       guard let name = words?[0], !name.contains("${"), let image = try? machine(for: program),
         image.program(name, searching: path) == nil
       else {
         continue
       }
       if let source = program.container.source {
-        // Another node may put it into a volume.
+        // Another node may write the program to a volume.
         let mayAppear = name.contains("/") && (!name.hasPrefix("/") || !program.container.volumes.isEmpty)
         if mayAppear || program.setup != nil { continue }
         return "the image \(source) has no program \(quoted(name, limit: 200))"
       }
-      // The setup command may create it.
+      // The setup command may create the program.
       if program.setup != nil, name.hasPrefix("./") || name.hasPrefix(MachineImage.workingDirectory) { continue }
       if name.hasPrefix("/scenario/") {
         return "there is no executable file \(directory + name.dropFirst("/scenario".count)); build it first"
       }
       if let privileges, name.isWithin("/opt"), !privileges.allows(name) { return privileges.denial(of: "/opt") }
       return name.contains("/")
-        ? "hosts find no program \(name); they can read /usr, /opt, their `mounts`, and the directory of the scenario as /scenario"
+        ? "cannot find the program \(name); machines can read /usr, /opt, their `mounts`, and the scenario directory as /scenario"
         : "there is no program \(quoted(name)) in \(path); install it"
     }
     return nil

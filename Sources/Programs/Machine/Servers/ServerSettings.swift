@@ -7,18 +7,18 @@ import FaultlineSystem
 import FaultlineWorkloads
 import FaultlineWorld
 
-/// The settings of the program `server`. `ServerKeys.swift` explains them.
+/// The settings of the `server` program. `ServerKeys.swift` documents each setting.
 package struct ServerSettings: Hashable, Sendable, SandboxedSettings {
-  /// The settings that a variant replaces.
+  /// The settings that a variant overrides.
   struct Variant: Hashable, Sendable {
     let keys: [String]
-    /// What each node runs as this variant.
+    /// The settings of each node under this variant.
     let programs: [Program]
   }
 
   let nodes: [String]
   var program = Program()
-  /// The `init` of the whole cluster.
+  /// The cluster-wide `init` command.
   var initialization: ServerCommand?
   var readyWithin = Nanoseconds.seconds(120)
   var absent: [NodeID] = []
@@ -28,19 +28,19 @@ package struct ServerSettings: Hashable, Sendable, SandboxedSettings {
   package var privileges: Privileges?
   package var secrets = Secrets()
   var templateDirectory: String?
-  /// The name of one template, or `none`; nil if the seed chooses.
+  /// The name of the test template to run, `none` for no template, or nil to choose one from the seed.
   var template: String?
   package internal(set) var notes: [String] = []
   var limits = MachineLimits()
-  /// By the number of the node.
-  var own: [Int: Program] = [:]
+  /// Per-node overrides, keyed by node index.
+  var overrides: [Int: Program] = [:]
   package internal(set) var variantNames: [String] = []
   var variants: [Variant] = []
 
-  func program(of node: Int) -> Program { own[node] ?? program }
+  func program(of node: Int) -> Program { overrides[node] ?? program }
   func members(of role: String) -> [Int] { nodes.indices.filter { Hosts.role(of: nodes[$0]) == role } }
 
-  /// Whether anything tells when the cluster is ready.
+  /// Whether the cluster has a startup phase: readiness or health checks, `init` commands, or dependencies.
   var hasStartUp: Bool {
     initialization != nil
       || nodes.indices.map(program(of:)).contains {
@@ -49,13 +49,13 @@ package struct ServerSettings: Hashable, Sendable, SandboxedSettings {
       }
   }
 
-  /// The kinds of clients: that of the cluster, and those of roles. The client machines have them in turn.
+  /// The cluster-wide and per-role client configurations, which are assigned to client machines round-robin.
   var clients: [ClientSetup] {
-    func setup(_ program: Program, _ usual: [Int]) -> ClientSetup {
+    func setup(_ program: Program, _ fallback: [Int]) -> ClientSetup {
       let named = program.client.servers?.flatMap { name in
         nodes.firstIndex(of: name).map { [$0] } ?? members(of: name)
       }
-      return ClientSetup(program: program.ofClients, servers: named ?? usual)
+      return ClientSetup(program: program.clientProgram, servers: named ?? fallback)
     }
     let ofRoles = Hosts.roles(of: nodes).map(members(of:)).filter { program(of: $0[0]).client != program.client }
     let ofCluster = ofRoles.isEmpty || program.client != Client() ? [setup(program, Array(nodes.indices))] : []
@@ -73,11 +73,11 @@ extension ServerSettings: ProcessSettings {
     faults: actions,
     client: ClientDescription(
       AnyWorkload.all.flatMap { $0.functions } + Register.functions, aliases: ["commands": "register"],
-      chooses: true), measures: [.automaticRestarts])
+      choosesOperations: true), measures: [.automaticRestarts])
   package func finalReads(of workload: any Workload) -> FinalReads {
     let clients = clients.map(\.client)
     let canRead = clients.allSatisfy { client in
-      client.staysAlive || workload.finalReads.allSatisfy { client.operations[$0.function] != nil }
+      client.isLongRunning || workload.finalReads.allSatisfy { client.operations[$0.function] != nil }
     }
     return canRead ? .afterSettling : .never
   }
@@ -87,14 +87,14 @@ extension ServerSettings: ProcessSettings {
   package var runsCommands: Bool { true }
   package var isRealTime: Bool { false }
   package var realTimeReason: String? { nil }
-  /// Each host is a set of real processes.
-  private static let mostHosts = 250
+  /// The maximum number of servers, and of clients. Each runs real processes.
+  private static let maxHosts = 250
 
   package mutating func read(_ field: Field, ofNode node: NodeID) throws(ScenarioError) {
-    // The cluster need not have a section of its own.
-    if directory.isEmpty { directory = absolutePath(".", in: field.value.place.directory) }
+    // The cluster-level `server` section is optional.
+    if directory.isEmpty { directory = absolutePath(".", in: field.value.location.directory) }
     let settings = try Program.keys(nodes).read(field, over: program)
-    own[node.index] = settings == program ? nil : settings
+    overrides[node.index] = settings == program ? nil : settings
     var earlier = Set(settings.dependencies.keys)
     for _ in nodes {
       earlier.formUnion(earlier.compactMap(nodes.firstIndex).flatMap { program(of: $0).dependencies.keys })
@@ -103,18 +103,18 @@ extension ServerSettings: ProcessSettings {
       throw (field.inner("depends_on") ?? field).error(
         "\(nodes[node.index]) would wait for itself; expected no cycle")
     }
-    if let address = settings.address, own.values.count(where: { $0.address == address }) > 1 {
+    if let address = settings.address, overrides.values.count(where: { $0.address == address }) > 1 {
       throw (field.inner("address") ?? field).mismatch(expected: "an address that no other node has")
     }
     let role = Hosts.role(of: nodes[node.index])
     var awaited = settings.after
-    // The roles that were read before have no cycle, so this ends.
+    // The loop terminates, because the roles parsed earlier have no cycle.
     while let next = awaited.popLast() {
       guard next != role else {
         throw (field.inner("after") ?? field).error(
           "the role \(quoted(role)) would wait for itself; expected no cycle")
       }
-      awaited += Set(members(of: next).flatMap { own[$0]?.after ?? [] }).sorted()
+      awaited += Set(members(of: next).flatMap { overrides[$0]?.after ?? [] }).sorted()
     }
   }
 
@@ -127,50 +127,50 @@ extension ServerSettings: ProcessSettings {
     variantNames.append(name)
   }
 
-  package func written(ofNode node: NodeID) -> Spelling.Pairs {
+  package func written(ofNode node: NodeID) -> CanonicalYAML.Pairs {
     let keys = Program.keys(nodes).keys.map {
-      (name: $0.name, own: $0.value(program(of: node.index)), usual: $0.value(program))
+      (name: $0.name, overrides: $0.value(program(of: node.index)), fallback: $0.value(program))
     }
-    return keys.compactMap { key in key.own.flatMap { $0 == key.usual ? nil : (key.name, $0) } }
+    return keys.compactMap { key in key.overrides.flatMap { $0 == key.fallback ? nil : (key.name, $0) } }
   }
 
-  package func written(ofVariant place: Int) -> Spelling.Pairs {
-    Program.variantKeys(nodes).keys.filter { variants[place].keys.contains($0.name) }.compactMap { key in
-      key.value(variants[place].programs[0]).map { (key.name, $0) }
+  package func written(ofVariant index: Int) -> CanonicalYAML.Pairs {
+    Program.variantKeys(nodes).keys.filter { variants[index].keys.contains($0.name) }.compactMap { key in
+      key.value(variants[index].programs[0]).map { (key.name, $0) }
     }
   }
 
-  /// Commands name other nodes, so none can be removed.
+  /// Always returns nil. Nodes cannot be removed, because commands may refer to them by name.
   package func without(node: Int) -> ServerSettings? { nil }
 
-  package func portable(in place: String) -> ServerSettings {
+  package func portable(in base: String) -> ServerSettings {
     var settings = self
-    settings.directory = relativePath(directory, from: place)
+    settings.directory = relativePath(directory, from: base)
     let fixedPaths = (allowedVolumes + mounts).compactMap { resolvedPath($0) }
     settings.privileges?.paths = (privileges?.paths ?? []).map {
-      fixedPaths.contains($0) ? $0 : relativePath($0, from: place)
+      fixedPaths.contains($0) ? $0 : relativePath($0, from: base)
     }
-    settings.secrets.sources.makeRelative(to: place)
-    settings.program = program.portable(in: place)
-    settings.own = own.mapValues { $0.portable(in: place) }
+    settings.secrets.sources.makeRelative(to: base)
+    settings.program = program.portable(in: base)
+    settings.overrides = overrides.mapValues { $0.portable(in: base) }
     settings.variants = variants.map {
-      Variant(keys: $0.keys, programs: $0.programs.map { $0.portable(in: place) })
+      Variant(keys: $0.keys, programs: $0.programs.map { $0.portable(in: base) })
     }
     return settings
   }
 
-  package func check(_ section: Field?, _ cluster: Place, nodes: Int) throws(ScenarioError) {
-    guard nodes <= Self.mostHosts else {
-      throw ScenarioError(at: cluster, "cluster.nodes: found \(nodes) servers; expected at most \(Self.mostHosts)")
+  package func check(_ section: Field?, _ cluster: FileLocation, nodes: Int) throws(ScenarioError) {
+    guard nodes <= Self.maxHosts else {
+      throw ScenarioError(at: cluster, "cluster.nodes: found \(nodes) servers; expected at most \(Self.maxHosts)")
     }
   }
 
   package func check(lasting duration: Nanoseconds, _ workload: ClientOperations?, _ cluster: Field)
     throws(ScenarioError)
   {
-    if cluster.inner(Self.section) == nil, own.isEmpty {
+    if cluster.inner(Self.section) == nil, overrides.isEmpty {
       throw ScenarioError(
-        at: cluster.value.place, "cluster has no key 'server'; expected one such as {command: redis-server}")
+        at: cluster.value.location, "cluster has no key 'server'; expected one such as {command: redis-server}")
     }
     if let node = nodes.indices.first(where: {
       program(of: $0).command == nil && program(of: $0).container.source == nil
@@ -180,7 +180,7 @@ extension ServerSettings: ProcessSettings {
     }
     try checkContainers(cluster)
     guard let (plan, field) = workload else { return }
-    _ = try field.inner("clients")?.integer(in: 1...UInt64(Self.mostHosts))
+    _ = try field.inner("clients")?.integer(in: 1...UInt64(Self.maxHosts))
     guard plan.clients >= clients.count else {
       throw (field.inner("clients") ?? field).error(
         "there are \(clients.count) kinds of clients; expected at least as many `clients`")
@@ -194,19 +194,19 @@ extension ServerSettings: ProcessSettings {
       throw (field.inner("type") ?? field).error(
         "the clients have no program; expected cluster.server.client.command")
     }
-    if let ready = client.ready, !ready.canRun(plan.operations.base) {
-      let others = AnyWorkload.all.filter { $0.isGenerated && ready.canRun($0) }.map { $0.name }
+    if let builtIn = client.builtIn, !builtIn.canRun(plan.operations.base) {
+      let others = AnyWorkload.all.filter { $0.isGenerated && builtIn.canRun($0) }.map { $0.name }
       throw (field.inner("mix") ?? field.inner("type") ?? field).error(
-        "the ready client '\(ready.rawValue)' does not have these operations; expected those of \(alternatives(others))"
+        "the built-in client '\(builtIn.rawValue)' does not support these operations; expected those of \(alternatives(others))"
       )
     }
-    guard !client.staysAlive else { return }
+    guard !client.isLongRunning else { return }
     let needed =
       plan.operations.base.functions
       + (plan.finalReads == nil ? [] : plan.operations.base.finalReads.map(\.function))
     guard needed.allSatisfy(OperationCommand.functions.contains) else {
       throw (field.inner("type") ?? field).error(
-        "this workload needs a client that stays alive; expected cluster.server.client.ready or cluster.server.client.command"
+        "this workload needs a long-running client; expected cluster.server.client.ready or cluster.server.client.command"
       )
     }
     guard let name = needed.first(where: { client.operations[$0] == nil })?.name else { return }
@@ -215,19 +215,19 @@ extension ServerSettings: ProcessSettings {
       "there is no command for '\(name)'; expected cluster.server.client.\(name)\(other)")
   }
 
-  package func check(_ place: FaultPlace, _ field: Field) throws(ScenarioError) {
-    try place.check(field, commands: place.nodes.compactMap { program(of: $0.index).command?.words })
+  package func check(_ trigger: FaultTrigger, _ field: Field) throws(ScenarioError) {
+    try trigger.check(field, commands: trigger.nodes.compactMap { program(of: $0.index).command?.words })
   }
 
-  // MARK: The run
+  // MARK: Run planning
 
   package func plan(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan) -> SimulationPlan<
     MachineProgram
   > {
     let cluster = MachineCluster(
-      names: scenario.processNames, nodes: nodes.count, fixed: own.compactMapValues(\.address))
+      names: scenario.processNames, nodes: nodes.count, fixed: overrides.compactMapValues(\.address))
     let addresses = cluster.names.enumerated().flatMap { index, name in
-      let others = own[index].map { [$0.hostname].compactMap { $0 } + $0.aliases } ?? []
+      let others = overrides[index].map { [$0.hostname].compactMap { $0 } + $0.aliases } ?? []
       return ([name] + Set(others).subtracting([name]).sorted()).map { (name: $0, ip: cluster.ip(of: index)) }
     }
     let template = TemplateRun((try? templates()) ?? [], in: scenario, seed: seed)
@@ -239,11 +239,12 @@ extension ServerSettings: ProcessSettings {
       }
       return MachineHost(index, of: cluster, kind, limits: limits, reachesOthers: true)
     }
-    let life = ClusterLife(self, hosts: hosts, template: template)
-    for host in hosts { host.life = life }
+    let lifecycle = ClusterLifecycle(self, hosts: hosts, template: template)
+    for host in hosts { host.lifecycle = lifecycle }
     for host in hosts { host.secrets = secrets }
     let retires = scenario.faults.flatMap(\.actions).contains { ($0.fault as? any Action)?.retires == true }
-    // An operation names its server before anyone knows which client gets it, and which nodes are there then.
+    // An operation's server is assigned before it is known which client sends it and which nodes are present by
+    // then.
     let namesServers = absent.isEmpty && !retires && clients.count == 1
     let requests = scenario.workload.flatMap {
       $0.isGenerated ? arrivals(of: $0, namingServers: namesServers) : nil
@@ -264,28 +265,28 @@ extension ServerSettings: ProcessSettings {
       guard workload.isGenerated else {
         return ReportingClient(setup, workload, stopsEarly: scenario.workload?.stop != .zero + scenario.duration)
       }
-      return setup.client.staysAlive ? LineClient(setup, workload) : CommandClient(setup, workload)
+      return setup.client.isLongRunning ? LineClient(setup, workload) : CommandClient(setup, workload)
     }
-    plan.startUp = life.startUp
+    plan.startUp = lifecycle.startUp
     plan.absent = absent
     return plan
   }
 
-  /// The names of the nodes that clients may ask.
-  private var askedNodes: [String] {
+  /// The names of the nodes that clients may send requests to.
+  private var targetNodes: [String] {
     var seen: Set<Int> = []
     return clients.flatMap(\.servers).filter { seen.insert($0).inserted }.map { nodes[$0] }
   }
 
   private func arrivals(of workload: Scenario.WorkloadPlan, namingServers: Bool) -> Arrivals<Generator> {
-    let servers = askedNodes
+    let servers = targetNodes
     let client = clients[0].client
     var arrivals = workload.arrivals(nodes: nodes.count) { $0 }
     let isStore = workload.operations.base is Register
     arrivals.source.adapt = { operation, number, choices in
       if isStore { operation.key = operation.key.map { .text("k\($0)") } }
       if !namingServers { operation.server = nil }
-      guard namingServers, !client.staysAlive else { return }
+      guard namingServers, !client.isLongRunning else { return }
       let chosen = choices.choose(.clientServer, Entities(number), 0, below: UInt64(servers.count))
       let isUsed = client.operations[operation.function]?.namesServer ?? false
       operation.server = isUsed ? operation.server ?? servers[Int(chosen)] : nil

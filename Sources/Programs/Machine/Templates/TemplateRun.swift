@@ -5,51 +5,51 @@ import FaultlineProcesses
 import FaultlineScenarios
 import FaultlineWorld
 
-/// Decides which commands of a test template run when. All hosts of a run share the object, and those with commands ask it from time to
-/// time. docs/how-to/existing-tests.md has the rules.
+/// Schedules the commands of a test template. All hosts of a run share one instance, and hosts with commands poll
+/// it. See docs/how-to/existing-tests.md for the scheduling rules.
 final class TemplateRun {
   typealias Command = TestTemplate.Command
 
   private enum Phase: Equatable {
     case waiting, preparing
-    /// Until `heal_at`, which is known when the cluster is ready.
+    /// Drivers run until `heal_at`. The time is nil until the cluster is ready.
     case driving(until: Instant?)
-    /// The faults have stopped, and the commands are to end by themselves.
+    /// Faults have stopped, and the run waits for running commands to exit.
     case draining
     case ending, over
   }
 
   private static let purpose = Purpose(901, "template")
-  private static let mostCommands = 8
-  private static let longestEnding = Nanoseconds.seconds(600)
+  private static let maxCommands = 8
+  private static let drainTimeout = Nanoseconds.seconds(600)
   private static let pollingInterval = Nanoseconds.milliseconds(100)
 
-  /// Those of all templates, each of which has to succeed in some run.
+  /// The commands of all templates, each of which must succeed in at least one run.
   private let declared: [Command]
   private let choices: Choices
   private let length: Nanoseconds
-  /// Those that this run uses.
+  /// The commands selected for this run.
   private var commands: [Command] = []
-  /// The mean time between two starts on a node.
+  /// The mean interval between command starts on a node.
   private var pace = Nanoseconds.zero
   private var phase = Phase.waiting
-  private var running: [(command: Command, job: Job)] = []
+  private var running: [(command: Command, job: RepeatingCommand)] = []
   private var started: [Command] = []
-  private var givesUpAt = Instant.never
+  private var drainDeadline = Instant.never
   private var isSetUp = false
   private var hasLostCommand = false
   private var hasSucceeded = false
 
-  /// nil if there are no templates.
+  /// Selects a template and its commands from the seed. Returns nil if there are no templates.
   init?(_ templates: [TestTemplate], in scenario: Scenario, seed: UInt64) {
     guard !templates.isEmpty else { return nil }
     declared = templates.flatMap(\.commands)
     choices = Choices(seed: seed)
     length = scenario.healAt - .zero
     let all = templates[draw(0, below: templates.count)].commands
-    func one(_ number: UInt64, where isMeant: (TestTemplate.Kind) -> Bool) -> [Command] {
-      let meant = all.filter { isMeant($0.kind) }
-      return meant.isEmpty ? [] : [meant[draw(number, below: meant.count)]]
+    func one(_ number: UInt64, where matches: (TestTemplate.Kind) -> Bool) -> [Command] {
+      let matching = all.filter { matches($0.kind) }
+      return matching.isEmpty ? [] : [matching[draw(number, below: matching.count)]]
     }
     let singleton = one(1, where: \.isDriver).filter { $0.kind == .singleton }
     commands = singleton.isEmpty ? all.filter { $0.kind == .parallel || $0.kind == .serial } : singleton
@@ -57,7 +57,7 @@ final class TemplateRun {
     // A long singleton would otherwise be killed in every run.
     let mayKill = singleton.isEmpty || seed.isMultiple(of: 2)
     commands += one(2) { $0 == .first } + one(3) { $0 == .eventually && mayKill || $0 == .finally }
-    // Each command costs a start of its program, so their number is the same for any length and any number of nodes.
+    // Starting a process is expensive, so the number of commands is independent of run length and node count.
     let rounds: Int64 = 6 << draw(4, below: 3)
     pace = max(Self.pollingInterval, length / rounds * Int64(Set(commands.map(\.node)).count))
   }
@@ -69,23 +69,26 @@ final class TemplateRun {
   private func command(_ kinds: TestTemplate.Kind...) -> Command? { commands.first { kinds.contains($0.kind) } }
   private func runs(_ kind: TestTemplate.Kind) -> Bool { running.contains { $0.command.kind == kind } }
 
-  // MARK: For the cluster
+  // MARK: Cluster interface
 
   func tasks(on host: MachineHost) -> [any HostTask] {
-    host.statements.assertions += declared.map { .awaited(property: $0.success, holds: false) }
-    return commands.contains { $0.node == host.index } ? [Agent(self)] : []
+    host.stepObservations.assertions += declared.map { .awaited(property: $0.success, holds: false) }
+    return commands.contains { $0.node == host.index } ? [SchedulerTask(self)] : []
   }
 
-  /// Takes a message of an SDK.
+  /// Handles the SDK lifecycle messages `antithesis_setup` and `stop_faults`.
   func take(_ line: String, on host: MachineHost) {
     guard line.contains("antithesis_setup") || line.hasPrefix(#"{"stop_faults""#), let json = Value(line: line)
     else { return }
-    if json["antithesis_setup"] != nil { (isSetUp, host.hasAnnouncedSetup) = (true, true) }
+    if json["antithesis_setup"] != nil {
+      isSetUp = true
+      host.hasAnnouncedSetup = true
+    }
     guard let seconds = json["stop_faults"]?.text.flatMap(Double.init), seconds >= 0 else { return }
     host.observer.news.append(.stopsFaults(for: Nanoseconds(Int64(min(seconds, 1e6) * 1e9))))
   }
 
-  /// The nodes are ready. Returns whether the template is too.
+  /// Advances the template's preparation once the nodes are ready. Returns whether the template is ready too.
   func prepare() -> Bool {
     if phase == .waiting, isSetUp { phase = .preparing }
     guard phase == .preparing, running.isEmpty, command(.first).map(started.contains) ?? true else { return false }
@@ -93,32 +96,32 @@ final class TemplateRun {
     return true
   }
 
-  /// The planned duration is over. Running commands go on, and no further driver starts.
+  /// Stops starting drivers at the end of the planned duration. Running commands continue.
   func stopDrivers() {
     if case .driving = phase, command(.singleton, .eventually, .finally) == nil { phase = .over }
   }
 
   var runningCommand: Command? { running.first?.command }
 
-  /// Why it is not ready.
-  var obstacle: String {
+  /// The reason why the template is not ready.
+  var notReadyReason: String {
     running.first.map { "\($0.command.name) was still running" }
       ?? "the test template waits for the message `antithesis_setup`, which no node has sent"
   }
 
-  var doubts: [String] {
+  var inconclusiveReasons: [String] {
     guard phase == .over || command(.singleton, .eventually, .finally) == nil else {
-      return ["\(running.first?.command.name ?? "the test template") had not ended when the run did"]
+      return ["\(running.first?.command.name ?? "the test template") had not finished when the run ended"]
     }
     if let last = command(.eventually, .finally), !started.contains(last) {
       return ["\(last.name) did not run, because a fault had killed a command"]
     }
-    return hasSucceeded ? [] : ["no driver of the test template has succeeded"]
+    return hasSucceeded ? [] : ["no driver of the test template succeeded"]
   }
 
-  // MARK: On a host
+  // MARK: Per-host scheduling
 
-  private final class Agent: HostTask {
+  private final class SchedulerTask: HostTask {
     let run: TemplateRun
     var deadline = Instant.zero
     var nextStart = Instant.zero
@@ -131,7 +134,7 @@ final class TemplateRun {
         run.advancePhase(on: host)
         run.startCommands(on: host, from: &nextStart)
       }
-      try run.followCommands(on: host)
+      try run.pollCommands(on: host)
       return true
     }
 
@@ -140,10 +143,11 @@ final class TemplateRun {
 
   private func advancePhase(on host: MachineHost) {
     if phase == .driving(until: nil) { phase = .driving(until: host.clock + length) }
-    // The run must not end between two looks.
+    // Switch early, so that the run cannot end between two polls.
     if case .driving(let end?) = phase, end <= host.clock + Self.pollingInterval * 3 {
       guard command(.singleton, .eventually, .finally) != nil else { return }
-      (phase, givesUpAt) = (.draining, host.clock + Self.longestEnding)
+      phase = .draining
+      drainDeadline = host.clock + Self.drainTimeout
       host.observer.news.append(.stopsFaults(for: .seconds(1_000_000)))
     }
     if phase == .draining {
@@ -156,7 +160,7 @@ final class TemplateRun {
     if phase == .ending, command(.eventually, .finally).map({ started.contains($0) && running.isEmpty }) ?? true {
       phase = .over
     }
-    if phase == .draining || phase == .ending, host.clock < givesUpAt {
+    if phase == .draining || phase == .ending, host.clock < drainDeadline {
       host.observer.news.append(.needsTime(.seconds(1)))
     }
   }
@@ -164,7 +168,7 @@ final class TemplateRun {
   private func startCommands(on host: MachineHost, from next: inout Instant) {
     func start(_ command: Command) {
       started.append(command)
-      running.append((command, Job(.list([command.path.withoutPlaceholders]), label: "\(started.count)")))
+      running.append((command, RepeatingCommand(.list([command.path.escapingPlaceholders]), label: "\(started.count)")))
     }
     func startOnce(_ command: Command?) {
       if let command, command.node == host.index, !started.contains(command) { start(command) }
@@ -173,11 +177,11 @@ final class TemplateRun {
     if phase == .ending { startOnce(command(.eventually, .finally)) }
     guard case .driving = phase, next <= host.clock else { return }
     startOnce(command(.singleton))
-    // The choices depend on the time, so that they stay the same if shrinking leaves out an earlier fault.
+    // Key the choices by time, so that they stay the same if shrinking removes an earlier fault.
     let key = UInt64(host.clock.nanoseconds / Self.pollingInterval.count) * 8
     next = host.clock + Nanoseconds(Int64(draw(key, for: host.index, below: Int(pace.count) * 2)))
     // A command takes almost no virtual time, so only those that begin together overlap.
-    for number in 0...UInt64(draw(key + 1, for: host.index, below: 3)) where running.count < Self.mostCommands {
+    for number in 0...UInt64(draw(key + 1, for: host.index, below: 3)) where running.count < Self.maxCommands {
       let allowed = commands.filter { $0.node == host.index && mayStart($0.kind) }
       if !allowed.isEmpty { start(allowed[draw(key + 2 + number, for: host.index, below: allowed.count)]) }
     }
@@ -192,14 +196,14 @@ final class TemplateRun {
     }
   }
 
-  private func followCommands(on host: MachineHost) throws {
+  private func pollCommands(on host: MachineHost) throws {
     for (command, job) in running where command.node == host.index {
       guard let result = try job.advance(on: host) else { continue }
       running.removeAll { $0.job === job }
       if let failure = result.failure {
         throw ProcessFailure(violating: "test-passes", "failed a test: \(failure)")
       }
-      host.statements.assertions.append(.awaited(property: command.success, holds: true))
+      host.stepObservations.assertions.append(.awaited(property: command.success, holds: true))
       let isBesideDrivers = command.kind == .anytime && commands.contains(where: \.kind.isDriver)
       if command.kind != .first, !isBesideDrivers { hasSucceeded = true }
     }

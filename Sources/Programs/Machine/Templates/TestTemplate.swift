@@ -2,9 +2,9 @@ import FaultlineLanguage
 import FaultlineProcesses
 import FaultlineSystem
 
-/// The commands in the directories of one name on all nodes, in the layout of the test templates of Antithesis.
+/// An Antithesis-style test template: the commands in the template directory of a given name, across all nodes.
 struct TestTemplate {
-  /// The beginning of a command's name.
+  /// The kind of a test command. The raw value is its file name prefix.
   enum Kind: String, CaseIterable {
     case first = "first_"
     case parallel = "parallel_driver_"
@@ -22,21 +22,21 @@ struct TestTemplate {
     let node: Int
     let path: String
 
-    /// With that of its template.
+    /// The command's name in the form `template/command`.
     var name: String { path.split(separator: "/").suffix(2).joined(separator: "/") }
   }
 
-  static let usualDirectory = "/opt/antithesis/test/v1"
+  static let defaultDirectory = "/opt/antithesis/test/v1"
 
   let name: String
   let commands: [Command]
 }
 
 extension ServerSettings {
-  /// Those of which a run can use one, in the order of their names.
+  /// Returns the templates that a run can choose from, sorted by name.
   func templates() throws -> [TestTemplate] {
     guard template != "none" else { return [] }
-    let directory = templateDirectory ?? TestTemplate.usualDirectory
+    let directory = templateDirectory ?? TestTemplate.defaultDirectory
     var commands: [String: [TestTemplate.Command]] = [:]
     for node in nodes.indices where templateDirectory != nil || program(of: node).container.source != nil {
       let image = try machine(for: program(of: node))
@@ -61,14 +61,14 @@ extension ServerSettings {
     }
   }
 
-  /// nil for a directory, and for a file of data.
+  /// Returns the test command for a directory entry, or nil for a subdirectory or a data file.
   private static func command(_ file: String, in directory: String, of image: MachineImage, on node: Int) throws
     -> TestTemplate.Command?
   {
     let path = "\(directory)/\(file)"
     let kind = TestTemplate.Kind.allCases.first { file.hasPrefix($0.rawValue) }
-    guard let real = image.realPath(of: path), !CommandWords.exists(real + "/.") else { return nil }
-    switch (kind, CommandWords.isProgram(real)) {
+    guard let real = image.hostPath(of: path), !CommandResolver.exists(real + "/.") else { return nil }
+    switch (kind, CommandResolver.isProgram(real)) {
     case (let kind?, true): return TestTemplate.Command(kind: kind, node: node, path: path)
     case (nil, false): return nil
     case (_?, false): throw ProcessError(description: "the test command \(path) is not executable")

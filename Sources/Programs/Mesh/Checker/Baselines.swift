@@ -4,22 +4,23 @@ import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineWorld
 
-/// The requests of two further runs with the same random choices, with which a run is compared. Neither has remedies.
+/// The client requests of two baseline runs with the same seed as the evaluated run. Remediation is disabled in
+/// both.
 package struct Baselines {
-  /// With the faults, which shows what the loop has changed; nil if nothing needs it.
+  /// The baseline with faults, which isolates the effect of the control loop; nil if not needed.
   var withoutRemedies: [ClientRequest]?
-  /// This shows which requests fail in any case; empty if nothing needs it.
+  /// The baseline without faults, which shows the requests that fail regardless; empty if not needed.
   var withoutFaults: [ClientRequest] = []
 
   package init() {}
 
-  /// Makes the runs that the scenario needs; nil if `goesOn` stopped one.
+  /// Executes the baseline runs that the scenario needs. Returns nil if `shouldContinue` canceled one.
   ///
-  /// - Parameter untouched: the history of the run itself if it had no remedies; otherwise nil.
-  init?(for scenario: Scenario, seed: UInt64, untouched: [HistoryEvent]?, while goesOn: () -> Bool) {
+  /// - Parameter unremediatedHistory: the history of the evaluated run if it applied no remediations; otherwise nil.
+  init?(for scenario: Scenario, seed: UInt64, unremediatedHistory: [HistoryEvent]?, while shouldContinue: () -> Bool) {
     guard let mesh = scenario.cluster.mesh, mesh.rate != nil else { return }
     func requests(_ scenario: Scenario) -> [ClientRequest]? {
-      mesh.recordingWithoutRemedies(scenario, seed: seed, while: goesOn).map {
+      mesh.recordingWithoutRemedies(scenario, seed: seed, while: shouldContinue).map {
         ClientRequest.all(in: $0.history, nodes: mesh.topology.nodes)
       }
     }
@@ -28,7 +29,7 @@ package struct Baselines {
       if case .measure(let bound) = $0 { [.harm, .benefit, .utilityLost].contains(bound.measure) } else { false }
     }
     if expectsHealing || boundsHarm || mesh.measuresHarm {
-      let own = untouched.map { ClientRequest.all(in: $0, nodes: mesh.topology.nodes) }
+      let own = unremediatedHistory.map { ClientRequest.all(in: $0, nodes: mesh.topology.nodes) }
       guard let requests = own ?? requests(scenario) else { return nil }
       withoutRemedies = requests
     }
@@ -41,8 +42,8 @@ package struct Baselines {
 }
 
 extension MeshSettings {
-  /// Runs the scenario with these settings and the policy `none`; nil if `goesOn` stopped it.
-  func recordingWithoutRemedies(_ scenario: Scenario, seed: UInt64, while goesOn: () -> Bool) -> Recording? {
+  /// Runs the scenario with these settings and the `none` policy. Returns nil if `shouldContinue` canceled the run.
+  func recordingWithoutRemedies(_ scenario: Scenario, seed: UInt64, while shouldContinue: () -> Bool) -> Recording? {
     var mesh = self
     mesh.healing?.loop.policy = .none
     mesh.healing?.command = nil
@@ -50,7 +51,7 @@ extension MeshSettings {
     scenario.cluster.program = Scenario.ProgramChoice(mesh)
     var simulation = mesh.simulation(of: scenario, seed: seed, digests: false)
     while MeshChecker.run(&simulation, until: .zero + scenario.duration, budget: 1 << 16) == .budget {
-      guard goesOn() else { return nil }
+      guard shouldContinue() else { return nil }
     }
     return simulation.recording()
   }

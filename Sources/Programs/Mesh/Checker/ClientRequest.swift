@@ -3,26 +3,27 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// A request of a client, and what became of it.
+/// A client request and its outcome.
 struct ClientRequest {
   enum Outcome { case served, degraded, failed }
 
-  /// Runs with the same seed give the same request the same number.
+  /// The request's sequence number, which is stable across runs with the same seed.
   let number: Int
   let at: Instant
-  /// The node that owns the key if all nodes serve.
+  /// The node that owns the key when all nodes are in service.
   let home: NodeID
   /// The node that received the request.
   let node: NodeID
-  /// nil if the run ended first.
+  /// The outcome of the request; nil if the run ended first.
   var outcome: Outcome?
   var time = Nanoseconds.zero
 
-  /// The requests that have ended, in the order in which they were made.
+  /// Returns the completed requests in a history, in the order in which they were issued.
   static func all(in history: [HistoryEvent], nodes: Int) -> [ClientRequest] {
     var requests: [ClientRequest] = []
     requests.reserveCapacity(history.count / 2)
-    let (registry, degraded): (Registry, StaticText) = (Registry(), "degraded")
+    let registry = Registry()
+    let degraded: StaticText = "degraded"
     for event in history {
       let number = Int(event.operation)
       guard case .outcome(let outcome) = event.kind else {
@@ -31,10 +32,10 @@ struct ClientRequest {
           ClientRequest(number: number, at: event.at, home: home, node: NodeID(UInt32(event.process))))
         continue
       }
-      guard !event.isCutShort else { continue }
-      let place = requests.indices.partitioningIndex { requests[$0].number >= number }
-      requests[place].outcome = outcome != .ok ? .failed : event.fields.last?.name == degraded ? .degraded : .served
-      requests[place].time = event.at - requests[place].at
+      guard !event.wasPendingAtEnd else { continue }
+      let index = requests.indices.partitioningIndex { requests[$0].number >= number }
+      requests[index].outcome = outcome != .ok ? .failed : event.fields.last?.name == degraded ? .degraded : .served
+      requests[index].time = event.at - requests[index].at
     }
     return requests.filter { $0.outcome != nil }
   }
@@ -43,38 +44,38 @@ struct ClientRequest {
 extension [ClientRequest] {
   /// The outcome of the request with this number; nil if there is none.
   func outcome(of number: Int) -> ClientRequest.Outcome? {
-    let place = indices.partitioningIndex { self[$0].number >= number }
-    return place < count && self[place].number == number ? self[place].outcome : nil
+    let index = indices.partitioningIndex { self[$0].number >= number }
+    return index < count && self[index].number == number ? self[index].outcome : nil
   }
 }
 
-/// The weights of the measure `utility`. A request that is served in time is worth 1, and one that fails is worth 0.
+/// The weights of the `utility` measure. A request served in time scores 1, and a failed request scores 0.
 package struct Utility: Hashable, Sendable {
-  /// The worth of a degraded answer, and the factor for a slow one.
+  /// The score multipliers for a degraded response and for a slow response.
   var degraded = Ratio(1, 2), slow = Ratio(1, 2)
-  /// nil for half of the timeout.
+  /// The latency above which a response counts as slow; nil for half of the request timeout.
   var slowAfter: Nanoseconds?
-  /// What it costs to double the number of nodes in service, as a share of the worth of all requests.
+  /// The cost of doubling the number of nodes in service, as a fraction of the maximum total score.
   var spare = Ratio(1, 5)
-  /// What a disruptive remedy costs, in requests.
+  /// The cost of one disruptive remediation, in requests.
   var remedy: UInt64 = 10
 
   static let keys = Section("The weights of `utility`.", Utility()) {
-    Key("degraded", \.degraded, .percentage, "The worth of an answer without its data or its record.")
-    Key("slow", \.slow, .percentage, "The worth of a slow answer.")
-    Key("slow_after", \.slowAfter, .positiveDuration, "The time after which an answer is slow.")
+    Key("degraded", \.degraded, .percentage, "The value of a degraded response, which skipped a dependency.")
+    Key("slow", \.slow, .percentage, "The value of a slow response.")
+    Key("slow_after", \.slowAfter, .positiveDuration, "The latency above which a response is slow.")
       .otherwise("half of `timeout`")
-    Key("spare", \.spare, .percentage, "The cost of having as many spares in service as other nodes, all the time.")
+    Key("spare", \.spare, .percentage, "The cost of doubling the node count with spares for the whole run.")
     Key(
       "remedy", \.remedy, .integer(0...1_000_000_000), "The cost of a restart, failover or quarantine, in requests."
     )
   }
 
-  /// In percent, and at least 0; nil without requests.
+  /// Returns the utility as a nonnegative percentage, or nil if there are no requests.
   ///
   /// - Parameters:
-  ///   - spares: the mean number of spares in service, as a share of the other nodes.
-  ///   - remedies: the number of disruptive remedies.
+  ///   - spares: the mean number of spares in service, as a fraction of the other nodes.
+  ///   - remedies: the number of disruptive remediations.
   func value(of requests: [ClientRequest], timeout: Nanoseconds, spares: Double = 0, remedies: Int = 0) -> Double? {
     guard let last = requests.last else { return nil }
     let slowAfter = slowAfter ?? timeout / 2
@@ -82,7 +83,7 @@ package struct Utility: Hashable, Sendable {
       let whole = request.outcome == .served ? 1 : request.outcome == .degraded ? degraded.double : 0
       return sum + whole * (request.time > slowAfter ? slow.double : 1)
     }
-    // A request that finds no node up has a number, but is not in the history.
+    // A request issued while no node is up gets a number but does not appear in the history.
     let share = (worth - Double(remedies) * Double(remedy)) / Double(last.number + 1)
     return 100 * max(share - spares * spare.double, 0)
   }

@@ -3,7 +3,7 @@ import FaultlinePrimitives
 import FaultlineWorld
 
 extension FaultAction {
-  /// The sides of a link fault or of a partition in one direction.
+  /// The source and destination hosts of a link fault or a one-way partition.
   var sides: (from: [NodeID], to: [NodeID])? {
     switch fault {
     case let fault as any SidedFault:
@@ -32,7 +32,7 @@ extension FaultAction {
   }
 }
 
-/// A fault that was injected, and the diagnoses that it explains.
+/// The ground truth about an injected fault, used to decide which diagnoses are correct.
 struct FaultTruth {
   let action: FaultAction
   let hosts: [NodeID]
@@ -41,7 +41,9 @@ struct FaultTruth {
   /// The number of nodes in the mesh.
   let nodes: Int
 
-  /// - Parameter end: when the run ended.
+  /// Returns all fault occurrences in a recording.
+  ///
+  /// - Parameter end: the end time of the run.
   static func all(in recording: Recording, nodes: Int, until end: Instant) -> [FaultTruth] {
     recording.faults.flatMap(\.occurrences).compactMap { occurrence in
       guard let action = occurrence.action else { return nil }
@@ -51,8 +53,8 @@ struct FaultTruth {
     }
   }
 
-  /// Whether a partition makes `subject` look dead to `node`, no matter which side is smaller. If some nodes can still
-  /// reach both sides, every node hears what one side believes.
+  /// Whether a partition makes `subject` appear dead to `node`, regardless of which side is smaller. If some nodes
+  /// can still reach both sides, gossip spreads each side's view to every node.
   private func separates(_ node: NodeID, _ subject: NodeID) -> Bool {
     if let groups = action.groups {
       guard let side = groups.first(where: { $0.contains(subject) }) else { return false }
@@ -62,7 +64,7 @@ struct FaultTruth {
     return hosts.contains(subject)
   }
 
-  /// Whether the diagnosis names this fault.
+  /// Whether the diagnosis identifies this fault directly.
   func isNamed(by cause: Cause, _ subject: NodeID, at node: NodeID) -> Bool {
     let isHit = hosts.contains(subject)
     if action.fault is WrongSensor { return false }
@@ -92,14 +94,14 @@ struct FaultTruth {
     }
   }
 
-  /// Whether the diagnosis names this fault or one of its consequences.
+  /// Whether the diagnosis identifies this fault or one of its consequences.
   ///
   /// - Parameter isOver: whether the fault has ended.
   func explains(_ cause: Cause, _ subject: NodeID, at node: NodeID, after isOver: Bool) -> Bool {
     if isNamed(by: cause, subject, at: node) { return true }
     if action.fault is WrongSensor { return false }
     if cause == .policyDecision { return true }
-    // Once a partition has ended, each side hears from the other that its own members are dead.
+    // After a partition heals, each side receives gossip from the other side that its own members are dead.
     if cause == .nodeDown, let groups = action.groups { return isOver && groups.joined().contains(subject) }
     // A process may exit because of a disk error, or answer late because of its clock.
     if cause == .nodeDown { return hosts.contains(subject) }

@@ -2,15 +2,15 @@ import FaultlineControlLoop
 import FaultlinePrimitives
 import FaultlineScenarios
 
-/// Evaluates what the clients got.
+/// Evaluates the service as clients experienced it.
 extension HealingStudy {
-  /// With fewer requests, a fault without an outage proves nothing.
-  private static let fewestRequests = 8
+  /// The minimum number of requests needed to conclude that a fault caused no outage.
+  private static let minRequests = 8
 
-  /// Finds out when the requests that a fault affects were served as well as they are without any fault.
+  /// Determines when the requests affected by a fault returned to the success rate of the fault-free baseline.
   ///
-  /// A fault that was healed before the next one began is not blamed for what fails during the later faults, or within `bound`
-  /// after them. It is blamed if requests keep failing from then on.
+  /// If the fault was healed before the next one started, failures during later faults and within `bound` after
+  /// them are not attributed to it. Failures that continue beyond that point are.
   func evaluate(_ injection: inout HealingReport.Injection, within bound: Nanoseconds, among faults: [FaultTruth]) {
     func service(from start: Instant, until end: Instant) -> HealingReport.Injection {
       var part = HealingReport.Injection(kind: injection.kind, hosts: injection.hosts, from: start, until: end)
@@ -22,7 +22,7 @@ extension HealingStudy {
       case let early = service(from: injection.from, until: next), early.restored ?? .zero > .zero
     else { return evaluate(&injection) }
     injection.service = early.service
-    injection.usualFailures = early.usualFailures
+    injection.baselineFailureRate = early.baselineFailureRate
     guard last + bound < injection.until else { return }
     let late = service(from: last + bound, until: injection.until)
     if case .lost = late.service { injection.service = late.service }
@@ -36,19 +36,19 @@ extension HealingStudy {
       during.contains($0.at) && isAffected($0) && healthy.outcome(of: $0.number) != .failed
     }
     let affected = healthy.filter(isAffected)
-    injection.usualFailures = Double(affected.count { $0.outcome == .failed }) / Double(max(affected.count, 1))
-    let usual = max(Self.highestFailureShare(of: affected), Self.highestFailureShare(of: healthy))
-    guard let outage = Outage(sample.map { $0.outcome != .served }, usual: usual) else {
+    injection.baselineFailureRate = Double(affected.count { $0.outcome == .failed }) / Double(max(affected.count, 1))
+    let baselineRate = max(Self.failureRateUpperBound(of: affected), Self.failureRateUpperBound(of: healthy))
+    guard let outage = Outage(sample.map { $0.outcome != .served }, baselineRate: baselineRate) else {
       let late = sample.suffix(sample.count / 2)
-      let expected = max(usual, 0.005) * Double(late.count)
-      // A small rise makes no outage, but shows if it lasts.
+      let expected = max(baselineRate, 0.005) * Double(late.count)
+      // A small increase in failures is not an outage, but it is significant if it persists.
       if Double(late.count { $0.outcome != .served }) > expected + 3 * expected.squareRoot() + 2 {
         injection.service = .lost(degraded: Double(late.count { $0.outcome == .degraded }) / Double(late.count))
         return
       }
-      // Without an outage, the requests prove something only if the test would have noticed that every other one fails.
-      let hasPower = Outage(sample.indices.map { $0 % 2 == 0 }, usual: usual) != nil
-      if hasPower, sample.count >= Self.fewestRequests { injection.service = .restored(.zero ... .zero) }
+      // The absence of an outage is conclusive only if the test has enough power to detect a 50 % failure rate.
+      let hasPower = Outage(sample.indices.map { $0 % 2 == 0 }, baselineRate: baselineRate) != nil
+      if hasPower, sample.count >= Self.minRequests { injection.service = .restored(.zero ... .zero) }
       return
     }
     let lastFailure = sample[outage.last].at - injection.from
@@ -61,9 +61,9 @@ extension HealingStudy {
     }
   }
 
-  /// Whether a fault of these hosts affects a request. It does if the request is for their keys, or if all keys depend on them.
-  /// Requests that were sent to these hosts are left out, because a node that is cut off or hangs cannot serve its own clients
-  /// in any case.
+  /// Returns a predicate for the requests that a fault on `hosts` affects: requests for their keys, or all requests
+  /// if a host is a shared dependency. Requests sent directly to these hosts are excluded, because a partitioned or
+  /// hung node can never serve its own clients.
   private func affects(_ hosts: [NodeID]) -> (ClientRequest) -> Bool {
     let hosts = Set(hosts.filter { $0.index < mesh.topology.nodes })
     guard hosts.count < mesh.topology.nodes else { return { _ in true } }
@@ -72,13 +72,14 @@ extension HealingStudy {
     return { (isNeeded || hosts.contains($0.home)) && !hosts.contains($0.node) }
   }
 
-  /// The share that failed, plus two standard deviations.
-  private static func highestFailureShare(of requests: [ClientRequest]) -> Double {
+  /// Returns an upper confidence bound for the failure rate: the observed rate plus two standard deviations.
+  private static func failureRateUpperBound(of requests: [ClientRequest]) -> Double {
     let failed = Double(requests.count { $0.outcome == .failed })
     return (failed + 2 * failed.squareRoot()) / Double(max(requests.count, 1))
   }
 
-  /// The requests that fail only with the remedies, and those that fail only without them; nil without that baseline.
+  /// The number of requests that fail only with remediation (`harm`) and only without it (`benefit`); nil if there
+  /// is no baseline without remediation.
   var changes: (harm: Int, benefit: Int)? {
     guard let baseline = baselines.withoutRemedies else { return nil }
     func failures(of requests: [ClientRequest], butNotOf others: [ClientRequest]) -> Int {
@@ -87,28 +88,30 @@ extension HealingStudy {
     return (failures(of: requests, butNotOf: baseline), failures(of: baseline, butNotOf: requests))
   }
 
-  /// Says how the remedies have made things worse; nil if they have not.
+  /// A description of how remediation made the service worse; nil if it did not.
   ///
-  /// Random losses make other requests fail once two runs differ. The excess must therefore be three standard deviations (McNemar's
-  /// test), and also one in 200 of the requests that the faults affect.
+  /// Once two runs diverge, random packet loss fails different requests in each. The net harm must therefore exceed
+  /// three standard deviations (McNemar's test) and 0.5 % of the requests that the faults affect.
   var harm: String? {
     guard let (harm, benefit) = changes, Double(harm - benefit) > 3 * Double(harm + benefit).squareRoot() else {
       return nil
     }
     let isAffected = affects(injections.flatMap(\.hosts))
     guard (harm - benefit) * 200 > requests.count(where: isAffected) else { return nil }
-    return "the remedies made things worse: \(HumanFormat.count(UInt64(harm), "request")) of "
-      + "\(HumanFormat.count(UInt64(requests.count))) failed that succeed without them, and they saved "
+    return "remediation made things worse: \(HumanFormat.count(UInt64(harm), "request")) of "
+      + "\(HumanFormat.count(UInt64(requests.count))) failed only with remediation, which saved "
       + HumanFormat.count(UInt64(benefit))
   }
 
+  /// Returns the client-side measures, such as response time, utility, harm and benefit.
+  ///
   /// - Parameter spareTime: the time for which spares were in service, summed over all of them.
   func serviceFigures(spareTime: Nanoseconds, lasting duration: Nanoseconds) -> [Figures] {
     let others = mesh.topology.nodes - (mesh.healing?.spares.count ?? 0)
     let disruptive = Remedy.allCases.filter(\.isDisruptive).map(\.word)
     let utility = mesh.utility.value(
       of: requests, timeout: mesh.timeout, spares: spareTime.seconds / max(duration.seconds, 1e-9) / Double(others),
-      remedies: incidents.flatMap(\.told.actions).count {
+      remedies: incidents.flatMap(\.summary.actions).count {
         disruptive.contains($0.remedy) && $0.outcome != "refused"
       })
     guard let utility else { return [] }

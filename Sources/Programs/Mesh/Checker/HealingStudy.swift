@@ -9,27 +9,28 @@ import FaultlineWorld
 /// node can see.
 package struct HealingStudy {
   package private(set) var injections: [HealingReport.Injection] = []
-  /// In the order of the diagnoses.
+  /// The reported incidents, in order of diagnosis.
   private(set) var incidents: [IncidentRecord] = []
   package private(set) var falseAlarms = 0
   package private(set) var wrongActions = 0
   package private(set) var thrash = 0
   package private(set) var openIncidents = 0
   package private(set) var repeatedRemedies = 0
-  /// For each fault of which an operator was told, the time until that first happened.
+  /// The time from fault injection to the first operator alert, for each fault that caused an alert.
   package private(set) var handOverTimes: [Nanoseconds] = []
 
   let mesh: MeshSettings
   let requests: [ClientRequest]
   let baselines: Baselines
 
-  /// For this long after a fault has ended, it still explains diagnoses, because the latest measurements still reflect
-  /// it.
-  package static let aftermath = Nanoseconds.seconds(30)
-  /// Repeating a remedy within this time counts as thrash. An incident counts as never closed if it is still open this
-  /// long after its diagnosis and after the end of its cause.
-  package static let minute = Nanoseconds.seconds(60)
+  /// The grace period after a fault ends during which it still explains diagnoses, because measurements lag behind.
+  package static let gracePeriod = Nanoseconds.seconds(30)
+  /// The window for thrashing and stuck incidents. Repeating a remediation within this window counts as thrashing.
+  /// An incident counts as stuck if it is still open this long after both its diagnosis and the end of its cause.
+  package static let incidentWindow = Nanoseconds.seconds(60)
 
+  /// Evaluates a finished run.
+  ///
   /// - Precondition: the scenario has a mesh.
   package init(
     _ scenario: Scenario, _ recording: Recording, until end: Instant, _ events: [HealingEvent],
@@ -53,7 +54,7 @@ package struct HealingStudy {
     check(events, truths, recording.processes, end: end)
     handOverTimes = truths.compactMap { truth in
       incidents.filter { truth.isNamed(by: $0.cause, $0.subject, at: $0.node) }.compactMap(\.handedOverAt)
-        .filter { $0 >= truth.from && $0 <= truth.until + Self.aftermath }.min().map { $0 - truth.from }
+        .filter { $0 >= truth.from && $0 <= truth.until + Self.gracePeriod }.min().map { $0 - truth.from }
     }
   }
 
@@ -64,7 +65,7 @@ package struct HealingStudy {
     func isExplained(_ cause: Cause, _ subject: NodeID, by node: NodeID, at: Instant) -> Bool {
       !cause.isFault
         || truths.contains {
-          at >= $0.from && at <= $0.until + Self.aftermath
+          at >= $0.from && at <= $0.until + Self.gracePeriod
             && $0.explains(cause, subject, at: node, after: at > $0.until)
         }
     }
@@ -73,21 +74,22 @@ package struct HealingStudy {
         let isTrue = isExplained(cause, subject, by: event.node, at: event.at)
         if !isTrue { falseAlarms += 1 }
         incidents.append(IncidentRecord(event, cause, subject, names, isTrue: isTrue))
-      } else if let place = incidents.lastIndex(where: { $0.has(event) }) {
-        incidents[place].take(event)
+      } else if let index = incidents.lastIndex(where: { $0.has(event) }) {
+        incidents[index].take(event)
       }
       switch event.kind {
-      case .began(let remedy, let subject, let cause, let patient):
-        if !isExplained(cause, patient, by: event.node, at: event.at) { wrongActions += 1 }
-        // Each node works around a fault for itself. All other remedies act on a node, no matter which node applies them.
+      case .began(let remedy, let subject, let cause, let incidentSubject):
+        if !isExplained(cause, incidentSubject, by: event.node, at: event.at) { wrongActions += 1 }
+        // Workarounds are local to the node that applies them. All other remediations act on the subject, whichever
+        // node applies them.
         let last = done.last {
           $0.remedy == remedy && $0.subject == subject && (!remedy.isWorkaround || $0.by == event.node)
         }
-        if let last, event.at - last.at <= Self.minute { thrash += 1 }
+        if let last, event.at - last.at <= Self.incidentWindow { thrash += 1 }
         if last != nil, cause.isFault { repeatedRemedies += 1 }
       // A node's own restart ends the process, and with it the incident, before the action can be reported as done.
       case .lost where event.host == event.node:
-        let last = incidents.last { $0.has(event) }?.told.actions.last
+        let last = incidents.last { $0.has(event) }?.summary.actions.last
         if last?.isOpen == true, last?.remedy == Remedy.restart.word {
           done.append((.restart, event.node, event.node, event.at))
         }
@@ -97,9 +99,9 @@ package struct HealingStudy {
     }
     openIncidents =
       incidents.count { incident in
-        incident.isOpen && end - incident.at >= Self.minute
+        incident.isOpen && end - incident.at >= Self.incidentWindow
           && !truths.contains {
-            $0.until + Self.minute > end
+            $0.until + Self.incidentWindow > end
               && $0.explains(incident.cause, incident.subject, at: incident.node, after: incident.at > $0.until)
           }
       }
@@ -107,16 +109,18 @@ package struct HealingStudy {
 }
 
 extension HealingStudy {
-  /// - Parameter more: further figures.
+  /// Builds the healing report.
+  ///
+  /// - Parameter more: additional measures to include.
   func report(_ falseDeaths: some Sequence<FalseDeath>, adding more: [Figures]) -> HealingReport {
     func isHealthy(_ node: NodeID, at time: Instant) -> Bool {
-      !injections.contains { $0.from <= time && time <= $0.until + Self.aftermath && $0.hosts.contains(node) }
+      !injections.contains { $0.from <= time && time <= $0.until + Self.gracePeriod && $0.hosts.contains(node) }
     }
     // The two kinds of false positives of Dadgar, Phillips and Currey, "Lifeguard", arXiv 1707.00788, section V.
     let ofHealthy = falseDeaths.filter { isHealthy($0.member, at: $0.at) }
     let atHealthy = ofHealthy.count { isHealthy($0.observer, at: $0.at) }
     return HealingReport(
-      injections: injections, harm: harm, incidents: incidents.map(\.told),
+      injections: injections, harm: harm, incidents: incidents.map(\.summary),
       figures: figures + more + [
         Figures(.falseDeathsOfHealthy, [Double(ofHealthy.count)]),
         Figures(.falseDeathsAtHealthy, [Double(atHealthy)]),
@@ -124,14 +128,14 @@ extension HealingStudy {
   }
 
   package var figures: [Figures] {
-    let told = injections.filter(\.isEvaluated)
-    let healed = told.compactMap(\.restored)
+    let evaluated = injections.filter(\.isEvaluated)
+    let healed = evaluated.compactMap(\.restored)
     let figures = [
       Figures(.healTime, healed.map { Double($0.count) }),
-      Figures(.healRate, told.isEmpty ? [] : [100 * Double(healed.count) / Double(told.count)]),
+      Figures(.healRate, evaluated.isEmpty ? [] : [100 * Double(healed.count) / Double(evaluated.count)]),
     ]
     guard mesh.healing != nil else { return figures }
-    let remedies = incidents.filter(\.cause.isFault).map { Double($0.told.actions.count) }
+    let remedies = incidents.filter(\.cause.isFault).map { Double($0.summary.actions.count) }
     return figures + [
       Figures(.diagnosisTime, injections.compactMap(\.diagnosed).map { Double($0.count) }),
       Figures(.falseAlarms, [Double(falseAlarms)]), Figures(.wrongActions, [Double(wrongActions)]),

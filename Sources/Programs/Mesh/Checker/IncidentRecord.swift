@@ -2,7 +2,7 @@ import FaultlineControlLoop
 import FaultlineOutcomes
 import FaultlinePrimitives
 
-/// An incident that a node's control loop has reported. Later events of the loop complete it.
+/// The history of one incident, built from the events that a node's control loop reports.
 struct IncidentRecord {
   private let id: Incident.ID
   let node: NodeID
@@ -12,18 +12,21 @@ struct IncidentRecord {
   let subject: NodeID
   /// The names of the processes.
   private let names: [String]
-  /// The incident as reports show it. A contained incident may still be closed.
-  private(set) var told: RunSummary.Incident
+  /// The incident as it appears in reports. A contained incident may still be closed later.
+  private(set) var summary: RunSummary.Incident
   private(set) var handedOverAt: Instant?
 
-  var isOpen: Bool { told.isOpen || told.end == "contained" }
+  var isOpen: Bool { summary.isOpen || summary.end == "contained" }
 
   init(_ event: HealingEvent, _ cause: Cause, _ subject: NodeID, _ names: [String], isTrue: Bool) {
-    (node, host, at, id) = (event.node, event.host, event.at, event.incident)
+    node = event.node
+    host = event.host
+    at = event.at
+    id = event.incident
     self.cause = cause
     self.subject = subject
     self.names = names
-    told = RunSummary.Incident(
+    summary = RunSummary.Incident(
       node: names[node.index], atNS: at.nanoseconds, cause: cause.word, subject: names[subject.index],
       isTrue: isTrue)
   }
@@ -37,37 +40,42 @@ struct IncidentRecord {
     case .handedOver(let reason):
       let why =
         switch reason {
-        case .exhausted: "no remedy is left"
-        case .harmful: "each remedy would do harm"
-        case .unanswered: "no advisor answers"
-        case .limit: "\(names[subject.index]) has reached its limit of remedies"
-        case .storm(let nodes): "\(nodes) nodes need a remedy at once"
+        case .exhausted: "all remediations are exhausted"
+        case .harmful: "every remediation would be harmful"
+        case .unanswered: "no advisor responded"
+        case .limit: "\(names[subject.index]) reached its remediation limit"
+        case .storm(let nodes): "\(nodes) nodes need remediation at once"
         }
       handedOverAt = event.at
-      told.handedOver = "after \(HumanFormat.duration((event.at - at).count)) because \(why)"
+      summary.handedOver = "after \(HumanFormat.duration((event.at - at).count)) because \(why)"
     // Observations are reported right after the diagnosis, and again before the incident ends.
     case .observed(let observations):
-      if event.at == at { told.diagnosedBy = words(observations) } else { told.closedBy = words(observations) }
-    case .escalated: (told.end, told.endNS) = ("open", nil)
+      if event.at == at { summary.diagnosedBy = describe(observations) } else { summary.closedBy = describe(observations) }
+    case .escalated:
+      summary.end = "open"
+      summary.endNS = nil
     case .closed: end("closed", event.at)
     case .contained: end("contained", event.at)
     case .withdrawn: end("withdrawn", event.at)
-    // The host ended while the incident was open.
+    // The node that ran the loop stopped while the incident was open.
     case .lost: end("lost", event.at)
     case .began(let remedy, let subject, _, _):
-      told.actions.append(
+      summary.actions.append(
         .init(atNS: event.at.nanoseconds, remedy: remedy.word, subject: names[subject.index]))
     case .ended(let remedy, let subject, let outcome):
-      let place = told.actions.lastIndex { $0.remedy == remedy.word && $0.subject == names[subject.index] }
-      if let place { told.actions[place].outcome = "\(outcome)" }
+      let index = summary.actions.lastIndex { $0.remedy == remedy.word && $0.subject == names[subject.index] }
+      if let index { summary.actions[index].outcome = "\(outcome)" }
     }
   }
 
-  private mutating func end(_ word: String, _ at: Instant) { (told.end, told.endNS) = (word, at.nanoseconds) }
+  private mutating func end(_ word: String, _ at: Instant) {
+    summary.end = word
+    summary.endNS = at.nanoseconds
+  }
 
-  /// For example `loss 18.8 %, above 10.0 %`. Names the observed node if it is not the incident's subject. nil if
-  /// nothing was measured.
-  private func words(_ observations: [Observation]) -> String? {
+  /// Formats observations, for example as `loss 18.8 %, above 10.0 %`. Includes the observed node unless it is the
+  /// incident's subject. Returns nil if there are no observations.
+  private func describe(_ observations: [SymptomObservation]) -> String? {
     guard !observations.isEmpty else { return nil }
     return observations.map { observation in
       let series = observation.series

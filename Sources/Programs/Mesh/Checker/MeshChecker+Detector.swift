@@ -2,7 +2,7 @@ import FaultlineMembership
 import FaultlineNode
 import FaultlinePrimitives
 
-/// What one node's failure detector has done since the node started.
+/// The checker's record of one node's failure detector since the node started.
 struct DetectorView: Sendable {
   struct Probe: Sendable {
     let target: NodeID
@@ -20,25 +20,26 @@ struct DetectorView: Sendable {
   var helloAt: [NodeID: Instant] = [:]
 }
 
-/// What the input of a step means for the failure detector.
+/// The parts of a step's input that are relevant to the failure detector.
 struct DetectorInput: Sendable {
-  /// The claims that the node has received.
-  var told: [Membership.Update] = []
-  /// Whether a period has ended.
+  /// The claims that the node received in this step.
+  var receivedClaims: [Membership.Update] = []
+  /// Whether a protocol period ended in this step.
   var isPeriod = false
 }
 
 /// Checks each step of the failure detector against the rules of SWIM, sections 3.1, 4.1 and 4.2.
 extension MeshChecker {
-  /// Call this before comparing what the node believes with what it believed before.
-  mutating func hear(_ input: Input<Mesh>, _ process: Int) {
-    if !step.told.isEmpty || step.isPeriod { step = DetectorInput() }
+  /// Records the failure detector's input for this step. Must be called before the node's membership view is
+  /// compared with its previous view.
+  mutating func recordDetectorInput(_ input: Input<Mesh>, _ process: Int) {
+    if !step.receivedClaims.isEmpty || step.isPeriod { step = DetectorInput() }
     switch input {
     case .timerFired(Mesh.periodTimer): step.isPeriod = true
     case .message(.packet(let packet), _):
       let me = NodeID(UInt32(process))
       guard packet.destination == me, case .membership(let message) = packet.content else { return }
-      step.told =
+      step.receivedClaims =
         message.updates.contains { $0.accuser != nil }
         ? message.updates.map { $0.accused(by: nil) } : message.updates
       if message.form == .ack, message.initiator == me, let probe = detectors[process].probe,
@@ -54,32 +55,35 @@ extension MeshChecker {
     if case .message(.hello, let sender) = input { detectors[process].helloAt[sender.host] = now }
   }
 
-  /// Whether the member is a neighbor from which no hello has arrived for a round, by a clock that runs twice as fast.
+  /// Whether `member` is a neighbor that sent no hello for a full round, allowing for a local clock that runs twice
+  /// as fast.
   private func isSilent(_ member: NodeID, _ settings: MeshSettings, _ process: Int, _ now: Instant) -> Bool {
     settings.topology.contains(link: NodeID(UInt32(process)), member)
       && now - (detectors[process].helloAt[member] ?? .zero) >= (settings.hello ?? .zero) / 2
   }
 
-  /// Call this after that comparison.
+  /// Checks the node's incarnation and its handling of received claims. Must be called after the node's membership
+  /// view is compared with its previous view.
   mutating func checkDetector(
     _ effects: borrowing Effects<Mesh>, _ program: borrowing Mesh, _ process: Int, _ now: Instant
   ) {
-    if !step.told.isEmpty || program.members.incarnation != detectors[process].incarnation {
+    if !step.receivedClaims.isEmpty || program.members.incarnation != detectors[process].incarnation {
       checkIncarnation(program.members.incarnation, process, now)
     }
-    for claim in step.told where claim.node.index != process {
-      checkTold(claim, program.members.claim(about: claim.node), process, now)
+    for claim in step.receivedClaims where claim.node.index != process {
+      checkReceivedClaim(claim, program.members.claim(about: claim.node), process, now)
     }
     if step.isPeriod { detectors[process].probe = probe(in: effects, of: NodeID(UInt32(process)), program) }
   }
 
-  /// The first ping of a period is its probe. Pings to members that the node considers dead do not count.
+  /// Returns the probe that the node started in this step: its first ping to a member that it does not consider
+  /// dead.
   private func probe(
     in effects: borrowing Effects<Mesh>, of me: NodeID, _ program: borrowing Mesh
   ) -> DetectorView.Probe? {
     var probe: DetectorView.Probe?
     var pinged: [(NodeID, UInt32)] = []
-    effects.items.lendEach { effect in
+    effects.items.forEachBorrowed { effect in
       guard case .send(.packet(let packet), _, _, _) = effect, packet.source == me,
         case .membership(let message) = packet.content, message.form == .ping, message.initiator == me
       else { return }
@@ -94,7 +98,7 @@ extension MeshChecker {
   private mutating func checkIncarnation(_ incarnation: UInt32, _ process: Int, _ now: Instant) {
     let before = detectors[process].incarnation
     detectors[process].incarnation = incarnation
-    let claims = step.told.filter { $0.node.index == process }
+    let claims = step.receivedClaims.filter { $0.node.index == process }
     if incarnation < before {
       record(
         MeshInvariant.incarnationGrows, process, now,
@@ -115,25 +119,25 @@ extension MeshChecker {
         MeshInvariant.refutationOutbids, process, now,
         """
         n\(process + 1) received the claim that it is \(claim.status) in incarnation \(claim.incarnation), and is now \
-        in incarnation \(incarnation); it should refute the claim with a higher one.
+        in incarnation \(incarnation); expected a higher incarnation that refutes the claim.
         """)
     }
   }
 
-  /// Once a node has received a claim, it must believe that claim or a stronger one.
-  private mutating func checkTold(
-    _ claim: Membership.Update, _ held: Membership.Update, _ process: Int, _ now: Instant
+  /// Checks that a node that received a claim now holds that claim or a stronger one.
+  private mutating func checkReceivedClaim(
+    _ claim: Membership.Update, _ current: Membership.Update, _ process: Int, _ now: Instant
   ) {
-    guard claim.overrides(held) else { return }
+    guard claim.overrides(current) else { return }
     record(
       MeshInvariant.laterClaimsWin, process, now,
       """
-      n\(process + 1) still considers \(claim.node.name) \(held.status) in incarnation \(held.incarnation) after it \
+      n\(process + 1) still considers \(claim.node.name) \(current.status) in incarnation \(current.incarnation) after it \
       received the stronger claim that it is \(claim.status) in incarnation \(claim.incarnation).
       """)
   }
 
-  /// Checks a change in what the node believes about a member.
+  /// Checks a change in the node's view of a member.
   mutating func checkClaim(
     _ update: Membership.Update, after former: Membership.Update, _ program: borrowing Mesh, _ process: Int,
     _ now: Instant
@@ -149,7 +153,7 @@ extension MeshChecker {
         """)
       return
     }
-    if !step.told.contains(update) { checkOwn(update, after: former, program, process, now) }
+    if !step.receivedClaims.contains(update) { checkOwn(update, after: former, program, process, now) }
     detectors[process].suspectedAt[update.node] = update.status == .suspect ? now : nil
   }
 

@@ -3,28 +3,28 @@ import FaultlineControlLoop
 import FaultlinePolicies
 import FaultlinePrimitives
 
-/// Something that a node's control loop has reported.
+/// An event reported by a node's control loop.
 package struct HealingEvent: Hashable, Sendable {
   package enum Kind: Hashable, Sendable {
     case diagnosed(Cause, NodeID)
-    /// What was measured, once for the diagnosis and again before the incident is closed.
-    case observed([Observation])
-    /// An incident is over if it is healed (`closed`), if it does no harm while its fault lasts (`contained`), or if it
-    /// no longer belongs to this node (`withdrawn`).
+    /// The measured values, reported at diagnosis and again before the incident is closed.
+    case observed([SymptomObservation])
+    /// The incident was resolved (`closed`), mitigated while its fault persists (`contained`), or dropped because
+    /// it is no longer this node's responsibility (`withdrawn`).
     case closed(Cause, NodeID)
     case contained(Cause, NodeID)
     case withdrawn(Cause, NodeID)
     case began(Remedy, NodeID, against: Cause, of: NodeID)
     case ended(Remedy, NodeID, ActionOutcome)
     case handedOver(HandOver)
-    /// A remedy was not sufficient, or a contained incident does harm again.
+    /// A remediation was ineffective, or a contained incident affects the service again.
     case escalated
-    /// The host stopped while the incident was open.
+    /// The node that ran the loop stopped while the incident was open.
     case lost(Cause, NodeID)
   }
 
   package let at: Instant
-  /// The node for which the loop runs, and the node on which it runs. They differ if a supervisor runs the loop.
+  /// The monitored node, and the node that runs its loop. They differ if a supervisor runs the loop.
   package let node: NodeID
   package let host: NodeID
   /// The incident's number in this loop, which is unique until the host restarts.
@@ -40,7 +40,7 @@ package struct HealingEvent: Hashable, Sendable {
   }
 }
 
-/// What the control loops have reported, and what the nodes know of their common decisions and lessons.
+/// The checker's record of control loop reports, and of each node's registry version and shared experience.
 struct HealingView: Sendable {
   struct NodeView: Sendable {
     /// The version of the node's registry.
@@ -55,11 +55,12 @@ struct HealingView: Sendable {
   var events: [HealingEvent] = []
   /// The registry that was first seen in each version. Never iterated: the order would not be deterministic.
   var registries: [UInt64: Registry] = [:]
-  /// For each set of known lessons, the digest of their content. Never iterated: the order would not be deterministic.
-  var lessons: [Digest: Digest] = [:]
+  /// Maps the digest of a version vector to the digest of the shared experience at that version. Never iterated:
+  /// the order would not be deterministic.
+  var sharedExperience: [Digest: Digest] = [:]
   var messages: UInt64 = 0
   var bytes: UInt64 = 0
-  /// The versions of the registry that were the latest one, each from the time at which a node first had it.
+  /// The successive latest versions of the registry, each with the time at which a node first had it.
   var history: [(from: Instant, registry: Registry)] = []
 
   init(nodes: Int) { self.nodes = ContiguousArray(repeating: NodeView(), count: nodes) }
@@ -69,7 +70,7 @@ struct HealingView: Sendable {
     bytes += UInt64(message.wireSize)
   }
 
-  /// The time for which these nodes were in service, summed over all of them.
+  /// Returns the total time that the given spare nodes spent in service.
   func spareTime(of spares: [NodeID], until end: Instant) -> Nanoseconds {
     zip(history, history.dropFirst().map(\.from) + [end]).reduce(.zero) { sum, period in
       sum + (period.1 - period.0.from) * Int64(spares.count { period.0.registry[$0] != .spare })
@@ -92,7 +93,7 @@ struct HealingView: Sendable {
 extension Mesh {
   fileprivate var reports: [(report: Report, node: NodeID)] { healing.reports }
   fileprivate var policyFailure: String? { healing.policyFailure }
-  fileprivate var knownLessons: VersionVector { healing.learning.lessons.known }
+  fileprivate var experienceVersion: VersionVector { healing.experienceReplica.sharedExperience.known }
 }
 
 extension MeshChecker {
@@ -102,7 +103,7 @@ extension MeshChecker {
   package var healingMessages: UInt64 { healing.messages }
   package var healingBytes: UInt64 { healing.bytes }
 
-  /// The number of these nodes that lack a lesson that another one of them has.
+  /// Returns the number of `live` nodes that lack an experience update that another live node has.
   package func lessonsMissing(_ live: [Int]) -> Int {
     var all = VersionVector()
     for node in live { all.merge(healing.nodes[node].known) }
@@ -131,8 +132,8 @@ extension MeshChecker {
     }
   }
 
-  /// Records what the node's control loop has reported in this step, and which lessons the node has learned.
-  mutating func follow(_ program: borrowing Mesh, _ process: Int, _ now: Instant) {
+  /// Records the control loop reports of this step and any change to the node's shared experience.
+  mutating func recordHealing(_ program: borrowing Mesh, _ process: Int, _ now: Instant) {
     if !healing.isOn { requests.learner = program.settings.value.healing?.loop.policy.base as? ExternalPolicy }
     healing.isOn = true
     if let failure = program.policyFailure,
@@ -141,28 +142,28 @@ extension MeshChecker {
       record(MeshInvariant.policyAnswers, process, now, failure + ".")
     }
     for (report, node) in program.reports { note(report, of: node, process, now) }
-    if program.knownLessons != healing.nodes[process].known {
-      healing.nodes[process].known = program.knownLessons
-      compareLessons(program, process, now)
+    if program.experienceVersion != healing.nodes[process].known {
+      healing.nodes[process].known = program.experienceVersion
+      compareExperience(program, process, now)
     }
   }
 
-  /// Checks that nodes that know the same lessons have learned the same.
-  private mutating func compareLessons(_ program: borrowing Mesh, _ process: Int, _ now: Instant) {
+  /// Checks that nodes with the same version vector have the same shared experience.
+  private mutating func compareExperience(_ program: borrowing Mesh, _ process: Int, _ now: Instant) {
     guard program.heals else { return }
-    let lessons = program.healing.learning.lessons
+    let sharedExperience = program.healing.experienceReplica.sharedExperience
     var known = Digest()
     var content = Digest()
-    lessons.known.fold(into: &known)
-    lessons.fold(into: &content)
-    guard let other = healing.lessons[known] else {
-      healing.lessons[known] = content
+    sharedExperience.known.fold(into: &known)
+    sharedExperience.fold(into: &content)
+    guard let other = healing.sharedExperience[known] else {
+      healing.sharedExperience[known] = content
       return
     }
     if other != content {
       record(
         MeshInvariant.lessonsAgree, process, now,
-        "n\(process + 1) has the same set of lessons as another node, but with different content.")
+        "n\(process + 1) received the same experience updates as another node, but its state differs.")
     }
   }
 

@@ -24,37 +24,39 @@ extension MeshChecker: ProgramChecker {
   }
 
   package func healing(
-    in scenario: Scenario, seed: UInt64, _ recording: Recording, until end: Instant, while goesOn: () -> Bool
+    in scenario: Scenario, seed: UInt64, _ recording: Recording, until end: Instant, while shouldContinue: () -> Bool
   )
     throws(Interrupted) -> HealingReport?
   {
     let hasActed = healingEvents.contains {
       if case .began(_, _, let cause, _) = $0.kind { cause.isFault } else { false }
     }
-    // A run that has ended early is not judged.
+    // A run that ended early is not evaluated.
     let baselines =
       end < .zero + scenario.duration
       ? Baselines()
-      : Baselines(for: scenario, seed: seed, untouched: hasActed ? nil : recording.history, while: goesOn)
+      : Baselines(for: scenario, seed: seed, unremediatedHistory: hasActed ? nil : recording.history, while: shouldContinue)
     guard let baselines else { throw Interrupted() }
     let study = HealingStudy(scenario, recording, until: end, healingEvents, baselines)
     let spareTime = healing.spareTime(of: scenario.cluster.mesh?.healing?.spares ?? [], until: end)
-    return study.report(wrongClaims, adding: study.serviceFigures(spareTime: spareTime, lasting: end - .zero))
+    return study.report(falsePositives, adding: study.serviceFigures(spareTime: spareTime, lasting: end - .zero))
   }
 
-  /// A node that is up but outside the healed core may be unreachable.
-  package static func isOwed(_ spread: Spread, to nodes: [Int], core: [Int]?) -> Bool {
-    core.map { !spread.isOfLiving || $0.contains(Int(spread.number) - 1) } ?? true
+  /// Whether the nodes are required to learn a member's state. A live member outside the healed core is exempt,
+  /// because it may be unreachable.
+  package static func mustPropagate(_ spread: Spread, to nodes: [Int], core: [Int]?) -> Bool {
+    core.map { !spread.describesLiveNode || $0.contains(Int(spread.number) - 1) } ?? true
   }
 
-  package static var spreadWords: SpreadWords {
-    SpreadWords(
+  package static var spreadTerms: SpreadTerms {
+    SpreadTerms(
       item: "state", nothing: "no node was ever wrong about the state of another", everything: "which nodes are up",
       name: { spread, processes in "whether \(processes[Int(spread.number) - 1]) is up" })
   }
 
-  /// Computing the state visits what every node knows about every other, so it is done once every `nodes`² events.
-  package static func lookInterval(nodes: Int) -> Int { nodes * nodes }
+  /// Returns the number of events between state samples. Computing the state visits every node's view of every
+  /// other node, so the interval is `nodes`².
+  package static func abstractionInterval(nodes: Int) -> Int { nodes * nodes }
 
   package func abstraction(_ programs: [Mesh], _ conditions: [ProcessState]) -> [UInt64] {
     Spread.abstraction(spreads, conditions)

@@ -2,7 +2,7 @@ import FaultlineNode
 import FaultlinePolicies
 import FaultlinePrimitives
 
-/// Which nodes have accepted and served each request.
+/// The checker's record of which nodes accepted and served each request.
 struct RequestsView: Sendable {
   // Never iterated: the order would not be deterministic. A request that arrives twice may be accepted by two nodes,
   // one after the other.
@@ -10,7 +10,7 @@ struct RequestsView: Sendable {
   var taken: [UInt64: [NodeID]] = [:]
   /// The nodes that have served a request.
   var served: [UInt64: [NodeID]] = [:]
-  /// A program that may be told how many requests have failed.
+  /// The external policy, which receives the failed request count if feedback is enabled.
   var learner: ExternalPolicy?
 
   static func add(_ node: NodeID, to nodes: inout [NodeID]) {
@@ -19,7 +19,7 @@ struct RequestsView: Sendable {
 }
 
 extension MeshChecker {
-  /// Records that a node accepts a request. It must do so if it considers itself the owner of the key at that time.
+  /// Records that a node accepted a request, which it must do if it currently considers itself the key's owner.
   mutating func take(_ input: Input<Mesh>, _ program: borrowing Mesh, _ process: Int) {
     let me = NodeID(UInt32(process))
     switch input {
@@ -31,33 +31,33 @@ extension MeshChecker {
       guard packet.destination == me, case .ask(let request, let operation) = packet.content,
         program.owner(of: operation.key) == me
       else { return }
-      RequestsView.add(me, to: &requests.taken[request.ofClient.rawValue, default: []])
+      RequestsView.add(me, to: &requests.taken[request.clientRequest.rawValue, default: []])
     case .timerFired(Mesh.retryTimer):
       for (request, operation) in program.retries?.value.begun ?? [] where program.owner(of: operation.key) == me {
-        RequestsView.add(me, to: &requests.taken[request.ofClient.rawValue, default: []])
+        RequestsView.add(me, to: &requests.taken[request.clientRequest.rawValue, default: []])
       }
     default: break
     }
   }
 
-  mutating func survey(
+  mutating func checkEffects(
     _ effects: borrowing Effects<Mesh>, _ program: borrowing Mesh, _ process: Int, _ now: Instant
   ) {
     let me = NodeID(UInt32(process))
-    effects.items.lendEach { effect in
+    effects.items.forEachBorrowed { effect in
       switch effect {
       case .send(let message, let peer, _, _):
         if !program.settings.value.topology.contains(link: me, peer.host) {
           record(
             MeshInvariant.linksAreKept, process, now,
-            "n\(process + 1) sent a message to \(peer.host.name), which is not its neighbour.")
+            "n\(process + 1) sent a message to \(peer.host.name), which is not its neighbor.")
         }
-        if message.isOfHealing { healing.count(message) }
-        // An answer with more hops is only forwarded here. It was recorded when it was first sent.
+        if message.isHealingTraffic { healing.count(message) }
+        // A response with a nonzero hop count is only being forwarded. It was recorded when it was first sent.
         if case .packet(let packet) = message, packet.hops == 0, packet.source == me {
           switch packet.content {
           case .answer(let request), .dependency(.degraded(let request)):
-            checkAnswer(to: request.ofClient, by: me, now)
+            checkAnswer(to: request.clientRequest, by: me, now)
           default: break
           }
         }

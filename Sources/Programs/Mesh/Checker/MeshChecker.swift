@@ -5,19 +5,19 @@ import FaultlineRouting
 import FaultlineScenarios
 import FaultlineTelemetry
 
-/// A node began to consider a member dead that was up.
+/// A failure detector false positive: `observer` declared `member` dead while it was up.
 struct FalseDeath: Sendable {
   let observer, member: NodeID
   let at: Instant
 }
 
-/// Checks a mesh. The checker knows which nodes are up, while the nodes have to find that out. It records since when
-/// each node has been right about each other one, which is how detection and agreement are measured.
+/// Checks the invariants of a mesh. Unlike the nodes, the checker knows which nodes are actually up. To measure
+/// detection and convergence times, it records when each node's view of each member became correct.
 public struct MeshChecker: Checker {
   public typealias Watched = Mesh
 
   let nodes: Int
-  /// For each member: its actual state, and how far the news of it has spread.
+  /// The ground truth for each member, and which nodes have learned it.
   private var truths: ContiguousArray<Truth>
   private var views: ContiguousArray<View>
   var requests = RequestsView()
@@ -26,8 +26,8 @@ public struct MeshChecker: Checker {
   var step = DetectorInput()
   /// For each crash, the time until the first node considered the member suspect or dead.
   package private(set) var detections: [Nanoseconds] = []
-  private(set) var wrongClaims: ContiguousArray<FalseDeath> = []
-  package var falseDeaths: UInt64 { UInt64(wrongClaims.count) }
+  private(set) var falsePositives: ContiguousArray<FalseDeath> = []
+  package var falseDeaths: UInt64 { UInt64(falsePositives.count) }
   public private(set) var violations: [Violation] = []
 
   private struct Truth {
@@ -36,17 +36,17 @@ public struct MeshChecker: Checker {
     var incarnation: UInt32 = 0
     /// Whether any node has noticed that the member is down.
     var isDetected = false
-    /// nil as long as no node has ever been wrong about the member. Most meshes are large, and most of their nodes
-    /// never fail.
+    /// Tracks which nodes know the member's current state. nil until some node has an incorrect view, which saves
+    /// memory because most nodes of a large mesh never fail.
     var spread: Spread?
   }
 
-  /// What one node believed after its last step, without the members that are "alive in incarnation 0".
+  /// A node's membership view after its last step, excluding members that are "alive in incarnation 0".
   private struct View {
     var deviations: ContiguousArray<Membership.Update> = []
   }
 
-  /// - Parameter nodes: the number of nodes, which are the processes `0..<nodes`.
+  /// Creates a checker for a mesh whose nodes are the processes `0..<nodes`.
   public init(nodes: Int) {
     self.nodes = nodes
     views = ContiguousArray(repeating: View(), count: nodes)
@@ -58,24 +58,24 @@ public struct MeshChecker: Checker {
   @inlinable
   public var isViolated: Bool { !violations.isEmpty }
 
-  /// The current state of each member about which any node has ever been wrong: since when it has been in this state,
-  /// and since when each node has known this. Nodes need not learn of earlier states.
+  /// The propagation of each member's current state: when the state began and when each node learned of it. Covers
+  /// only members of which some node ever had an incorrect view. Nodes need not learn earlier states.
   package var spreads: [Spread] { truths.compactMap(\.spread) }
 
   public mutating func observe(
     _ input: Input<Mesh>, effects: borrowing Effects<Mesh>, program: borrowing Mesh, process: Int, at now: Instant
   ) {
     guard process < nodes else { return }
-    if case .started = input { rise(process, now) }
+    if case .started = input { recordStart(process, now) }
     truths[process].incarnation = max(truths[process].incarnation, program.members.incarnation)
-    hear(input, process)
+    recordDetectorInput(input, process)
     if program.settings.value.phi != nil { noteHello(input, process, now) }
     if !program.deviationsEqual(views[process].deviations) { compare(program, process, now) }
     checkDetector(effects, program, process, now)
     take(input, program, process)
-    if !effects.items.isEmpty { survey(effects, program, process, now) }
+    if !effects.items.isEmpty { checkEffects(effects, program, process, now) }
     if program.registry.version != healing.nodes[process].version { compareRegistry(program, process, now) }
-    if program.hasHealed { follow(program, process, now) }
+    if program.ranHealing { recordHealing(program, process, now) }
   }
 
   public func prefetch(process: Int) {
@@ -91,22 +91,22 @@ public struct MeshChecker: Checker {
     views[process] = View()
     healing.end(process, at: now)
     begin(of: process, now)
-    // Some nodes may have considered the member suspect or dead before it crashed. From now on they are right.
+    // Some nodes may have considered the member suspect or dead before it crashed. Their view is now correct.
     let isSuspected = (0..<nodes).contains { truths[$0].isUp && status(of: process, at: $0) != .alive }
     truths[process].isDetected = isSuspected
     if isSuspected { detections.append(.zero) }
   }
 
-  public mutating func observeForgetting(process: Int) {}
+  public mutating func observeDataLoss(process: Int) {}
 
   mutating func record(_ invariant: StaticText, _ process: Int, _ now: Instant, _ detail: String) {
-    guard violations.count < Violation.most else { return }
+    guard violations.count < Violation.maxRecorded else { return }
     violations.append(Violation(invariant: invariant, at: now, process: process, detail: detail))
   }
 
   // MARK: Actual states
 
-  private mutating func rise(_ process: Int, _ now: Instant) {
+  private mutating func recordStart(_ process: Int, _ now: Instant) {
     // A node that starts considers all members alive.
     views[process] = View()
     detectors[process] = DetectorView()
@@ -116,26 +116,27 @@ public struct MeshChecker: Checker {
     begin(of: process, now)
   }
 
-  /// Records that the member has changed its state. Some nodes may have believed in the new state already.
+  /// Starts tracking the propagation of a member's new state. Some nodes' views may already match it.
   private mutating func begin(of member: Int, _ now: Instant) {
     var spread = Spread(number: UInt64(member) + 1, begunAt: now, nodes: nodes)
-    spread.isOfLiving = truths[member].isUp
+    spread.describesLiveNode = truths[member].isUp
     for node in 0..<nodes where isTrue(status(of: member, at: node), of: member) { spread.knownAt[node] = now }
     truths[member].spread = spread
   }
 
-  /// To suspect a member that is up is no error yet, because the member can refute the suspicion.
+  /// Whether `status` matches the member's actual state. Suspecting a live member counts as correct, because the
+  /// member can still refute the suspicion.
   private func isTrue(_ status: Membership.Status, of member: Int) -> Bool {
     (status == .dead) != truths[member].isUp
   }
 
   private func status(of member: Int, at node: Int) -> Membership.Status {
     let deviations = views[node].deviations
-    let place = deviations.indices.partitioningIndex { deviations[$0].node.index >= member }
-    return place < deviations.count && deviations[place].node.index == member ? deviations[place].status : .alive
+    let index = deviations.indices.partitioningIndex { deviations[$0].node.index >= member }
+    return index < deviations.count && deviations[index].node.index == member ? deviations[index].status : .alive
   }
 
-  /// Records that the node now believes that the member has this status.
+  /// Records a new status for `member` in the view of `node`.
   private mutating func note(_ status: Membership.Status, of member: Int, at node: Int, _ now: Instant) {
     let isUp = truths[member].isUp
     if !isUp, status != .alive, !truths[member].isDetected, let spread = truths[member].spread {
@@ -146,7 +147,7 @@ public struct MeshChecker: Checker {
       if truths[member].spread == nil {
         // The member has been up from the beginning, and all nodes knew this.
         var spread = Spread(number: UInt64(member) + 1, begunAt: .zero, nodes: nodes)
-        spread.isOfLiving = true
+        spread.describesLiveNode = true
         spread.knownAt = Array(repeating: .zero, count: nodes)
         truths[member].spread = spread
       }
@@ -156,7 +157,8 @@ public struct MeshChecker: Checker {
     if truths[member].spread?.knownAt[node] == nil { truths[member].spread?.knownAt[node] = now }
   }
 
-  /// Compares what the node believed with what it believes now. Both are ascending, so one pass is enough.
+  /// Checks each difference between the node's previous and current membership views. Both are sorted, so one pass
+  /// suffices.
   private mutating func compare(_ program: borrowing Mesh, _ process: Int, _ now: Instant) {
     let before = views[process].deviations
     let after = program.members.deviations
@@ -174,7 +176,7 @@ public struct MeshChecker: Checker {
     for former in before[next...] { forget(former, program, process, now) }
   }
 
-  /// The node considers the member alive in incarnation 0 again.
+  /// Checks a member whose record disappeared from the node's view, which resets it to alive in incarnation 0.
   private mutating func forget(
     _ former: Membership.Update, _ program: borrowing Mesh, _ process: Int, _ now: Instant
   ) {
@@ -205,7 +207,7 @@ public struct MeshChecker: Checker {
         """)
     }
     if update.status == .dead, former?.status != .dead, truths[member].isUp {
-      wrongClaims.append(FalseDeath(observer: NodeID(UInt32(process)), member: update.node, at: now))
+      falsePositives.append(FalseDeath(observer: NodeID(UInt32(process)), member: update.node, at: now))
     }
     if update.status != former?.status ?? .alive { note(update.status, of: member, at: process, now) }
   }

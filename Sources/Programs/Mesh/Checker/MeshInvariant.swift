@@ -14,11 +14,11 @@ package enum MeshInvariant {
   /// A member that learns that others consider it suspect or dead takes a higher incarnation than that of the claim
   /// (SWIM, section 4.2).
   package static let refutationOutbids: StaticText = "refutation-outbids"
-  /// What a node believes about another one is replaced only by a claim that overrides it, and by every such claim that
-  /// the node receives (SWIM, section 4.2).
+  /// A node replaces its record of a member if and only if it obtains a claim that overrides the record (SWIM,
+  /// section 4.2).
   package static let laterClaimsWin: StaticText = "later-claims-win"
-  /// A node suspects a member only if its own probe of the member has failed (with `phi`: if the member's hellos are missing), or if it received the suspicion from
-  /// another node (SWIM, section 3.1).
+  /// A node suspects a member only if its own probe failed (with `phi`: if the member's hellos are missing), or if
+  /// it received the suspicion from another node (SWIM, section 3.1).
   package static let suspicionNeedsFailedProbe: StaticText = "suspicion-needs-failed-probe"
   /// Unless a node learns of a death from others, it declares a member dead only after it has suspected it for the
   /// whole suspicion timeout (SWIM, section 4.2).
@@ -31,9 +31,9 @@ package enum MeshInvariant {
   package static let registryAgrees: StaticText = "registry-agrees"
   /// A node's registry never goes back to an earlier version until the node restarts.
   package static let registryMovesOn: StaticText = "registry-moves-on"
-  /// Nodes that know the same lessons have learned the same: strong eventual consistency (Shapiro et al., 2011, section
-  /// 2).
+  /// Nodes that received the same experience updates have the same state: strong eventual consistency (Shapiro et
+  /// al., 2011, section 2).
   package static let lessonsAgree: StaticText = "lessons-agree"
-  /// A policy of the user's answers each call, in time and with something that the loop can use.
+  /// A custom policy returns a valid response to every call within its timeout.
   package static let policyAnswers: StaticText = "policy-answers"
 }

@@ -2,14 +2,14 @@ import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineScenarios
 
-/// Records when each server has applied the committed log.
+/// Records when each server applies committed entries.
 ///
-/// Entries do not have a spread each. One spread covers all entries that were committed since the one before, and a new
-/// one begins at most once per `interval`.
+/// Entries are batched: one `Spread` covers all entries committed since the previous one, and a new one starts at
+/// most once per `interval`.
 struct AppliedSpread: Sendable {
   static let interval = Nanoseconds.milliseconds(100)
 
-  /// The number of each is the index of the last entry that it covers.
+  /// The propagation record of each batch. Its `number` is the index of the last entry in the batch.
   private(set) var spreads: [Spread] = []
   private var committed: (count: LogIndex, at: Instant) = (0, .zero)
   /// For each server: the last entry that it has applied in this incarnation, when it did so, and the first spread that
@@ -36,11 +36,11 @@ struct AppliedSpread: Sendable {
 
   /// Discards the server's progress after a crash.
   mutating func forget(_ server: Int) {
-    for place in 0..<servers[server].next { spreads[place].knownAt[server] = nil }
+    for slot in 0..<servers[server].next { spreads[slot].knownAt[server] = nil }
     servers[server] = (0, .zero, 0)
   }
 
-  /// The committed entries after `count` were lost, and others take their place.
+  /// Discards the committed entries after `count`, which were lost and are being replaced.
   mutating func truncate(keeping count: LogIndex) {
     spreads.removeAll { $0.number > count }
     committed.count = min(committed.count, count)
@@ -62,8 +62,8 @@ struct AppliedSpread: Sendable {
 }
 
 extension RaftChecker {
-  /// How the committed entries reached the state machines of the current members. Other servers count as if they had
-  /// applied everything at once.
+  /// The times at which the current members applied the committed entries. Non-members count as having applied
+  /// everything immediately.
   package var spreads: [Spread] {
     let members = committedConfiguration(at: committed.count).members
     let others = views.indices.filter { !members.contains(NodeID(UInt32($0))) }

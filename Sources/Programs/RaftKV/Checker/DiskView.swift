@@ -1,12 +1,12 @@
 import FaultlineNode
 import FaultlineRaft
 
-/// What a server's disk is certain to hold, derived from its writes and from the syncs that have completed.
+/// Tracks what is guaranteed to be on a server's disk, based on its writes and completed syncs.
 ///
-/// The certain part of the log is a prefix of what was written last. Entries that were truncated are no longer certain,
-/// and appended entries become certain when their sync completes.
+/// The durable part of the log is a prefix of the most recently written log. Truncated entries immediately stop
+/// being durable, and appended entries become durable when their sync completes.
 struct DiskView: Sendable {
-  /// What is certain at some time.
+  /// The durable disk content at one point in time.
   struct Content: Sendable {
     var state: HardState
     /// The number of log entries, including those that the snapshot covers.
@@ -21,7 +21,10 @@ struct DiskView: Sendable {
 
     init() {}
 
-    init(_ snapshot: Snapshot) { (index, term) = (snapshot.lastIndex, snapshot.lastTerm) }
+    init(_ snapshot: Snapshot) {
+      index = snapshot.lastIndex
+      term = snapshot.lastTerm
+    }
   }
 
   private struct Pending: Sendable {
@@ -30,7 +33,7 @@ struct DiskView: Sendable {
   }
 
   private(set) var durable = Content(state: HardState(), count: 0)
-  /// The state as written last, durable or not.
+  /// The most recently written hard state, which may not be durable yet.
   private(set) var written = HardState()
   private var writtenSnapshot = End()
   private var completed: WriteToken?
@@ -75,8 +78,8 @@ struct DiskView: Sendable {
 
   mutating func fail(_ token: WriteToken) { pending.removeAll { $0.token == token } }
 
-  /// What the disk is certain to hold when a message that waits for `token` is sent; nil if that write has failed,
-  /// because then the message is never sent.
+  /// The content that is durable by the time a message waiting for `token` is sent. Returns nil if that write
+  /// failed, because the message is then never sent.
   ///
   /// - Parameter count: the number of entries in the log now, which a sync that is yet to be issued will cover.
   func held(after token: WriteToken?, count: LogIndex) -> Content? {

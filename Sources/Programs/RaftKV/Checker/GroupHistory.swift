@@ -8,25 +8,25 @@ struct Leaderships: Sendable {
     let incarnation: Int
   }
 
-  /// One per term, ascending.
+  /// The observed leaderships, one per term, in ascending term order.
   private(set) var known = ContiguousArray<Leadership>()
 
   /// Records a leadership. If the term already had another leader, or the same server in another incarnation,
   /// returns that leadership.
   mutating func recordLeader(_ leadership: Leadership) -> Leadership? {
-    var place = known.count
-    while place > 0, known[place - 1].term > leadership.term { place -= 1 }
-    if place > 0, known[place - 1].term == leadership.term {
-      return known[place - 1] == leadership ? nil : known[place - 1]
+    var slot = known.count
+    while slot > 0, known[slot - 1].term > leadership.term { slot -= 1 }
+    if slot > 0, known[slot - 1].term == leadership.term {
+      return known[slot - 1] == leadership ? nil : known[slot - 1]
     }
-    known.insert(leadership, at: place)
+    known.insert(leadership, at: slot)
     return nil
   }
 }
 
 /// Every entry that was ever in a log, stored as the hash of its `LogChain` by index and term.
 struct SeenEntries: Sendable {
-  private struct Place: Hashable {
+  private struct EntryID: Hashable {
     let index: LogIndex
     let term: Term
   }
@@ -35,7 +35,7 @@ struct SeenEntries: Sendable {
   /// server: each link may come from a different log.
   private var first = LogChain()
   // Never iterated: the order would not be deterministic.
-  private var others: [Place: UInt64] = [:]
+  private var others: [EntryID: UInt64] = [:]
 
   /// Returns whether `link` equals the one that was seen first at this index and term; true if there was none.
   ///
@@ -46,22 +46,22 @@ struct SeenEntries: Sendable {
       return true
     }
     if first.term(at: index) == link.term { return first.hash(at: index) == link.hash }
-    let place = Place(index: index, term: link.term)
-    if let hash = others[place] { return hash == link.hash }
-    others[place] = link.hash
+    let slot = EntryID(index: index, term: link.term)
+    if let hash = others[slot] { return hash == link.hash }
+    others[slot] = link.hash
     return true
   }
 }
 
-/// The one log that all servers apply, up to the last entry that any server has committed.
+/// The log that all servers must apply, up to the last entry committed by any server.
 struct CommittedLog: Sendable {
-  /// The terms are those in which the entries were first committed, not the entries' own. The first server to commit an
-  /// entry is the leader.
+  /// The hash chain of the committed entries. Each link has the term in which the entry was first committed (always
+  /// by the leader), not the entry's own term.
   private(set) var chain = LogChain()
   /// For each index at which a step ended, the store's fingerprint after that entry, with the lowest bit set; 0 for
   /// other indices.
   private var fingerprints = ContiguousArray<UInt64>()
-  /// Up to this index, the checker has verified that entries are durable on a majority, or reported that they are not.
+  /// The last index whose durability on a majority was checked.
   var checked: LogIndex = 0
 
   var count: LogIndex { chain.count }
@@ -78,11 +78,10 @@ struct CommittedLog: Sendable {
     checked = min(checked, count)
   }
 
-  /// The first index at which `log` has no entry, or another one than was committed before `term`; nil if there is
-  /// none.
+  /// The first index at which `log` lacks or contradicts an entry committed before `term`, or nil if there is none.
   func missing(from log: borrowing LogChain, before term: Term) -> LogIndex? {
     let index = chain.lastIndex(before: term)
-    if log.comes(to: chain.hash(at: index), at: index) { return nil }
+    if log.contains(hash: chain.hash(at: index), at: index) { return nil }
     return log.firstDifference(from: chain, upTo: index)
   }
 

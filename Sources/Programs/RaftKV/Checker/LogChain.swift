@@ -25,7 +25,7 @@ struct LogChain: Sendable {
   func hash(at index: LogIndex) -> UInt64 { index == 0 ? 0 : hashes[Int(index) - 1] }
 
   /// Whether this log reaches `index` and has `hash` there.
-  func comes(to hash: UInt64, at index: LogIndex) -> Bool { count >= index && self.hash(at: index) == hash }
+  func contains(hash: UInt64, at index: LogIndex) -> Bool { count >= index && self.hash(at: index) == hash }
 
   /// Appends an entry and returns the link for it.
   mutating func append(term: Term, fingerprint: UInt64) -> Link {
@@ -60,8 +60,8 @@ struct LogChain: Sendable {
     return hash(at: count) == Self.hash(hash(at: count - 1), fingerprint)
   }
 
-  /// The first index up to `last` at which this log has no entry, or another one than `other`. Logs that differ at one
-  /// index have different hashes at all later ones, so a binary search finds it.
+  /// The first index up to `last` at which this log has no entry or differs from `other`. Uses binary search,
+  /// because logs that differ at one index have different hashes at all later indices.
   ///
   /// - Precondition: there is such an index, and `other` reaches `last`.
   func firstDifference(from other: borrowing LogChain, upTo last: LogIndex) -> LogIndex {
@@ -69,7 +69,7 @@ struct LogChain: Sendable {
     var high = last
     while low < high {
       let middle = (low + high) / 2
-      if comes(to: other.hash(at: middle), at: middle) { low = middle + 1 } else { high = middle }
+      if contains(hash: other.hash(at: middle), at: middle) { low = middle + 1 } else { high = middle }
     }
     return low
   }
@@ -77,7 +77,7 @@ struct LogChain: Sendable {
   /// The last index up to which both logs are equal.
   func shared(with other: borrowing LogChain) -> LogIndex {
     let last = min(count, other.count)
-    return other.comes(to: hash(at: last), at: last) ? last : other.firstDifference(from: self, upTo: last) - 1
+    return other.contains(hash: hash(at: last), at: last) ? last : other.firstDifference(from: self, upTo: last) - 1
   }
 
   /// The last index whose term is below `term`, if all later entries have that term or a higher one.

@@ -2,58 +2,58 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
 
-/// What a leader and one follower have sent to each other during this leadership, as seen in their messages.
-struct Correspondence: Sendable {
+/// The replication state between a leader and one follower in the current term, reconstructed from their messages.
+struct FollowerView: Sendable {
   /// The latest incarnation of the follower from which the leader has received a reply.
   private(set) var incarnation: UInt64 = 0
   /// The last entry that the follower has acknowledged.
   private(set) var acknowledged: LogIndex = 0
-  /// The last entry that the follower can have: one from before this leadership, or one that was sent to it since.
-  private(set) var told: LogIndex
+  /// The highest index that the follower can have: an entry from before this term, or one sent to it since.
+  private(set) var highestSent: LogIndex
   /// The last entry that the last message to the follower covered; nil before the first message, and after the follower
   /// has lost data.
-  private(set) var lastTold: LogIndex?
+  private(set) var lastSentIndex: LogIndex?
 
-  /// Whether `acknowledged` comes from an earlier incarnation than the present one.
+  /// Whether `acknowledged` comes from an earlier incarnation of the follower.
   private var isInherited = false
   /// The latest round and the commit index that the follower was sent.
   private var sent = (round: UInt64(0), commit: LogIndex(0))
   /// The prevLogIndex of the last message to the follower.
   private var lastPrevious: LogIndex = 0
-  /// The lowest prevLogIndex to which the leader has gone back since it last heard of a match. It is taken from requests,
-  /// because the network may reorder the rejections.
+  /// The lowest prevLogIndex that the leader retried with since the last match. Taken from requests, because the
+  /// network may reorder rejections.
   private var lowestRetry = LogIndex.max
-  /// Since the follower has last made progress: whether it has rejected a request, what it had been sent when its last
-  /// reply was counted, and the weight of the round trips so far.
+  /// Whether the follower rejected a request since it last made progress. `counted` is the value of `sent` at the
+  /// last counted reply, and `stallScore` is the weighted number of round trips without progress.
   private var hasRejected = false
   private var counted = (round: UInt64(0), commit: LogIndex(0))
-  private var idleness = 0
+  private var stallScore = 0
 
-  /// A rejection lets the leader act at once, so few of them show a defect. A follower that only lags may be losing the same
-  /// message again and again.
-  private static let mostIdleness = 200
+  /// The stall score at which a follower is considered stuck. Rejections weigh more, because the leader can react
+  /// to them immediately, whereas a lagging follower may just be losing the same message repeatedly.
+  private static let maxStallScore = 200
   private static let weightOfRejection = 25
 
-  /// Whether the follower has answered in many round trips, and has not come closer to the leader's log.
-  var isStuck: Bool { idleness >= Self.mostIdleness }
+  /// Whether the follower completed many round trips without getting closer to the leader's log.
+  var isStuck: Bool { stallScore >= Self.maxStallScore }
 
-  init(told: LogIndex) { self.told = told }
+  init(highestSent: LogIndex) { self.highestSent = highestSent }
 
-  /// Called when the follower has made progress, or when its progress cannot be seen in replies to AppendEntries.
+  /// Resets stall detection, because the follower made progress or AppendEntries replies cannot show its progress.
   mutating func noteProgress() {
-    idleness = 0
+    stallScore = 0
     hasRejected = false
     lowestRetry = .max
   }
 
-  /// Returns false if the reply is ignored, because it comes from an earlier incarnation.
+  /// Records the incarnation of a reply. Returns false if the reply is from an earlier incarnation and is ignored.
   @discardableResult
-  mutating func hear(ofLife heard: UInt64, _ lost: DataLoss) -> Bool {
+  mutating func recordReply(fromIncarnation heard: UInt64, _ lost: DataLoss) -> Bool {
     guard heard >= incarnation else { return false }
     if heard > incarnation, lost != .nothing {
-      // What an earlier incarnation has acknowledged is lost.
+      // The entries that an earlier incarnation acknowledged are lost.
       acknowledged = 0
-      lastTold = nil
+      lastSentIndex = nil
     }
     if heard > incarnation {
       isInherited = acknowledged > 0
@@ -63,8 +63,8 @@ struct Correspondence: Sendable {
     return true
   }
 
-  mutating func hear(_ reply: AppendReply) {
-    guard hear(ofLife: reply.incarnation, reply.lost) else { return }
+  mutating func recordReply(_ reply: AppendReply) {
+    guard recordReply(fromIncarnation: reply.incarnation, reply.lost) else { return }
     switch reply.result {
     case .matched(let index):
       if index > acknowledged || hasRejected { noteProgress() }
@@ -74,7 +74,7 @@ struct Correspondence: Sendable {
       countRoundTrip(reply, weight: acknowledged < counted.commit ? 1 : 0)
     case .rejected(let previous, _, _):
       if isInherited, previous <= acknowledged {
-        // The disk of the follower has lost what an earlier incarnation had acknowledged.
+        // The follower's disk lost entries that an earlier incarnation acknowledged.
         acknowledged = 0
         isInherited = false
       }
@@ -84,39 +84,40 @@ struct Correspondence: Sendable {
     }
   }
 
-  /// Only the reply to a message that left after the last counted reply has arrived shows that the leader has not reacted.
+  /// Adds a round trip to the stall score. A reply counts only if its request was sent after the last counted reply
+  /// arrived, so that the leader had a chance to react.
   private mutating func countRoundTrip(_ reply: AppendReply, weight: Int) {
     guard reply.round > counted.round else { return }
-    idleness += weight
+    stallScore += weight
     counted = sent
   }
 
-  mutating func tell(_ request: AppendEntries) {
+  mutating func recordSent(_ request: AppendEntries) {
     if request.previousIndex < min(lastPrevious, lowestRetry) {
       lowestRetry = request.previousIndex
-      if hasRejected { idleness = 0 }
+      if hasRejected { stallScore = 0 }
     }
     lastPrevious = request.previousIndex
     sent = (request.round, request.commit)
-    tell(upTo: request.previousIndex + LogIndex(request.entries.count))
+    recordSent(upTo: request.previousIndex + LogIndex(request.entries.count))
   }
 
-  /// A follower that is sent only heartbeats cannot catch up, however many of its answers arrive later.
-  mutating func tell(heartbeatOfRound round: UInt64) {
-    // One that takes the place of a snapshot has no round.
+  /// Records a heartbeat and resets stall detection, because a follower that gets only heartbeats cannot catch up.
+  mutating func recordSent(heartbeatOfRound round: UInt64) {
+    // A heartbeat that replaces a snapshot chunk has no round.
     sent.round = max(sent.round, round)
     noteProgress()
   }
 
-  /// A snapshot may take any number of round trips.
-  mutating func tell(snapshotUpTo last: LogIndex) {
+  /// Records a snapshot chunk and resets stall detection, because a transfer may take any number of round trips.
+  mutating func recordSent(snapshotUpTo last: LogIndex) {
     noteProgress()
-    tell(upTo: last)
+    recordSent(upTo: last)
   }
 
-  private mutating func tell(upTo last: LogIndex) {
-    lastTold = last
-    told = max(told, last)
+  private mutating func recordSent(upTo last: LogIndex) {
+    lastSentIndex = last
+    highestSent = max(highestSent, last)
   }
 }
 
@@ -124,28 +125,28 @@ struct Correspondence: Sendable {
 extension RaftChecker {
   // MARK: Leaders
 
-  /// Call this before examining the effects of the step.
-  mutating func follow(_ input: Input<RaftKV>, _ serverStatus: RaftKV.ServerStatus, _ step: inout Step) {
+  /// Updates a leader's follower views from the step's input. Must be called before examining the step's effects.
+  mutating func trackFollowers(_ input: Input<RaftKV>, _ serverStatus: RaftKV.ServerStatus, _ step: inout Step) {
     let before = views[step.process].serverStatus
     guard serverStatus.role == .leader else {
       if before.role == .leader { views[step.process].followers.removeAll() }
       return
     }
     if before.role != .leader || before.term != serverStatus.term {
-      let told = Correspondence(told: views[step.process].log.count)
-      views[step.process].followers = ContiguousArray(repeating: told, count: servers)
+      let view = FollowerView(highestSent: views[step.process].log.count)
+      views[step.process].followers = ContiguousArray(repeating: view, count: servers)
     }
     switch input {
     case .message(.raft(.appendReply(let reply), _), let sender):
       guard reply.term == serverStatus.term, sender.host.index < servers else { return }
-      views[step.process].followers[sender.host.index].hear(reply)
+      views[step.process].followers[sender.host.index].recordReply(reply)
       if case .rejected = reply.result { step.rejectedBy = sender.host.index }
       if views[step.process].followers[sender.host.index].isStuck {
         reportStuck(sender.host.index, serverStatus, step)
       }
     case .message(.raft(.snapshotReply(let reply), _), let sender):
       guard reply.term == serverStatus.term, sender.host.index < servers else { return }
-      views[step.process].followers[sender.host.index].hear(ofLife: reply.incarnation, reply.lost)
+      views[step.process].followers[sender.host.index].recordReply(fromIncarnation: reply.incarnation, reply.lost)
     default: break
     }
   }
@@ -156,22 +157,22 @@ extension RaftChecker {
     record(
       RaftInvariant.followerCatchesUp, step,
       """
-      \(Self.name(peer)) keeps answering its leader \(step.name) in term \(serverStatus.term), and does not catch up: \
+      \(Self.name(peer)) keeps responding to leader \(step.name) in term \(serverStatus.term) but does not catch up: \
       it has \(stored) entries, and the leader has \(serverStatus.lastIndex).
       """)
   }
 
-  mutating func checkWord(to peer: Int, _ request: AppendEntries, in version: WireVersion, _ step: Step) {
+  mutating func checkAppendEntries(to peer: Int, _ request: AppendEntries, in version: WireVersion, _ step: Step) {
     guard peer < views[step.process].followers.count else { return }
     let previous = request.previousIndex
     let entries = request.entries.count
-    // A leader sends only empty heartbeats to a follower that may not understand the messages that it needs. They are
-    // not checked.
+    // Skip the empty heartbeats that a leader sends to a follower whose wire version may be too old for the
+    // messages it needs.
     if entries == 0, request.commit == 0, version < .newest {
-      return views[step.process].followers[peer].tell(heartbeatOfRound: request.round)
+      return views[step.process].followers[peer].recordSent(heartbeatOfRound: request.round)
     }
     let known = views[step.process].followers[peer]
-    views[step.process].followers[peer].tell(request)
+    views[step.process].followers[peer].recordSent(request)
     if previous < known.acknowledged {
       record(
         RaftInvariant.acknowledgedIsNotSentAgain, step,
@@ -180,20 +181,20 @@ extension RaftChecker {
         \(Self.name(peer)) had already acknowledged entry \(known.acknowledged).
         """)
     }
-    if step.rejectedBy == peer, let last = known.lastTold, previous > max(last, known.acknowledged) {
+    if step.rejectedBy == peer, let last = known.lastSentIndex, previous > max(last, known.acknowledged) {
       record(
         RaftInvariant.searchDescends, step,
         """
         \(step.name) moved from entry \(last) up to entry \(previous) after \(Self.name(peer)) had rejected its \
-        AppendEntries; it should search backwards for the last common entry.
+        AppendEntries; it must search backward for the last common entry.
         """)
     }
-    if previous > known.told {
+    if previous > known.highestSent {
       record(
         RaftInvariant.nothingIsSkipped, step,
         """
         \(step.name) sent \(Self.name(peer)) an AppendEntries with prevLogIndex \(previous), but had never sent it \
-        entry \(known.told + 1) of its own term.
+        entry \(known.highestSent + 1) of its own term.
         """)
     }
   }
@@ -204,26 +205,26 @@ extension RaftChecker {
     to input: Input<RaftKV>, _ effects: borrowing Effects<RaftKV>, _ program: borrowing RaftKV, _ step: Step
   ) {
     let serverStatus = program.serverStatus
-    // A server that has lost acknowledged data sends no answers until it has recorded the loss on its disk.
+    // A server that lost acknowledged data does not respond until it has persisted the loss.
     guard !serverStatus.isImpaired else { return }
     switch input {
     case .message(.raft(.requestVote(let request), _), let sender):
       if request.term < serverStatus.term {
-        checkAnswered(.requestVote(request), sender, effects, serverStatus, step)
+        checkStaleRequestReply(.requestVote(request), sender, effects, serverStatus, step)
       } else if !request.isPreVote, request.term == serverStatus.term, serverStatus.role != .leader,
-        program.vote == sender.host, refuses(sender, effects)
+        program.vote == sender.host, rejectsVote(sender, effects)
       {
-        checkRefusal(of: request, sender, step)
+        checkRejection(of: request, sender, step)
       }
     case .message(.raft(.appendEntries(let request), _), let sender) where request.term < serverStatus.term:
-      checkAnswered(.appendEntries(request), sender, effects, serverStatus, step)
+      checkStaleRequestReply(.appendEntries(request), sender, effects, serverStatus, step)
     case .message(.raft(.installSnapshot(let request), _), let sender) where request.term < serverStatus.term:
-      checkAnswered(.installSnapshot(request), sender, effects, serverStatus, step)
+      checkStaleRequestReply(.installSnapshot(request), sender, effects, serverStatus, step)
     default: break
     }
   }
 
-  private mutating func checkAnswered(
+  private mutating func checkStaleRequestReply(
     _ request: Message, _ sender: Endpoint, _ effects: borrowing Effects<RaftKV>,
     _ serverStatus: RaftKV.ServerStatus,
     _ step: Step
@@ -240,12 +241,12 @@ extension RaftChecker {
     record(
       RaftInvariant.staleRequestsAreAnswered, step,
       """
-      \(step.name) in term \(serverStatus.term) did not answer a request of \(Self.name(sender.host.index)) from an \
-      earlier term (\(request.summary)); it should answer with its own term.
+      \(step.name) in term \(serverStatus.term) ignored a request by \(Self.name(sender.host.index)) from an \
+      earlier term (\(request.summary)); it must respond with its own term.
       """)
   }
 
-  private func refuses(_ sender: Endpoint, _ effects: borrowing Effects<RaftKV>) -> Bool {
+  private func rejectsVote(_ sender: Endpoint, _ effects: borrowing Effects<RaftKV>) -> Bool {
     effects.items.withElements { items in
       items.contains { effect in
         guard case .send(.raft(.voteReply(let reply), _), let peer, _, _) = effect, peer.host == sender.host else {
@@ -258,7 +259,7 @@ extension RaftChecker {
 
   /// Checks a rejected request of the candidate that already has this server's vote. The only valid reason is that the
   /// server's log has grown since.
-  private mutating func checkRefusal(of request: RequestVote, _ sender: Endpoint, _ step: Step) {
+  private mutating func checkRejection(of request: RequestVote, _ sender: Endpoint, _ step: Step) {
     let log = views[step.process].log
     let last = (log.term(at: log.count), log.count)
     guard (request.lastTerm, request.lastIndex) >= last else { return }

@@ -12,13 +12,13 @@ extension RaftChecker {
     views[step.process].disk.complete(token)
     let snapshot = views[step.process].disk.durable.snapshot
     if snapshot != before { cover(snapshot, step) }
-    for vote in views[step.process].votes.complete(token) { leave(vote, step) }
+    for vote in views[step.process].votes.complete(token) { recordSent(vote, step) }
   }
 
   mutating func checkPromises(
     _ effects: borrowing Effects<RaftKV>, _ program: borrowing RaftKV, _ step: Step
   ) {
-    effects.items.lendEach { effect in
+    effects.items.forEachBorrowed { effect in
       switch effect {
       case .send(.raft(.voteReply(let reply), _), let peer, let token, _):
         guard reply.granted else { return }
@@ -41,7 +41,7 @@ extension RaftChecker {
     guard let held = views[step.process].disk.held(after: token, count: views[step.process].log.count) else {
       return
     }
-    if let debt = views[step.process].debt { check(vote, under: debt, step) }
+    if let requiredRepair = views[step.process].requiredRepair { check(vote, under: requiredRepair, step) }
     let isHeld =
       held.state.term > vote.term || (held.state.term == vote.term && held.state.vote == vote.candidate)
     if !isHeld {
@@ -55,15 +55,15 @@ extension RaftChecker {
     if let token, !views[step.process].disk.isDurable(token) {
       views[step.process].votes.wait(vote, for: token)
     } else {
-      leave(vote, step)
+      recordSent(vote, step)
     }
   }
 
-  /// A server that has lost entries may have acknowledged a committed one. Its vote could elect a leader without that
-  /// entry.
-  private mutating func check(_ vote: VoteLedger.Vote, under debt: ServerView.Debt, _ step: Step) {
-    if case .entries(let index, let hash) = debt, views[step.process].log.comes(to: hash, at: index) {
-      views[step.process].debt = nil
+  /// Checks that a server that lost data recovered it before voting. Otherwise its vote could elect a leader that
+  /// lacks a committed entry.
+  private mutating func check(_ vote: VoteLedger.Vote, under requiredRepair: ServerView.RequiredRepair, _ step: Step) {
+    if case .entries(let index, let hash) = requiredRepair, views[step.process].log.contains(hash: hash, at: index) {
+      views[step.process].requiredRepair = nil
       views[step.process].lost = LogChain()
       return
     }
@@ -71,12 +71,12 @@ extension RaftChecker {
       RaftInvariant.impairedAbstains, step,
       """
       \(step.name) voted for \(Self.name(vote.candidate.index)) in term \(vote.term) although its disk had lost \
-      durable data; it should not vote until it has that data again.
+      durable data; it must not vote until it has recovered that data.
       """)
   }
 
-  private mutating func leave(_ vote: VoteLedger.Vote, _ step: Step) {
-    guard let earlier = views[step.process].votes.leave(vote) else { return }
+  private mutating func recordSent(_ vote: VoteLedger.Vote, _ step: Step) {
+    guard let earlier = views[step.process].votes.recordSent(vote) else { return }
     record(
       RaftInvariant.oneVotePerTerm, step,
       """
@@ -104,15 +104,14 @@ extension RaftChecker {
 
   // MARK: Majorities
 
-  /// Whether the log of `process` up to `index` is certain to be on a majority of disks, or was before these were
-  /// damaged.
-  func isAgreed(_ index: LogIndex, on process: Int) -> Bool {
+  /// Whether the log of `process` up to `index` is durable on a majority of disks, or was before they were damaged.
+  func isDurableOnMajority(_ index: LogIndex, on process: Int) -> Bool {
     guard views[process].log.count >= index else { return false }
     let hash = views[process].log.hash(at: index)
     return isMajority(of: process) { $0.holds(hash, at: index) }
   }
 
-  /// For example `only on n1, and not on n2 itself; a quorum is 2 of 3`.
+  /// Describes where an entry is durable, for example `only on n1, and not on n2 itself; a quorum is 2 of 3`.
   func whereDurable(_ index: LogIndex, on process: Int) -> String {
     let hash = views[process].log.count >= index ? views[process].log.hash(at: index) : 0
     let holders = views.indices.filter { views[process].log.count >= index && views[$0].holds(hash, at: index) }
@@ -122,17 +121,17 @@ extension RaftChecker {
     return "\(names)\(own); a quorum is \(needed(by: process))"
   }
 
-  mutating func checkAnswer(_ step: Step) {
+  mutating func checkClientResponse(_ step: Step) {
     let applied = views[step.process].serverStatus.applied
     guard applied > committed.checked else { return }
     committed.checked = applied
-    guard !isAgreed(applied, on: step.process) else { return }
-    let place = whereDurable(applied, on: step.process)
+    guard !isDurableOnMajority(applied, on: step.process) else { return }
+    let location = whereDurable(applied, on: step.process)
     record(
       RaftInvariant.acknowledgedIsDurable, step,
       """
-      \(step.name) answered a client after applying entry \(applied), which was durable \
-      \(place).
+      \(step.name) responded to a client after applying entry \(applied), which was durable \
+      \(location).
       """)
   }
 
@@ -145,19 +144,18 @@ extension RaftChecker {
     let log = views[step.process].log
     let disk = RecoveredRaft(recovered)
     let state = disk.state
-    // Data that an injected fault has removed is not the server's error. What the server does without it is still
-    // checked.
-    let read = Self.reading(disk)
+    // Data loss caused by an injected fault is not a violation. The server's behavior afterward is still checked.
+    let read = Self.reconstructLog(disk)
     let end = disk.snapshot.map { DiskView.End($0) } ?? DiskView.End()
     let lost = read.hasHole && disk.lost == .nothing ? .entries : disk.lost
-    let isExcused = views[step.process].hasForgotten || lost != .nothing
-    views[step.process].hasForgotten = false
+    let isExcused = views[step.process].hasLostData || lost != .nothing
+    views[step.process].hasLostData = false
     if lost != .nothing, log.count > views[step.process].lost.count { views[step.process].lost = log }
     if lost == .vote {
-      views[step.process].debt = .everything
+      views[step.process].requiredRepair = .everything
     } else if lost == .entries {
       let (index, hash) = committed.shared(with: log)
-      if views[step.process].debt == nil { views[step.process].debt = .entries(index, hash: hash) }
+      if views[step.process].requiredRepair == nil { views[step.process].requiredRepair = .entries(index, hash: hash) }
     }
     if !isExcused && state.term < durable.state.term
       || (!isExcused && state.term == durable.state.term && durable.state.vote != nil
@@ -175,7 +173,7 @@ extension RaftChecker {
     let found = views[step.process].log
     // The snapshot that was being stored is on the disk. It replaces all entries that were not committed.
     let isReplaced = end.index > 0 && read.base == end.index && end != durable.snapshot
-    if !isExcused, !isReplaced, !found.comes(to: log.hash(at: durable.count), at: durable.count) {
+    if !isExcused, !isReplaced, !found.contains(hash: log.hash(at: durable.count), at: durable.count) {
       record(
         RaftInvariant.recoveredState, step,
         """
@@ -184,29 +182,29 @@ extension RaftChecker {
         """)
     }
     views[step.process].disk.recover(
-      DiskView.Content(state: disk.certainState, count: found.count, snapshot: end), written: state)
-    goesOn(from: state, program, step)
+      DiskView.Content(state: disk.guaranteedState, count: found.count, snapshot: end), written: state)
+    checkStart(from: state, program, step)
   }
 
   /// Derives the log from the content of a disk, without using the code under test: the entries after `base`. Records
   /// continue a snapshot if they begin right after it or contain its last entry. Other records are not used. If they
   /// begin later, entries are missing (`hasHole`).
-  private static func reading(_ disk: RecoveredRaft) -> (base: LogIndex, entries: ArraySlice<Entry>, hasHole: Bool)
+  private static func reconstructLog(_ disk: RecoveredRaft) -> (base: LogIndex, entries: ArraySlice<Entry>, hasHole: Bool)
   {
     let base = disk.first - 1
     let records = disk.entries[...]
     guard let snapshot = disk.snapshot else { return base == 0 ? (0, records, false) : (0, [], true) }
     if base == snapshot.lastIndex { return (base, records, false) }
     guard base < snapshot.lastIndex else { return (snapshot.lastIndex, [], true) }
-    let place = Int(snapshot.lastIndex - base) - 1
-    guard place < records.count, records[place].term == snapshot.lastTerm else {
+    let location = Int(snapshot.lastIndex - base) - 1
+    guard location < records.count, records[location].term == snapshot.lastTerm else {
       return (snapshot.lastIndex, [], false)
     }
     return (base, records, false)
   }
 
   /// Checks that the program starts with the term and the vote that are on its disk.
-  private mutating func goesOn(from state: HardState, _ program: borrowing RaftKV, _ step: Step) {
+  private mutating func checkStart(from state: HardState, _ program: borrowing RaftKV, _ step: Step) {
     let serverStatus = program.serverStatus
     let vote = program.vote
     if serverStatus.term < state.term {

@@ -3,11 +3,11 @@ import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineRaftHosting
 
-/// Examines what a step has sent and written.
+/// Examines the messages and writes of a step.
 extension RaftChecker {
-  /// What has to be checked after all effects of the step are known, because a vote or an acknowledgment may wait for a
+  /// The checks to run once all effects of the step are known, because a vote or an acknowledgment may wait for a
   /// sync that the step issues later.
-  struct Findings {
+  struct DeferredChecks {
     var promised = false
     var answered = false
     var responded = false
@@ -16,23 +16,23 @@ extension RaftChecker {
     var snapshot: Snapshot?
   }
 
-  mutating func survey(
-    _ effects: borrowing Effects<RaftKV>, _ serverStatus: RaftKV.ServerStatus, _ spoken: WireVersion, _ step: Step
-  ) -> Findings {
-    var found = Findings()
-    effects.items.lendEach { look(at: $0, &found, serverStatus, spoken, step) }
+  mutating func inspectEffects(
+    _ effects: borrowing Effects<RaftKV>, _ serverStatus: RaftKV.ServerStatus, _ ownVersion: WireVersion, _ step: Step
+  ) -> DeferredChecks {
+    var found = DeferredChecks()
+    effects.items.forEachBorrowed { inspect($0, &found, serverStatus, ownVersion, step) }
     return found
   }
 
-  private mutating func look(
-    at effect: Effect<RaftKV>, _ found: inout Findings, _ serverStatus: RaftKV.ServerStatus, _ spoken: WireVersion,
+  private mutating func inspect(
+    _ effect: Effect<RaftKV>, _ found: inout DeferredChecks, _ serverStatus: RaftKV.ServerStatus, _ ownVersion: WireVersion,
     _ step: Step
   ) {
     switch effect {
     case .send(.raft(let message, let header), let peer, _, _):
-      checkWriting(header, spoken, step)
+      checkSentVersion(header, ownVersion, step)
       switch message {
-      case .appendEntries(let request): checkWord(to: peer.host.index, request, in: header.version, step)
+      case .appendEntries(let request): checkAppendEntries(to: peer.host.index, request, in: header.version, step)
       case .readIndex, .readIndexReply: break
       case .installSnapshot: found.sentSnapshot = true
       case .requestVote, .voteReply, .appendReply, .snapshotReply: found.promised = true
@@ -48,7 +48,7 @@ extension RaftChecker {
       }
     case .append(.entry(let entry), RaftRecord.logFile):
       found.wroteLog = true
-      if entry.isConfiguration { note(entry, serverStatus, step) }
+      if entry.isConfiguration { checkConfiguration(entry, serverStatus, step) }
       append(entry, step)
     case .truncate(RaftRecord.logFile, let keeping):
       found.wroteLog = true
@@ -72,7 +72,7 @@ extension RaftChecker {
   mutating func append(_ entry: Entry, _ step: Step) {
     let link = views[step.process].log.append(term: entry.term, fingerprint: entry.fingerprint)
     let index = views[step.process].log.count
-    if entry.isConfiguration { see(entry, of: step.process) }
+    if entry.isConfiguration { recordConfiguration(entry, of: step.process) }
     if !seen.matches(link, at: index) {
       record(
         RaftInvariant.logMatching, step,
@@ -91,7 +91,7 @@ extension RaftChecker {
         RaftInvariant.leaderAppendOnly, step,
         """
         \(step.name) truncated its log from \(last) to \(count) entries while it led term \(before.term); a leader \
-        should only append.
+        must only append.
         """)
     }
     if count < min(before.commit, last) {

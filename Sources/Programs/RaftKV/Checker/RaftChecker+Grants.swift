@@ -1,10 +1,10 @@
 import FaultlinePrimitives
 import FaultlineRaft
 
-/// Checks who receives votes. A working leader must not be replaced: it grants no votes itself, and a server that hears
-/// from it grants no pre-vote and, with leader stickiness, no vote.
+/// Checks granted votes. A healthy leader must not be replaced: it grants no votes itself, and a server that
+/// recently heard from it grants no pre-votes and, with leader stickiness, no votes.
 extension RaftChecker {
-  /// Checks the term and the vote that the server writes in place of the stored ones.
+  /// Checks that a new hard state does not change the stored vote within a term.
   mutating func checkStored(_ state: HardState, _ step: Step) {
     let before = views[step.process].disk.written
     guard let vote = before.vote, state.term == before.term, state.vote != vote else { return }
@@ -12,17 +12,16 @@ extension RaftChecker {
       RaftInvariant.storedVoteIsKept, step,
       """
       \(step.name) overwrote \(Self.vote(before)) in term \(state.term) with \(Self.vote(state)); a stored vote \
-      should not change within its term.
+      must not change within its term.
       """)
   }
 
-  /// The candidate's log must be at least as up to date as the voter's.
+  /// Checks that the candidate's log is at least as up to date as the voter's.
   private mutating func checkRestriction(
     _ reply: VoteReply, _ request: RequestVote, to candidate: NodeID, _ step: Step
   ) {
-    let (index, term) = (
-      views[step.process].log.count, views[step.process].log.term(at: views[step.process].log.count)
-    )
+    let index = views[step.process].log.count
+    let term = views[step.process].log.term(at: index)
     guard (request.lastTerm, request.lastIndex) < (term, index) else { return }
     record(
       RaftInvariant.electionRestriction, step,
@@ -44,15 +43,15 @@ extension RaftChecker {
         RaftInvariant.leaderGrantsNothing, step,
         """
         \(step.name) granted \(Self.name(candidate.index)) a \(reply.isPreVote ? "pre-vote" : "vote") for term \
-        \(reply.term) while it led term \(serverStatus.term); a leader should grant no votes.
+        \(reply.term) while it led term \(serverStatus.term); a leader must not grant votes.
         """)
     }
     // With leader stickiness, this also applies to votes, because leases depend on it. It does not apply to a vote that
     // the server has already given, or if the leader itself has requested the election.
     let isBound =
       reply.isPreVote
-      || (program.keepsLeaders && step.request?.isLeadershipTransfer != true && isNew(reply, to: candidate, step))
-    guard isBound, let heardAt, let shortest = program.shortestTimeout else { return }
+      || (program.hasLeaderStickiness && step.request?.isLeadershipTransfer != true && isNew(reply, to: candidate, step))
+    guard isBound, let heardAt, let shortest = program.minElectionTimeout else { return }
     // A server's clock may run up to twice as fast as the simulation's, so the timeout can expire after half of its
     // length.
     guard step.at - heardAt < shortest / 2 else { return }
@@ -61,7 +60,7 @@ extension RaftChecker {
       """
       \(step.name) granted \(Self.name(candidate.index)) a \(reply.isPreVote ? "pre-vote" : "vote") for term \
       \(reply.term), only \(HumanFormat.duration((step.at - heardAt).count)) after it had heard from its leader; it \
-      should grant none within the minimum election timeout of \(HumanFormat.duration(shortest.count)).
+      must not grant any within the minimum election timeout of \(HumanFormat.duration(shortest.count)).
       """)
   }
 

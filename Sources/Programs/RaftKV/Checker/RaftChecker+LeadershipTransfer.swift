@@ -6,7 +6,7 @@ extension RaftChecker {
   /// Checks a TimeoutNow that the server sends. Call this before examining later effects of the step, because they may
   /// append to the log.
   mutating func checkSuccessor(_ successor: Int, _ serverStatus: RaftKV.ServerStatus, _ step: Step) {
-    // A leader that leaves the group asks the server that has the most of its log, even if entries are missing there.
+    // A removed leader picks the server with the longest matching log, even if that log is incomplete.
     guard serverStatus.role == .leader, successor < views[step.process].followers.count else { return }
     let count = views[step.process].log.count
     let acknowledged = views[step.process].followers[successor].acknowledged
@@ -19,11 +19,11 @@ extension RaftChecker {
       """)
   }
 
-  /// Checks a TimeoutNow that the server receives. Call this before comparing the server's new standing with the
+  /// Checks a TimeoutNow that the server receives. Call this before comparing the server's new status with the
   /// previous one.
   mutating func checkSuccession(_ request: TimeoutNow, _ serverStatus: RaftKV.ServerStatus, _ step: Step) {
     let before = views[step.process].serverStatus
-    // The server obeys only the leader that it follows. It cannot campaign if it is no voter or has lost entries.
+    // The server obeys only its current leader. It cannot campaign if it is not a voter or has lost entries.
     guard before.role == .follower, before.term == request.term, views[step.process].heardIn == request.term,
       !before.isImpaired, configuration(of: step.process).isVoter(NodeID(UInt32(step.process)))
     else { return }
@@ -34,7 +34,7 @@ extension RaftChecker {
     record(
       RaftInvariant.successorCampaigns, step,
       """
-      \(step.name) did not campaign when the leader of term \(request.term) transferred leadership to it; it should \
+      \(step.name) did not campaign when the leader of term \(request.term) transferred leadership to it; it must \
       campaign immediately.
       """)
   }

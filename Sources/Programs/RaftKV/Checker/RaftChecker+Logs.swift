@@ -8,7 +8,8 @@ package enum LogRelation: UInt64, Sendable {
 extension RaftChecker {
   /// How the log of `server` relates to that of `other`, both as last written. O(1).
   package func relation(ofLogOf server: Int, to other: Int) -> LogRelation {
-    let (count, others) = (views[server].log.count, views[other].log.count)
+    let count = views[server].log.count
+    let others = views[other].log.count
     let common = min(count, others)
     guard views[server].log.hash(at: common) == views[other].log.hash(at: common) else { return .diverged }
     return count == others ? .equal : count < others ? .behind : .ahead
@@ -19,7 +20,8 @@ extension RaftChecker {
   package var mostUpToDate: Int {
     var best = 0
     for server in views.indices.dropFirst() {
-      let (log, leading) = (views[server].log, views[best].log)
+      let log = views[server].log
+      let leading = views[best].log
       if (log.term(at: log.count), log.count) > (leading.term(at: leading.count), leading.count) { best = server }
     }
     return best

@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 import FaultlineRaft
 
-/// A configuration that is in some log.
+/// A configuration entry observed in a server's log.
 struct SeenConfiguration: Sendable {
   let index: LogIndex
   /// The hash of the log that ends with this configuration.
@@ -26,51 +26,52 @@ extension RaftChecker {
     let end = min(last, log.count)
     var found = Int?.none
     var highest = LogIndex(0)
-    // Later ones usually have higher indices, so that few hashes are compared.
-    for place in configurations.indices.reversed() {
-      let index = configurations[place].index
-      guard index > 0, index >= highest, index <= end, log.hash(at: index) == configurations[place].hash else {
+    // Search backward: later configurations usually have higher indices, so few hashes are compared.
+    for slot in configurations.indices.reversed() {
+      let index = configurations[slot].index
+      guard index > 0, index >= highest, index <= end, log.hash(at: index) == configurations[slot].hash else {
         continue
       }
-      (found, highest) = (place, index)
+      found = slot
+      highest = index
     }
     return found.map { configurations[$0] }
   }
 
-  /// Whether `isSo` is true for a majority of the voters in the configuration of `process`, and for both majorities in
-  /// a joint one. The configuration before this step also counts, because the server may have decided by that one.
+  /// Whether `predicate` is true for a majority of the voters in the configuration of `process` (both majorities if
+  /// it is joint). The configuration before this step also counts, because the server may have used it to decide.
   ///
-  /// - Parameter isSo: must not capture the checker, because the checker would then be copied for each committed entry.
-  func isMajority(of process: Int, _ isSo: (ServerView) -> Bool) -> Bool {
-    if configurations.isEmpty { return Self.agrees(initial, views, isSo) }
-    return Self.agrees(configuration(of: process), views, isSo)
-      || views[process].former.map { Self.agrees($0, views, isSo) } ?? false
+  /// - Parameter predicate: must not capture the checker, which would then be copied for each committed entry.
+  func isMajority(of process: Int, _ predicate: (ServerView) -> Bool) -> Bool {
+    if configurations.isEmpty { return Self.agrees(initial, views, predicate) }
+    return Self.agrees(configuration(of: process), views, predicate)
+      || views[process].former.map { Self.agrees($0, views, predicate) } ?? false
   }
 
   private static func agrees(
-    _ configuration: Configuration, _ views: ContiguousArray<ServerView>, _ isSo: (ServerView) -> Bool
+    _ configuration: Configuration, _ views: ContiguousArray<ServerView>, _ predicate: (ServerView) -> Bool
   ) -> Bool {
     func isMajority(_ voters: [NodeID]) -> Bool {
       var count = 0
-      for voter in voters where voter.index < views.count && isSo(views[voter.index]) { count += 1 }
+      for voter in voters where voter.index < views.count && predicate(views[voter.index]) { count += 1 }
       return count >= Quorum.majority(of: voters.count)
     }
     return isMajority(configuration.voters) && (!configuration.isJoint || isMajority(configuration.outgoing))
   }
 
-  /// For example `2 of 3`, or `2 of n1, n2, n3 and 2 of n2, n3, n4`.
+  /// Describes the quorum that `process` needs, for example `2 of 3` or `2 of n1, n2, n3 and 2 of n2, n3, n4`.
   func needed(by process: Int) -> String {
-    func words(_ voters: [NodeID]) -> String {
+    func describe(_ voters: [NodeID]) -> String {
       let names = voters.map { Self.name($0.index) }.joined(separator: ", ")
       return "\(Quorum.majority(of: voters.count)) of \(voters.count == servers ? "\(servers)" : names)"
     }
     let configuration = configuration(of: process)
     return configuration.isJoint
-      ? "\(words(configuration.outgoing)) and \(words(configuration.voters))" : words(configuration.voters)
+      ? "\(describe(configuration.outgoing)) and \(describe(configuration.voters))" : describe(configuration.voters)
   }
 
   /// Checks a configuration before it is appended to the server's log.
-  mutating func note(_ entry: Entry, _ serverStatus: RaftKV.ServerStatus, _ step: Step) {
+  mutating func checkConfiguration(_ entry: Entry, _ serverStatus: RaftKV.ServerStatus, _ step: Step) {
     guard let configuration = entry.configuration else { return }
     if views[step.process].former == nil { views[step.process].former = self.configuration(of: step.process) }
     if serverStatus.role == .leader, entry.term == serverStatus.term {
@@ -80,13 +81,13 @@ extension RaftChecker {
       let before = self.configuration(of: step.process).members
       for node in configuration.members
       where !before.contains(node) && node.index < views[step.process].followers.count {
-        views[step.process].followers[node.index] = Correspondence(told: views[step.process].log.count)
+        views[step.process].followers[node.index] = FollowerView(highestSent: views[step.process].log.count)
       }
     }
   }
 
   /// Records a configuration that is now the last entry of a server's log.
-  mutating func see(_ entry: Entry, of process: Int) {
+  mutating func recordConfiguration(_ entry: Entry, of process: Int) {
     guard let configuration = entry.configuration else { return }
     let index = views[process].log.count
     let hash = views[process].log.hash(at: index)
@@ -105,7 +106,7 @@ extension RaftChecker {
         ? next.outgoing == before.voters && (before.next.isEmpty || next.voters == before.next)
         : next.voters == before.voters
     guard !isLegal else { return }
-    func words(_ configuration: Configuration) -> String {
+    func describe(_ configuration: Configuration) -> String {
       func names(_ nodes: [NodeID]) -> String { nodes.map { Self.name($0.index) }.joined(separator: ", ") }
       return configuration.isJoint
         ? "\(names(configuration.outgoing)) and \(names(configuration.voters))" : names(configuration.voters)
@@ -113,7 +114,7 @@ extension RaftChecker {
     record(
       RaftInvariant.changesAreJoint, step,
       """
-      \(step.name) changed the voters from \(words(before)) to \(words(next)); it should first use a joint \
+      \(step.name) changed the voters from \(describe(before)) to \(describe(next)); it must first use a joint \
       configuration, then the new voters alone.
       """)
   }

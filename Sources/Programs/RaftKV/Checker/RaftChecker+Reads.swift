@@ -2,17 +2,17 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
 
-/// A read that a server has not answered yet.
+/// A read request that a server has not responded to yet.
 struct OpenRead: Sendable {
   let client: NodeID
   let request: RequestID
   let attempt: UInt32
-  /// The number of entries that were committed on any server when this one first received the read.
+  /// The highest commit index of any server when this server first received the read.
   let committed: LogIndex
-  /// How often the network has delivered the read. Each delivery may be answered.
+  /// The number of times the network delivered the request. Each delivery may get a response.
   var copies = 1
 
-  func isTry(_ attempt: UInt32, of request: RequestID, by client: NodeID) -> Bool {
+  func isAttempt(_ attempt: UInt32, of request: RequestID, by client: NodeID) -> Bool {
     self.attempt == attempt && self.request == request && self.client == client
   }
 }
@@ -27,10 +27,10 @@ extension RaftChecker {
     case .readIndex, .lease, .follower:
       let read = OpenRead(
         client: client.host, request: request.request, attempt: request.attempt, committed: committed.count)
-      let place = views[step.process].reads.lastIndex {
-        $0.isTry(request.attempt, of: request.request, by: client.host)
+      let slot = views[step.process].reads.lastIndex {
+        $0.isAttempt(request.attempt, of: request.request, by: client.host)
       }
-      if let place { views[step.process].reads[place].copies += 1 } else { views[step.process].reads.append(read) }
+      if let slot { views[step.process].reads[slot].copies += 1 } else { views[step.process].reads.append(read) }
     // A read through the log is ordered by its entry. The other modes guarantee less, or are incorrect on purpose.
     case .log, .session, .stale, .local: break
     }
@@ -38,29 +38,29 @@ extension RaftChecker {
 
   mutating func checkReads(_ effects: borrowing Effects<RaftKV>, _ step: Step) {
     guard !views[step.process].reads.isEmpty else { return }
-    effects.items.lendEach { effect in
+    effects.items.forEachBorrowed { effect in
       guard case .send(.response(let response), let client, _, _) = effect else { return }
       checkRead(response, to: client.host, step)
     }
   }
 
   private mutating func checkRead(_ response: KVResponse, to client: NodeID, _ step: Step) {
-    let place = views[step.process].reads.firstIndex {
-      $0.isTry(response.attempt, of: response.request, by: client)
+    let slot = views[step.process].reads.firstIndex {
+      $0.isAttempt(response.attempt, of: response.request, by: client)
     }
-    guard let place else { return }
-    let read = views[step.process].reads[place]
+    guard let slot else { return }
+    let read = views[step.process].reads[slot]
     if read.copies == 1 {
-      views[step.process].reads.remove(at: place)
+      views[step.process].reads.remove(at: slot)
     } else {
-      views[step.process].reads[place].copies -= 1
+      views[step.process].reads[slot].copies -= 1
     }
     guard case .outcome(let outcome) = response.answer, case .value = outcome.result else { return }
     guard outcome.index < read.committed else { return }
     record(
       RaftInvariant.readsAreCurrent, step,
       """
-      \(step.name) answered a read with the state after entry \(outcome.index), although entry \(read.committed) had \
+      \(step.name) served a stale read from the state after entry \(outcome.index), although entry \(read.committed) had \
       been committed when the read arrived.
       """)
   }

@@ -37,7 +37,7 @@ extension RaftChecker {
         RaftInvariant.commitMonotonicity, step,
         """
         \(step.name) has applied index \(now.applied), commit index \(now.commit) and last log index \
-        \(now.lastIndex); each should be at most the next.
+        \(now.lastIndex); expected applied ≤ commit ≤ last.
         """)
     }
   }
@@ -46,7 +46,7 @@ extension RaftChecker {
     _ now: RaftKV.ServerStatus, _ program: borrowing RaftKV, _ step: Step
   ) {
     let written = views[step.process].log.count
-    guard !views[step.process].storedLogIsWrong, now.lastIndex != written || !endsAlike(step.process, program)
+    guard !views[step.process].storedLogIsWrong, now.lastIndex != written || !lastEntriesMatch(step.process, program)
     else { return }
     views[step.process].storedLogIsWrong = true
     record(
@@ -59,8 +59,8 @@ extension RaftChecker {
 
   /// Whether the log in memory ends with the same entry as the written one. If a snapshot covers the whole log, there
   /// is no last entry in memory.
-  private func endsAlike(_ process: Int, _ program: borrowing RaftKV) -> Bool {
-    guard let last = program.lastEntry else { return views[process].log.count == 0 || program.standsForAll }
+  private func lastEntriesMatch(_ process: Int, _ program: borrowing RaftKV) -> Bool {
+    guard let last = program.lastEntry else { return views[process].log.count == 0 || program.snapshotCoversLog }
     return views[process].log.endsIn(fingerprint: last)
   }
 
@@ -91,7 +91,7 @@ extension RaftChecker {
     let index = min(now.commit, views[step.process].log.count)
     countMemberships(from: committed.count, upTo: index, step)
     let shared = min(index, committed.count)
-    if !views[step.process].log.comes(to: committed.hash(at: shared), at: shared) {
+    if !views[step.process].log.contains(hash: committed.hash(at: shared), at: shared) {
       let different = views[step.process].log.firstDifference(from: committed.chain, upTo: shared)
       record(
         RaftInvariant.stateMachineSafety, step,
@@ -100,7 +100,7 @@ extension RaftChecker {
         was committed before.
         """)
       // If a majority has lost committed entries, the group continues without them.
-      guard now.role == .leader, formerLogs.count < Violation.most else { return }
+      guard now.role == .leader, formerLogs.count < Violation.maxRecorded else { return }
       formerLogs.append((until: step.at, log: committed.chain))
       committed.truncate(keeping: different - 1)
       applied.truncate(keeping: different - 1)
@@ -115,17 +115,17 @@ extension RaftChecker {
       record(
         RaftInvariant.commitsOwnTerm, step,
         """
-        \(step.name) committed entry \(index) of term \(entryTerm) as leader of term \(now.term); a leader should \
+        \(step.name) committed entry \(index) of term \(entryTerm) as leader of term \(now.term); a leader must \
         count replicas only for entries of its own term.
         """)
     }
-    guard !isAgreed(index, on: step.process) else { return }
-    let place = whereDurable(index, on: step.process)
+    guard !isDurableOnMajority(index, on: step.process) else { return }
+    let location = whereDurable(index, on: step.process)
     record(
       RaftInvariant.committedIsDurable, step,
       """
       \(step.name) committed entry \(index) in term \(now.term) while it was durable \
-      \(place).
+      \(location).
       """)
   }
 

@@ -24,7 +24,7 @@ extension RaftChecker {
         that entry.
         """)
     }
-    if index > known || (isOwn && !fits) || (fits && !log.comes(to: committed.hash(at: index), at: index)) {
+    if index > known || (isOwn && !fits) || (fits && !log.contains(hash: committed.hash(at: index), at: index)) {
       record(
         RaftInvariant.stateMachineSafety, step,
         """
@@ -34,13 +34,13 @@ extension RaftChecker {
     }
   }
 
-  /// Records the parts of snapshots that a leader has sent.
+  /// Records the snapshot chunks that a leader sent.
   mutating func noteSnapshots(_ effects: borrowing Effects<RaftKV>, _ step: Step) {
-    effects.items.lendEach { effect in
+    effects.items.forEachBorrowed { effect in
       guard case .send(.raft(.installSnapshot(let request), _), let peer, _, _) = effect,
         peer.host.index < views[step.process].followers.count
       else { return }
-      views[step.process].followers[peer.host.index].tell(snapshotUpTo: request.name.lastIndex)
+      views[step.process].followers[peer.host.index].recordSent(snapshotUpTo: request.name.lastIndex)
     }
   }
 
@@ -64,16 +64,16 @@ extension RaftChecker {
       return
     }
     let log = views[step.process].log
-    let goesOn = log.count >= snapshot.index && log.term(at: snapshot.index) == snapshot.term
-    guard !goesOn else { return }
+    let matchesSnapshot = log.count >= snapshot.index && log.term(at: snapshot.index) == snapshot.term
+    guard !matchesSnapshot else { return }
     // The log starts again after the snapshot.
     views[step.process].log = beginning(of: LogChain(), upTo: position, snapshot, step)
     views[step.process].disk.adopt(position)
     snapshots.installed += 1
   }
 
-  /// The first entries of a log that begins with a snapshot. They come from the log that the server had, if the
-  /// snapshot matches it, or otherwise from another log that has them.
+  /// Reconstructs the log prefix that a snapshot covers, from the server's previous log if it matches the snapshot,
+  /// or otherwise from another log that does.
   func beginning(
     of log: LogChain, upTo last: LogIndex, _ snapshot: DiskView.End, _ step: Step
   ) -> LogChain {
@@ -87,7 +87,7 @@ extension RaftChecker {
     let source = others.first {
       has($0)
         && (committed.count < snapshot.index
-          || $0.comes(to: committed.hash(at: snapshot.index), at: snapshot.index))
+          || $0.contains(hash: committed.hash(at: snapshot.index), at: snapshot.index))
     }
     return source.map { $0.prefix(upTo: last) } ?? LogChain()
   }

@@ -2,19 +2,19 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
 
-/// Checks the versions in which servers send messages, and what they do with messages in a version that they do not
-/// support.
+/// Checks the wire versions of sent messages, and how servers handle messages in unsupported versions.
 extension RaftChecker {
-  /// Whether the input is a message in a version that the server does not support. The server may only reject it.
-  mutating func checkUnderstanding(
+  /// Checks that the server rejects a message in an unsupported version. Returns true if the input is such a
+  /// message.
+  mutating func checkUnsupportedVersion(
     of input: Input<RaftKV>, _ effects: borrowing Effects<RaftKV>, _ program: borrowing RaftKV, _ step: Step
   ) -> Bool {
     guard case .message(.raft(_, let header), _) = input, header.version > program.wireVersion else { return false }
-    checkRefusal(of: header, effects, program, step)
+    checkRejection(of: header, effects, program, step)
     return true
   }
 
-  private mutating func checkRefusal(
+  private mutating func checkRejection(
     of header: WireHeader, _ effects: borrowing Effects<RaftKV>, _ program: borrowing RaftKV, _ step: Step
   ) {
     versionRefusals += 1
@@ -29,22 +29,22 @@ extension RaftChecker {
       RaftInvariant.speaksWhatIsUnderstood, step,
       """
       \(step.name) supports versions up to \(program.wireVersion.rawValue) but acted on a message in version \
-      \(header.version.rawValue); it should reject such messages.
+      \(header.version.rawValue); it must reject such messages.
       """)
   }
 
   @inline(__always)
-  mutating func checkWriting(_ header: WireHeader, _ spoken: WireVersion, _ step: Step) {
-    // Neither the announced version may exceed the server's own, nor the message's version the announced one.
-    if header.highest > spoken || header.version > header.highest { recordWriting(header, spoken, step) }
+  mutating func checkSentVersion(_ header: WireHeader, _ ownVersion: WireVersion, _ step: Step) {
+    // The announced version must not exceed the server's own, and the message's must not exceed the announced one.
+    if header.highest > ownVersion || header.version > header.highest { reportSentVersion(header, ownVersion, step) }
   }
 
-  private mutating func recordWriting(_ header: WireHeader, _ spoken: WireVersion, _ step: Step) {
+  private mutating func reportSentVersion(_ header: WireHeader, _ ownVersion: WireVersion, _ step: Step) {
     record(
       RaftInvariant.speaksWhatIsUnderstood, step,
       """
       \(step.name) sent a message in version \(header.version.rawValue) and announced versions up to \
-      \(header.highest.rawValue), although it supports versions up to \(spoken.rawValue).
+      \(header.highest.rawValue), although it supports versions up to \(ownVersion.rawValue).
       """)
   }
 }

@@ -16,15 +16,14 @@ public struct RaftChecker: Checker {
   public typealias Watched = RaftKV
 
   let servers: Int
-  /// The group's first configuration, and all configurations that were seen in a log.
+  /// The group's initial configuration.
   let initial: Configuration
   var configurations = ContiguousArray<SeenConfiguration>()
   var views: ContiguousArray<ServerView>
   var leaderships = Leaderships()
   var seen = SeenEntries()
   var committed = CommittedLog()
-  /// The log that was committed before the group lost a part of it and committed other entries instead; one for each
-  /// such loss.
+  /// The committed log as it was before each time the group lost committed entries and replaced them.
   var formerLogs: [(until: Instant, log: LogChain)] = []
   public private(set) var violations: [Violation] = []
   @inlinable
@@ -45,7 +44,7 @@ public struct RaftChecker: Checker {
 
   /// - Parameters:
   ///   - servers: the number of servers, which are the processes `0..<servers`. Other processes are not checked.
-  ///   - voters: the first voters of the group; nil for all servers.
+  ///   - voters: the group's initial voters, or nil for all servers.
   public init(servers: Int, voters: [NodeID]? = nil) {
     self.servers = servers
     initial = Configuration(voters: voters ?? (0..<UInt32(servers)).map { NodeID($0) })
@@ -61,24 +60,24 @@ public struct RaftChecker: Checker {
     let serverStatus = program.serverStatus
     var step = Step(process: process, at: now)
     if views[process].former != nil { views[process].former = nil }
-    let isForeign = checkUnderstanding(of: input, effects, program, step)
-    if !isForeign { follow(input, serverStatus, &step) }
+    let isUnsupported = checkUnsupportedVersion(of: input, effects, program, step)
+    if !isUnsupported { trackFollowers(input, serverStatus, &step) }
     switch input {
     case .started(let recovered): begin(recovered, program, step)
     case .writeCompleted(let token): complete(token, step)
     case .writeFailed(let token): views[process].disk.fail(token)
-    case .message(.raft(.appendEntries(let request), _), _) where !isForeign:
+    case .message(.raft(.appendEntries(let request), _), _) where !isUnsupported:
       // The server has accepted the request if it is a follower in the term of the request.
       if request.term == serverStatus.term, serverStatus.role == .follower {
         views[process].heardAt = now
         views[process].heardIn = request.term
       }
-    case .message(.raft(.timeoutNow(let request), _), _) where !isForeign:
+    case .message(.raft(.timeoutNow(let request), _), _) where !isUnsupported:
       checkSuccession(request, serverStatus, step)
     case .message(.request(let request), let client): noteRead(request, from: client, step)
     default: break
     }
-    let found = effects.items.isEmpty ? Findings() : survey(effects, serverStatus, program.wireVersion, step)
+    let found = effects.items.isEmpty ? DeferredChecks() : inspectEffects(effects, serverStatus, program.wireVersion, step)
     if found.wroteLog || !(serverStatus == views[process].serverStatus) { compare(serverStatus, program, step) }
     if found.sentSnapshot { noteSnapshots(effects, step) }
     // This comes after `compare`, so that entries that were committed in this step count.
@@ -87,9 +86,9 @@ public struct RaftChecker: Checker {
       if case .message(.raft(.requestVote(let request), _), _) = input { step.request = request }
       checkPromises(effects, program, step)
     }
-    if found.answered { checkAnswer(step) }
+    if found.answered { checkClientResponse(step) }
     if found.responded { checkReads(effects, step) }
-    if !isForeign { checkReply(to: input, effects, program, step) }
+    if !isUnsupported { checkReply(to: input, effects, program, step) }
   }
 
   public mutating func observeCrash(process: Int, at now: Instant) {
@@ -98,13 +97,13 @@ public struct RaftChecker: Checker {
     applied.forget(process)
   }
 
-  public mutating func observeForgetting(process: Int) {
+  public mutating func observeDataLoss(process: Int) {
     guard process < servers else { return }
-    views[process].hasForgotten = true
+    views[process].hasLostData = true
   }
 
   mutating func record(_ invariant: StaticText, _ step: Step, _ detail: @autoclosure () -> String) {
-    guard violations.count < Violation.most else { return }
+    guard violations.count < Violation.maxRecorded else { return }
     violations.append(Violation(invariant: invariant, at: step.at, process: step.process, detail: detail()))
   }
 
@@ -131,20 +130,20 @@ struct ServerView: Sendable {
   var log = LogChain()
   var disk = DiskView()
   var votes = VoteLedger()
-  /// Whether its disk has lost data that was reported as durable. The next start shows what is left.
-  var hasForgotten = false
-  /// What the server must have before it may vote again, if its disk has lost data.
-  var debt: Debt?
-  /// If there is a debt, the log that was durable before the loss. Other servers may count on it until they learn of
-  /// the loss.
+  /// Whether the server's disk lost data that was reported as durable. The next start reveals what remains.
+  var hasLostData = false
+  /// The data that the server must recover after a disk loss before it may vote again.
+  var requiredRepair: RequiredRepair?
+  /// The log that was durable before the loss, while a repair is required. Other servers may rely on it until they
+  /// learn of the loss.
   var lost = LogChain()
   /// When the server last accepted a request of a leader in this incarnation, and in which term.
   var heardAt: Instant?
   var heardIn: Term?
   /// The term in which the server campaigns because its leader has asked it to take over.
   var succeedsIn: Term?
-  /// What the server, if it is a leader, has exchanged with each server; otherwise empty.
-  var followers: ContiguousArray<Correspondence> = []
+  /// The replication state of each follower. Empty unless the server is the leader.
+  var followers: ContiguousArray<FollowerView> = []
   var reads: ContiguousArray<OpenRead> = []
   /// Whether a difference between the log in memory and the written one was reported. It is reported once in each
   /// incarnation.
@@ -152,20 +151,20 @@ struct ServerView: Sendable {
   /// The configuration that applied before this step, if the step has changed it.
   var former: Configuration?
 
-  enum Debt: Sendable {
-    /// A log that has `hash` at `index`. It was durable on this server, and was committed when the loss was found.
+  enum RequiredRepair: Sendable {
+    /// The server must recover the log that has this hash at this index. That log was durable on the server, and
+    /// was committed when the loss was detected.
     case entries(LogIndex, hash: UInt64)
-    /// The server does not know what it has acknowledged, and can never find out.
+    /// The server cannot know what it acknowledged, so it can never recover.
     case everything
   }
 
-  /// Whether a log that has `hash` at `index` is certain to be on the server's disk, or was before the disk was
-  /// damaged.
+  /// Whether a log that has `hash` at `index` is durable on the server's disk, or was before the disk was damaged.
   func holds(_ hash: UInt64, at index: LogIndex) -> Bool {
-    disk.durable.count >= index && log.comes(to: hash, at: index) || lost.comes(to: hash, at: index)
+    disk.durable.count >= index && log.contains(hash: hash, at: index) || lost.contains(hash: hash, at: index)
   }
 
-  /// Keeps only what is certain to be on the disk.
+  /// Discards all state that is not durable.
   mutating func crash() {
     serverStatus = RaftKV.ServerStatus()
     log.truncate(keeping: disk.durable.count)

@@ -1,7 +1,7 @@
 import FaultlineTelemetry
 
-/// The invariants that `RaftChecker` checks, by the names that its violations have. The first five are those of the Raft
-/// paper (figure 3). The others are what these depend on if disks lose data and servers restart.
+/// The names of the invariants that `RaftChecker` checks. The first five come from the Raft paper (figure 3). The
+/// others support them when disks lose data and servers restart.
 package enum RaftInvariant {
   /// At most one leader in each term.
   package static let electionSafety: StaticText = "election-safety"
@@ -29,7 +29,7 @@ package enum RaftInvariant {
   package static let commitsOwnTerm: StaticText = "commits-own-term"
   /// An entry that a leader commits is durable on a majority.
   package static let committedIsDurable: StaticText = "committed-is-durable"
-  /// All entries on which an answer to a client is based are durable on a majority.
+  /// All entries that a client response depends on are durable on a majority.
   package static let acknowledgedIsDurable: StaticText = "acknowledged-is-durable"
   /// When a server starts, everything that was durable is on its disk, and the server continues from there.
   package static let recoveredState: StaticText = "recovered-state"
@@ -50,21 +50,21 @@ package enum RaftInvariant {
   /// A read that does not go through the log reflects everything that was committed when it arrived (dissertation,
   /// 6.4).
   package static let readsAreCurrent: StaticText = "reads-are-current"
-  /// A server that receives a request of an earlier term answers with its current term (figure 2).
+  /// A server responds to a request from an earlier term with its current term (figure 2).
   package static let staleRequestsAreAnswered: StaticText = "stale-requests-are-answered"
-  /// A candidate that already has a server's vote in a term gets it again if it asks again (figure 2).
+  /// A server grants a repeated vote request from the candidate that it already voted for in that term (figure 2).
   package static let voteIsRepeated: StaticText = "vote-is-repeated"
   /// After a rejection, a leader does not move to a higher index to find where the logs agree (section 5.3).
   package static let searchDescends: StaticText = "search-descends"
-  /// A leader does not send entries again that a follower has acknowledged.
+  /// A leader does not resend entries that a follower already acknowledged.
   package static let acknowledgedIsNotSentAgain: StaticText = "acknowledged-is-not-sent-again"
   /// A connected follower catches up under a stable leader: if the two keep exchanging messages, the follower gets the
   /// entries that it lacks.
   package static let followerCatchesUp: StaticText = "follower-catches-up"
-  /// A leader does not skip an entry of its own leadership that it has never sent to the follower.
+  /// A leader does not skip an entry of its own term that it never sent to the follower.
   package static let nothingIsSkipped: StaticText = "nothing-is-skipped"
 
-  /// A server that has lost entries does not vote until it has them again.
+  /// A server that lost entries does not vote until it has recovered them.
   package static let impairedAbstains: StaticText = "impaired-abstains"
   /// A leader grants no vote and no pre-vote (dissertation, 4.2.3 and 9.6).
   package static let leaderGrantsNothing: StaticText = "leader-grants-nothing"

@@ -9,20 +9,20 @@ struct VoteLedger: Sendable {
     let candidate: NodeID
   }
 
-  /// One per term, ascending.
+  /// The votes that were sent, one per term, in ascending term order.
   private(set) var cast = ContiguousArray<Vote>()
   private(set) var waiting = ContiguousArray<(token: WriteToken, vote: Vote)>()
 
   /// Records that the vote is sent. If another candidate already had the vote of this term, returns that candidate.
-  mutating func leave(_ vote: Vote) -> NodeID? {
+  mutating func recordSent(_ vote: Vote) -> NodeID? {
     // Votes are in the order of their terms, except for defective servers.
-    var place = cast.count
-    while place > 0, cast[place - 1].term > vote.term { place -= 1 }
-    if place > 0, cast[place - 1].term == vote.term {
-      let earlier = cast[place - 1].candidate
+    var slot = cast.count
+    while slot > 0, cast[slot - 1].term > vote.term { slot -= 1 }
+    if slot > 0, cast[slot - 1].term == vote.term {
+      let earlier = cast[slot - 1].candidate
       return earlier == vote.candidate ? nil : earlier
     }
-    cast.insert(vote, at: place)
+    cast.insert(vote, at: slot)
     return nil
   }
 
@@ -31,13 +31,13 @@ struct VoteLedger: Sendable {
 
   func hasCast(_ vote: Vote) -> Bool { cast.last { $0.term <= vote.term } == vote }
 
-  /// The vote is sent once its write is durable. A crash before that cancels the vote.
+  /// Defers a vote until its write is durable. A crash before then cancels the vote.
   mutating func wait(_ vote: Vote, for token: WriteToken) {
     if let last = waiting.last, last == (token, vote) { return }
     waiting.append((token, vote))
   }
 
-  /// Returns the votes that are sent now, in order.
+  /// Removes and returns the deferred votes that the completed write releases, in order.
   mutating func complete(_ token: WriteToken) -> [Vote] {
     guard !waiting.isEmpty else { return [] }
     let votes = waiting.filter { $0.token <= token }.map(\.vote)

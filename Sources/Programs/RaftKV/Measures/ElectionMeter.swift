@@ -20,23 +20,23 @@ package struct ElectionMeter: Sendable {
     }
   }
 
-  /// A newly elected leader that does not count yet, because it must first be heard or prove stable.
-  private struct Claim: Sendable {
+  /// A newly elected leader that does not count until all servers have heard from it or it has proved stable.
+  private struct PendingLeader: Sendable {
     let process: Int
     let term: Term
     let at: Instant
-    /// The figures of the election at the moment when this leader won it.
+    /// The number of terms that the election had taken when this leader won.
     let terms: UInt64
     let isSplit: Bool
     /// The servers that have not heard from this leader yet.
-    var deaf: Set<Int>
+    var unreached: Set<Int>
   }
 
   package let rule: RaftSettings.ElectionMeasure
-  /// A leader is stable once it has led for longer than this.
-  private let steadiness: Nanoseconds
+  /// How long a leader must lead to count as stable.
+  private let stabilityThreshold: Nanoseconds
   package private(set) var elections: [Election] = []
-  /// Since when there is no leader, or a candidate challenges it; nil while there is an unchallenged leader.
+  /// When the leader was lost or first challenged, or nil while there is an unchallenged leader.
   private var lostAt: Instant? = .zero
   private var candidateSince: Instant?
   private var terms: UInt64 = 0
@@ -47,26 +47,26 @@ package struct ElectionMeter: Sendable {
   private var firstCandidate: Int?
   private var firstIsContested = false
   private var firstIsWon = false
-  private var claim: Claim?
+  private var claim: PendingLeader?
   /// The server that was elected last, if it still leads.
   private var leader: Int?
 
   package init(_ rule: RaftSettings.ElectionMeasure, heartbeat: Nanoseconds) {
     self.rule = rule
-    let (span, isEndless) = heartbeat.count.multipliedReportingOverflow(by: Int64(rule.heartbeats))
-    steadiness = Nanoseconds(isEndless ? .max : span)
+    let (span, overflows) = heartbeat.count.multipliedReportingOverflow(by: Int64(rule.heartbeats))
+    stabilityThreshold = Nanoseconds(overflows ? .max : span)
   }
 
-  /// Whether `hear` must be called for messages from leaders.
-  package var listens: Bool { claim != nil && rule.until == .heard }
+  /// Whether `recordContact` must be called for messages from leaders.
+  package var awaitsContact: Bool { claim != nil && rule.until == .heard }
 
-  /// - Parameter asks: whether the server only asks for pre-votes.
-  package mutating func stand(_ process: Int, for term: Term, asks: Bool, at now: Instant) {
+  /// Records that a server campaigns for `term`. `isPreVote` is true if it only requests pre-votes.
+  package mutating func recordCandidacy(_ process: Int, for term: Term, isPreVote: Bool, at now: Instant) {
     // A leader that has led for this long counts, so this candidacy begins another election.
     if let claim, isStable(claim, at: now) { close(claim, at: claim.at) }
     if candidateSince == nil { candidateSince = now }
     if lostAt == nil { lostAt = now }
-    guard !asks else { return }
+    guard !isPreVote else { return }
     if firstTerm == nil {
       firstTerm = term
       firstCandidate = process
@@ -82,9 +82,9 @@ package struct ElectionMeter: Sendable {
   package mutating func win(_ term: Term, by process: Int, others: Set<Int>, at now: Instant) {
     leader = process
     if firstTerm == nil || term == firstTerm { firstIsWon = true }
-    let claim = Claim(
+    let claim = PendingLeader(
       process: process, term: term, at: now, terms: max(terms, 1), isSplit: firstIsContested && !firstIsWon,
-      deaf: others)
+      unreached: others)
     switch rule.until {
     case .elected: close(claim, at: now)
     case .heard where others.isEmpty: close(claim, at: now)
@@ -92,15 +92,16 @@ package struct ElectionMeter: Sendable {
     }
   }
 
-  /// A server accepts a message from the leader of `term`.
-  package mutating func hear(_ term: Term, by process: Int, at now: Instant) {
+  /// Records that a server accepted a message from the leader of `term`.
+  package mutating func recordContact(_ term: Term, by process: Int, at now: Instant) {
     guard var claim, claim.term == term else { return }
-    claim.deaf.remove(process)
+    claim.unreached.remove(process)
     self.claim = claim
-    if claim.deaf.isEmpty { close(claim, at: now) }
+    if claim.unreached.isEmpty { close(claim, at: now) }
   }
 
-  /// A leader crashes or steps down. This may also be an earlier leader that learns late of its successor.
+  /// Records that a leader crashed or stepped down. This may be a stale leader that only now learned of its
+  /// successor.
   package mutating func lose(_ process: Int, at now: Instant) {
     if let claim, claim.process == process {
       if isStable(claim, at: now) { close(claim, at: claim.at) }
@@ -111,12 +112,12 @@ package struct ElectionMeter: Sendable {
     if lostAt == nil { lostAt = now }
   }
 
-  /// A server crashes, so that the new leader need not reach it any more.
+  /// Records that a server crashed, so the new leader no longer has to reach it.
   package mutating func lose(listener process: Int, at now: Instant) {
-    if let claim, claim.deaf.contains(process) { hear(claim.term, by: process, at: now) }
+    if let claim, claim.unreached.contains(process) { recordContact(claim.term, by: process, at: now) }
   }
 
-  /// No server is a candidate any more.
+  /// Discards the current candidacies once no server is a candidate.
   package mutating func forgetCandidacies() {
     // These candidacies led to the leader that does not count yet, so they remain part of its election.
     guard claim == nil else { return }
@@ -124,8 +125,8 @@ package struct ElectionMeter: Sendable {
     candidateSince = nil
   }
 
-  /// The serving leader has heard from a majority, so all candidacies against it have failed and are dropped.
-  package mutating func forgetVainCandidacies() {
+  /// Discards failed candidacies against a serving leader that has just heard from a majority.
+  package mutating func discardFailedCandidacies() {
     guard claim == nil, leader != nil else { return }
     begin(lostAt: nil)
   }
@@ -136,17 +137,17 @@ package struct ElectionMeter: Sendable {
     return elections + [election(of: claim, at: claim.at)].compactMap { $0 }
   }
 
-  private func isStable(_ claim: Claim, at now: Instant) -> Bool {
-    rule.until == .stable && now - claim.at > steadiness
+  private func isStable(_ claim: PendingLeader, at now: Instant) -> Bool {
+    rule.until == .stable && now - claim.at > stabilityThreshold
   }
 
-  private mutating func close(_ claim: Claim, at end: Instant) {
+  private mutating func close(_ claim: PendingLeader, at end: Instant) {
     if let election = election(of: claim, at: end) { elections.append(election) }
     self.claim = nil
     begin(lostAt: nil)
   }
 
-  private func election(of claim: Claim, at end: Instant) -> Election? {
+  private func election(of claim: PendingLeader, at end: Instant) -> Election? {
     guard let since = rule.from == .loss ? lostAt : candidateSince else { return nil }
     return Election(duration: end - since, terms: claim.terms, isSplit: claim.isSplit)
   }

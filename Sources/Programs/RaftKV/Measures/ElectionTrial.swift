@@ -7,7 +7,7 @@ import FaultlineWorld
 /// consist of tens of thousands of elections.
 package struct ElectionTrial: Sendable {
   package struct Outcome: Hashable, Sendable {
-    /// nil if no leader was elected within the scenario's duration.
+    /// The measured election, or nil if no leader was elected within the scenario's duration.
     package let election: ElectionMeter.Election?
     package let violation: Violation?
   }
@@ -18,7 +18,7 @@ package struct ElectionTrial: Sendable {
   /// first and the next one counts.
   private let number: Int
 
-  /// Returns nil if the scenario's program has no elections.
+  /// Creates a trial. Returns nil if the scenario's program has no elections.
   package init?(_ scenario: Scenario) {
     guard let raft = scenario.cluster.raft else { return nil }
     self.scenario = scenario

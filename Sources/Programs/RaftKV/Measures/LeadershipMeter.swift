@@ -4,27 +4,26 @@ import FaultlineRaft
 /// Measures how long a group has no serving leader. A leader serves once it has committed an entry since its election.
 /// The time until the first leader serves does not count.
 package struct LeadershipMeter: Sendable {
-  /// Two heartbeats. A connected leader hears from a majority within this time. If it takes longer, the leader counts
-  /// as lost from the last contact on, and not from when it noticed.
-  private let longestSilence: Nanoseconds
+  /// The longest time that a connected leader takes to hear from a majority: two heartbeat intervals. After a
+  /// longer silence, the leader counts as lost from its last contact, not from when it noticed.
+  private let maxSilence: Nanoseconds
   /// The latest elected leader, and the first entry that it must commit; nil once it has.
   private var elected: (process: Int, first: LogIndex)?
   package private(set) var serving: Int?
-  /// When a majority had last answered the serving leader: `heard` on the leader's own clock, `heardAt` in simulated
-  /// time.
+  /// When the serving leader last heard from a majority: `heard` on its own clock, and `heardAt` in simulated time.
   private var heard: Instant?
   private var heardAt = Instant.zero
-  /// When any server last answered the serving leader.
+  /// When the serving leader last received a response from any server.
   private var answeredAt = Instant.zero
-  /// Since when there is no serving leader; nil while there is one, and before the first.
+  /// When the last serving leader was lost. Nil while a leader is serving, and before the first one.
   private var lostAt: Instant?
   private var closed = Nanoseconds.zero
   /// The time from each loss of a serving leader until the next one served.
   package private(set) var failovers: [Nanoseconds] = []
 
   package init(heartbeat: Nanoseconds) {
-    let (longestSilence, isEndless) = heartbeat.count.multipliedReportingOverflow(by: 2)
-    self.longestSilence = Nanoseconds(isEndless ? .max : longestSilence)
+    let (maxSilence, overflows) = heartbeat.count.multipliedReportingOverflow(by: 2)
+    self.maxSilence = Nanoseconds(overflows ? .max : maxSilence)
   }
 
   /// The elected leader that has not committed an entry yet.
@@ -49,38 +48,38 @@ package struct LeadershipMeter: Sendable {
     heardAt = now
   }
 
-  /// A server answers the serving leader.
-  package mutating func answer(at now: Instant) { answeredAt = now }
+  /// Records that the serving leader received a response.
+  package mutating func recordResponse(at now: Instant) { answeredAt = now }
 
-  /// Called at each heartbeat of a leader.
+  /// Records a leader's contact with a majority. Called on each of its heartbeats.
   ///
-  /// - Parameter moment: the latest time by which a majority had answered, on the leader's clock; `.never` if it is the
-  ///   only voter.
-  /// - Returns: whether `process` is the serving leader, and a majority has answered it since the last call.
-  package mutating func hear(_ moment: Instant, by process: Int, at now: Instant) -> Bool {
+  /// - Parameter moment: when the leader last heard from a majority, on its own clock; `.never` if it is the only
+  ///   voter.
+  /// - Returns: whether `process` is the serving leader and heard from a majority since the last call.
+  package mutating func recordContact(_ moment: Instant, by process: Int, at now: Instant) -> Bool {
     guard serving == process else { return false }
     guard moment == .never || heard.map({ moment > $0 }) ?? true else { return false }
     let before = heardAt
     heard = moment
     heardAt = moment == .never ? now : max(heardAt, answeredAt)
-    // The leader was cut off for a while, and no other leader was elected.
-    if heardAt - before > longestSilence { closed = closed + (heardAt - before) }
+    // The leader was partitioned for a while, and no other leader was elected.
+    if heardAt - before > maxSilence { closed = closed + (heardAt - before) }
     return true
   }
 
-  /// A leader crashes, steps down, or is replaced.
+  /// Records that a leader crashed, stepped down or was replaced.
   package mutating func lose(_ process: Int, at now: Instant) {
     if elected?.process == process { elected = nil }
     guard serving == process else { return }
     serving = nil
-    lostAt = now - heardAt > longestSilence ? heardAt : now
+    lostAt = now - heardAt > maxSilence ? heardAt : now
   }
 
-  /// How long there has been no serving leader; nil if there is one, or if none has served yet. A leader that is cut
-  /// off from the majority does not count.
+  /// How long the group has had no serving leader, or nil if it has one or never had one. A leader that is
+  /// partitioned from the majority is not serving.
   package func absence(at now: Instant) -> Nanoseconds? {
     guard serving != nil else { return lostAt.map { now - $0 } }
-    return now - heardAt > longestSilence ? now - heardAt : nil
+    return now - heardAt > maxSilence ? now - heardAt : nil
   }
 
   /// The total time without a serving leader since the first one served.

@@ -22,7 +22,7 @@ extension Scenario.Measure {
   package static let elections = Scenario.Measure("elections", .count, "How often a server became a candidate.")
   package static let failoverTime = Scenario.Measure(
     "failover_time", .duration,
-    "The time from the loss of a leader that served until the next one committed its first entry. If a leader had not heard from a majority for more than two heartbeats, it counts as lost since it last did, not since it noticed. The time before the first leader does not count."
+    "The time from the loss of a serving leader until the next one committed its first entry. A leader that has not heard from a majority for more than two heartbeats counts as lost from its last contact, not from when it noticed. The time before the first leader does not count."
   )
   package static let leaderlessTime = Scenario.Measure(
     "leaderless_time", .duration, "The total time without a serving leader, up to the end of the run.")
@@ -49,13 +49,13 @@ extension Scenario.Measure {
     "leadership_transfers", .count,
     "Successful leadership transfers: elections of a server that the leader had asked to take over.")
   package static let snapshotsTaken = Scenario.Measure(
-    "snapshots_taken", .count, "Snapshots that servers stored, both their own and a leader's.")
+    "snapshots_taken", .count, "Snapshots that servers stored, including those received from a leader.")
   package static let snapshotsInstalled = Scenario.Measure(
-    "snapshots_installed", .count, "Snapshots of a leader that a server installed.")
+    "snapshots_installed", .count, "Snapshots that followers received from a leader and installed.")
   package static let snapshotBytes = Scenario.Measure(
     "snapshot_bytes", .count, "The total size of the stored snapshots, in bytes.")
   package static let snapshotBytesSaved = Scenario.Measure(
-    "snapshot_bytes_saved", .count, "The number of bytes by which compression made them smaller.")
+    "snapshot_bytes_saved", .count, "The number of bytes saved by compressing snapshots.")
 }
 
 extension Scenario.Mark {
@@ -73,7 +73,7 @@ extension Scenario.Mark {
   package static let leadershipTransferred = Scenario.Mark(
     "leadership_transferred", "A leadership transfer succeeded: the server that the leader had chosen was elected.")
   package static let repairFinished = Scenario.Mark(
-    "repair_finished", "A server whose disk had lost data has recovered it.")
+    "repair_finished", "A server recovered the data that its disk had lost.")
   package static let readDuringLeaderChange = Scenario.Mark(
     "read_during_leader_change", needsOperations: true,
     "A `get` was in flight while another leader was elected, and succeeded.")

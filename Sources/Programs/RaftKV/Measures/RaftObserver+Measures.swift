@@ -36,14 +36,14 @@ extension RaftObserver: ProgramChecker {
   }
 
   package var spreads: [Spread] { checker.spreads }
-  package static var spreadWords: SpreadWords { SpreadWords(item: "change", lost: .lostWrites) }
+  package static var spreadTerms: SpreadTerms { SpreadTerms(item: "change", lost: .lostWrites) }
 
   package static func stall(in simulation: Simulation<RaftKV, RaftObserver>, _ scenario: Scenario) -> Stall? {
     RaftStall(simulation, scenario).stall
   }
 
   /// Committed entries are on the disks of a majority, so every live node must receive them.
-  package static func isOwed(_ spread: Spread, to nodes: [Int], core: [Int]?) -> Bool { true }
+  package static func mustPropagate(_ spread: Spread, to nodes: [Int], core: [Int]?) -> Bool { true }
 
   package func marks(_ programs: [RaftKV], _ history: [HistoryEvent]) -> [Scenario.Mark: UInt64] {
     [
@@ -79,11 +79,11 @@ extension RaftObserver: ProgramChecker {
     return reads
   }
 
-  package static func lookInterval(nodes: Int) -> Int { 1 }
+  package static func abstractionInterval(nodes: Int) -> Int { 1 }
 
-  /// One code for each server: its role, how far its term is behind the highest one (0, 1, or more), its log compared
-  /// with the leader's, whether it runs, and whether it has lost data that it may have acknowledged. Without a leader,
-  /// logs are compared with the most up-to-date one.
+  /// Encodes the abstract state of each server: its role, how far its term lags behind the highest (0, 1 or more),
+  /// how its log compares to the leader's, its process state, and whether it lost possibly acknowledged data.
+  /// Without a leader, logs are compared to the most up-to-date log.
   package func abstraction(_ programs: [RaftKV], _ conditions: [ProcessState]) -> [UInt64] {
     var highest: Term = 0
     var leader: (server: Int, term: Term)?

@@ -26,7 +26,7 @@ package struct RaftObserver: Checker {
   /// The last term with two candidates, and the last term in which a leader was elected.
   private var contested: Term = 0
   private var won: Term = 0
-  /// The count of all earlier incarnations.
+  /// The number of lease reads that found no valid lease, summed over all earlier incarnations.
   private var lapsedLeases: UInt64 = 0
 
   private struct LastSeen: Hashable {
@@ -34,13 +34,13 @@ package struct RaftObserver: Checker {
     var isUp = false
     var term: Term = 0
     var isImpaired = false
-    /// The count at the last change of the server's role, term or impairment.
+    /// The number of lease reads without a valid lease, as of the server's last change of role, term or impairment.
     var lapsedLeases: UInt64 = 0
   }
 
   /// - Parameters:
   ///   - voters: the initial voters; all servers if nil.
-  ///   - heartbeat: the heartbeat interval, the unit for how long leaders lead or stay silent.
+  ///   - heartbeat: the heartbeat interval, which is the unit of the stability and silence thresholds.
   package init(
     servers: Int, voters: [NodeID]? = nil, election: RaftSettings.ElectionMeasure = .init(),
     heartbeat: Nanoseconds = Timing.standard.heartbeat
@@ -60,9 +60,9 @@ package struct RaftObserver: Checker {
     observedAt = now
     let serverStatus = program.serverStatus
     if process < lastSeen.count, !lastSeen[process].isUp { lastSeen[process].isUp = true }
-    if meter.listens, case .message(.raft(let message, _), _) = input, message.term == serverStatus.term {
+    if meter.awaitsContact, case .message(.raft(let message, _), _) = input, message.term == serverStatus.term {
       switch message {
-      case .appendEntries, .installSnapshot: meter.hear(message.term, by: process, at: now)
+      case .appendEntries, .installSnapshot: meter.recordContact(message.term, by: process, at: now)
       default: break
       }
     }
@@ -80,18 +80,19 @@ package struct RaftObserver: Checker {
     if leadership.awaited == process, serverStatus.role == .leader {
       leadership.commit(serverStatus.commit, by: process, at: now)
     }
-    if leadership.serving == process, case .message(.raft, _) = input { leadership.answer(at: now) }
+    if leadership.serving == process, case .message(.raft, _) = input { leadership.recordResponse(at: now) }
     if case .timerFired(KVServer.heartbeatTimer) = input, let heard = program.majorityHeardAt,
-      leadership.hear(heard, by: process, at: now)
+      leadership.recordContact(heard, by: process, at: now)
     {
       // A candidate that challenges a serving leader does not begin an election.
-      meter.forgetVainCandidacies()
+      meter.discardFailedCandidacies()
     }
   }
 
   /// The number of acknowledged writes whose entries are lost.
   package func lostWrites(_ history: [HistoryEvent]) -> Int {
-    let (get, name): (StaticText, StaticText) = ("get", "index")
+    let get: StaticText = "get"
+    let name: StaticText = "index"
     return checker.countLost(
       history.lazy.compactMap { event in
         guard event.kind == .outcome(.ok), event.name != get,
@@ -119,7 +120,7 @@ package struct RaftObserver: Checker {
     forgetCandidacies()
   }
 
-  package mutating func observeForgetting(process: Int) { checker.observeForgetting(process: process) }
+  package mutating func observeDataLoss(process: Int) { checker.observeDataLoss(process: process) }
 
   package var isViolated: Bool { checker.isViolated }
 
@@ -129,7 +130,7 @@ package struct RaftObserver: Checker {
     let before = lastSeen[process]
     let role = serverStatus.role
     if role == .candidate, before.role != .candidate || before.term != serverStatus.term {
-      stand(for: serverStatus.term)
+      recordCandidacy(for: serverStatus.term)
     }
     lastSeen[process] = serverStatus
     if before.role == .leader, role != .leader {
@@ -140,9 +141,9 @@ package struct RaftObserver: Checker {
     if before.isImpaired, !serverStatus.isImpaired { repairs += 1 }
     if role == .candidate || (role == .leader && before.term != serverStatus.term && before.role != .candidate) {
       elections += 1
-      meter.stand(process, for: serverStatus.term, asks: false, at: now)
+      meter.recordCandidacy(process, for: serverStatus.term, isPreVote: false, at: now)
     }
-    if role == .preCandidate { meter.stand(process, for: serverStatus.term + 1, asks: true, at: now) }
+    if role == .preCandidate { meter.recordCandidacy(process, for: serverStatus.term + 1, isPreVote: true, at: now) }
     if role == .leader, before.role != .leader {
       leaderChanges += 1
       electedAt.append(now)
@@ -155,9 +156,9 @@ package struct RaftObserver: Checker {
     if before.role == .candidate || before.role == .preCandidate, role == .follower { forgetCandidacies() }
   }
 
-  /// A vote is split if two servers campaign in a term, and a server campaigns in a later term before any leader was
-  /// elected.
-  private mutating func stand(for term: Term) {
+  /// Records a candidacy and counts split votes. A vote is split if two servers campaign in one term, and a server
+  /// campaigns in a later term before any leader is elected.
+  private mutating func recordCandidacy(for term: Term) {
     if contested > won, term > contested {
       splitVotes += 1
       contested = 0
@@ -173,7 +174,7 @@ package struct RaftObserver: Checker {
     programs.reduce(lapsedLeases) { $0 + $1.lapsedLeases }
   }
 
-  /// If no candidate is left, the abandoned election is not part of the next one.
+  /// Discards the abandoned election if no candidate is left, so that it does not count toward the next one.
   private mutating func forgetCandidacies() {
     if !lastSeen.contains(where: { $0.role == .candidate || $0.role == .preCandidate }) {
       meter.forgetCandidacies()

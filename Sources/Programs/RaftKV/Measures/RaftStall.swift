@@ -11,16 +11,16 @@ struct RaftStall {
   private let obstacles: Obstacles<RaftKV, RaftObserver>
   private let nodes: Range<Int>
   /// The nodes that must make progress. Other nodes matter only if they prevent it.
-  private let owing: [Int]
+  private let requiredNodes: [Int]
 
   init(_ simulation: Simulation<RaftKV, RaftObserver>, _ scenario: Scenario) {
     self.simulation = simulation
     obstacles = Obstacles(simulation: simulation, scenario: scenario)
     nodes = 0..<simulation.plan.nodes
-    owing = simulation.healedCore ?? Array(nodes)
+    requiredNodes = simulation.healedCore ?? Array(nodes)
   }
 
-  var stall: Stall { Stall(sentence: leader.map(waits) ?? nobodyLeads, isExcused: false) }
+  var stall: Stall { Stall(sentence: leader.map(waits) ?? leaderlessReason, isUnavoidable: false) }
 
   private func raft(_ node: Int) -> Raft? { simulation.program(node).server?.raft }
 
@@ -34,7 +34,7 @@ struct RaftStall {
 
   /// The running leader with the highest term.
   private var leader: (node: Int, raft: Raft)? {
-    owing.compactMap { node -> (node: Int, raft: Raft)? in
+    requiredNodes.compactMap { node -> (node: Int, raft: Raft)? in
       guard isRunning(node), let raft = raft(node), raft.role == .leader else { return nil }
       return (node, raft)
     }.max { $0.raft.term < $1.raft.term }
@@ -83,15 +83,15 @@ struct RaftStall {
 
   // MARK: No leader
 
-  private var nobodyLeads: String {
-    let candidates = owing.compactMap { node -> (node: Int, raft: Raft)? in
+  private var leaderlessReason: String {
+    let candidates = requiredNodes.compactMap { node -> (node: Int, raft: Raft)? in
       guard isRunning(node), let raft = raft(node), raft.role == .candidate || raft.role == .preCandidate else {
         return nil
       }
       return (node, raft)
     }.sorted { ($0.raft.term, $1.node) > ($1.raft.term, $0.node) }
     guard !candidates.isEmpty else {
-      let each = owing.prefix(8).map { node in
+      let each = requiredNodes.prefix(8).map { node in
         "\(name(node)) \(obstacles.obstacle(with: node) ?? waiting(node))"
       }
       return "there is no leader and no candidate: " + each.joined(separator: ", ")
@@ -107,7 +107,7 @@ struct RaftStall {
     let raft = candidate.raft
     let what =
       raft.role == .candidate
-      ? "is a candidate in term \(raft.term)" : "asks for pre-votes for term \(raft.term + 1)"
+      ? "is a candidate in term \(raft.term)" : "requests pre-votes for term \(raft.term + 1)"
     let obstacle = obstacles.obstacle(with: candidate.node).map { ", which \($0)," } ?? ""
     return
       "\(name(candidate.node))\(obstacle) \(what), with a log up to entry \(raft.log.lastIndex) of term "
@@ -117,10 +117,10 @@ struct RaftStall {
   private func waiting(_ node: Int) -> String {
     guard let raft = raft(node) else { return "waits" }
     return raft.leader.map { "follows \(name($0.index)) in term \(raft.term)" }
-      ?? "knows no leader in term \(raft.term)"
+      ?? "has no known leader in term \(raft.term)"
   }
 
-  /// How a node would answer the candidate, or why it does not answer.
+  /// Describes how a node would respond to the candidate, or why it cannot respond.
   private func refusal(of voter: Int, to candidate: (node: Int, raft: Raft)) -> String {
     let who = name(voter)
     if let obstacle = obstacles.obstacle(with: voter) ?? obstacles.obstacle(between: candidate.node, and: voter) {

@@ -6,26 +6,26 @@ import FaultlineWorld
 /// The keys of `begin`, which describes what the servers have stored when the run begins.
 extension RaftSettings.Begin {
   static func keys(_ nodes: [String]) -> Section<RaftSettings.Begin> {
-    Section("What the servers have stored when the run begins.", RaftSettings.Begin()) {
+    Section("The servers' stored state at the start of the run.", RaftSettings.Begin()) {
       Key("term", \.term, .integer(0...1_000_000_000), "The term of each server and of all entries.")
         .otherwise("`1` with entries, otherwise `0`")
       Key(
         "log", \.logs, .logs(nodes),
-        "The number of log entries of every server, a list with one number for each, or `shuffled`: 1, 2, 3 and so on, in random order."
+        "The initial log length: one number for all servers, a list with one number per server, or `shuffled` (lengths 1, 2, 3 and so on, assigned at random)."
       )
       Key("leader", \.leader, .node(nodes), "The server that starts an election as soon as the run begins.")
     } check: { begin, fields throws(ScenarioError) in
       if fields.optional("term") == nil, begin.logs != .same(0) { begin.term = 1 }
       guard begin.term == 0, begin.logs != .same(0) else { return }
       throw ScenarioError(
-        at: fields.place, "\(fields.name): entries have a term; expected a 'term' of at least 1")
+        at: fields.location, "\(fields.name): found log entries with term 0; expected a 'term' of at least 1")
     }
   }
 
   /// Rejects a `leader` that could not win an election.
   ///
   /// - Parameter voters: the voters at the beginning of the run.
-  func refuseHopeless(_ field: Field, _ voters: [NodeID]) throws(ScenarioError) {
+  func validateLeader(_ field: Field, _ voters: [NodeID]) throws(ScenarioError) {
     guard let leader else { return }
     guard voters.contains(leader) else { throw field.mismatch(expected: "one of 'voters'") }
     switch logs {
@@ -35,7 +35,7 @@ extension RaftSettings.Begin {
       let covered = voters.count { lengths[$0.index] <= lengths[leader.index] }
       guard covered >= Quorum.majority(of: voters.count) else {
         throw field.mismatch(
-          expected: "a node whose log is as long as those of a majority: nobody else could vote for it")
+          expected: "a node that can win the election, with a log at least as long as those of a majority")
       }
     }
   }
@@ -54,14 +54,14 @@ extension Format<NodeID> {
         guard found.count == 1 else { throw field.mismatch(expected: "one node") }
         return found[0]
       },
-      write: { Spelling.word(names[$0.index]) }, schema: ["type": "string"])
+      write: { CanonicalYAML.word(names[$0.index]) }, schema: ["type": "string"])
   }
 }
 
 extension Format<RaftSettings.Begin.Logs> {
   fileprivate static func logs(_ nodes: [String]) -> Format {
-    let most = RaftSettings.Begin.mostEntries
-    let count = Format<Int>.integer(0...most)
+    let limit = RaftSettings.Begin.maxEntries
+    let count = Format<Int>.integer(0...limit)
     return Format(
       read: { field throws(ScenarioError) in
         if case .list(let lengths) = field.value.content {
@@ -72,30 +72,30 @@ extension Format<RaftSettings.Begin.Logs> {
           }
           var counts: [Int] = []
           for length in lengths { counts.append(try count.read(field.element(length))) }
-          try refuseMuch(counts.reduce(0, +), field)
+          try validateTotal(counts.reduce(0, +), field)
           return .each(counts)
         }
         if case .text("shuffled", _) = field.value.content { return .shuffled }
         guard let each = try? count.read(field) else {
           throw field.mismatch(
-            expected: "a number of entries up to \(most), a list with one for each node, or 'shuffled'")
+            expected: "a number of entries up to \(limit), a list with one for each node, or 'shuffled'")
         }
-        try refuseMuch(each * nodes.count, field)
+        try validateTotal(each * nodes.count, field)
         return .same(each)
       },
       write: { logs in
         switch logs {
         case .same(let count): "\(count)"
-        case .each(let counts): Spelling.list(counts.map { "\($0)" })
+        case .each(let counts): CanonicalYAML.list(counts.map { "\($0)" })
         case .shuffled: "shuffled"
         }
       },
       schema: ["anyOf": [count.schema, ["type": "array", "items": count.schema], ["const": "shuffled"]]])
   }
 
-  private static func refuseMuch(_ entries: Int, _ field: Field) throws(ScenarioError) {
-    let most = RaftSettings.Begin.mostEntriesInAll
-    guard entries <= most else { throw field.mismatch(expected: "at most \(most) entries over all nodes") }
+  private static func validateTotal(_ entries: Int, _ field: Field) throws(ScenarioError) {
+    let limit = RaftSettings.Begin.maxTotalEntries
+    guard entries <= limit else { throw field.mismatch(expected: "at most \(limit) entries across all nodes") }
   }
 }
 
@@ -117,7 +117,7 @@ extension RaftSettings.ElectionMeasure {
   } check: { measure, fields throws(ScenarioError) in
     guard measure.until != .stable, let heartbeats = fields.optional("heartbeats") else { return }
     throw ScenarioError(
-      at: heartbeats.keyPlace, "\(heartbeats.name) says how long a leader lasts; expected 'until: stable'")
+      at: heartbeats.keyLocation, "\(heartbeats.name) only applies to stable leadership; expected 'until: stable'")
   }
 }
 

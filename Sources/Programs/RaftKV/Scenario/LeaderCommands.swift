@@ -4,15 +4,15 @@ import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineWorld
 
-/// One part of a membership change: what to do, and with which servers.
+/// One part of a membership change: an action and the servers that it applies to.
 package struct MembershipPart: Hashable, Sendable {
-  package enum Wish: String, Hashable, Sendable, CaseIterable { case add, learn, remove, turn }
+  package enum Kind: String, Hashable, Sendable, CaseIterable { case add, learn, remove, turn }
 
-  package var wish: Wish
-  package var who: Selector
+  package var kind: Kind
+  package var servers: Selector
 }
 
-/// The leader is told to change the membership. An empty list tells it to abandon a change that is in progress.
+/// A fault that tells the leader to change the membership. Empty `parts` cancel the change in progress.
 package struct MembershipCommand: Fault {
   package static let key = "membership"
   package static let blank = MembershipCommand(parts: [])
@@ -22,62 +22,62 @@ package struct MembershipCommand: Fault {
     [
       Key(
         key, \.parts, .membership(context),
-        "The leader is told to change the membership: `add` makes servers voters, `learn` makes them learners, `remove` removes them, and `turn` removes those that vote and adds those that do not. `abandon` abandons a change that waits for learners. Without a leader, the fault waits for one for at most a second."
+        "Tells the leader to change the membership: `add` makes servers voters, `learn` makes them learners, `remove` removes them, and `turn` removes voters and adds non-voters. `abandon` cancels a change that is waiting for learners. If there is no leader, the fault waits up to one second for one."
       ).page("reference/raft.md#membership")
     ]
   }
 
   package static func check(_ field: Field, _ context: FaultContext) throws(ScenarioError) {
-    try context.refuseWithoutLeader(field)
+    try context.requireLeaderRole(field)
   }
 
   package func name(_ hosts: Hosts) -> String {
     parts.isEmpty
       ? "abandon the change of the membership"
-      : "membership: " + parts.map { "\($0.wish.rawValue) \(hosts.name($0.who))" }.joined(separator: ", ")
+      : "membership: " + parts.map { "\($0.kind.rawValue) \(hosts.name($0.servers))" }.joined(separator: ", ")
   }
   package var instantName: String? { "a command" }
 
   package func mapSelectors(_ other: (Selector) -> Selector?) -> MembershipCommand? {
-    let rest = parts.compactMap { part in other(part.who).map { MembershipPart(wish: part.wish, who: $0) } }
+    let rest = parts.compactMap { part in other(part.servers).map { MembershipPart(kind: part.kind, servers: $0) } }
     return rest.isEmpty && !parts.isEmpty ? nil : MembershipCommand(parts: rest)
   }
 
-  package func resolved(by targets: TargetChoice) -> ResolvedFault? {
+  package func resolved(by targets: TargetResolver) -> ResolvedFault? {
     guard let leader = targets.leader else { return nil }
     guard !parts.isEmpty else { return ResolvedFault(FaultAction(self), hosts: [leader]) }
-    var found: [MembershipPart.Wish: [NodeID]] = [:]
+    var found: [MembershipPart.Kind: [NodeID]] = [:]
     var all: [NodeID] = []
-    for (place, part) in parts.enumerated() {
-      // A host that was found for one part of the change is not drawn for another.
-      let earlier = MembershipPart.Wish.allCases.flatMap { found[$0] ?? [] }
-      guard let hosts = targets.hosts(part.who, role: place == 0 ? .first : .second, besides: earlier) else {
+    for (position, part) in parts.enumerated() {
+      // A host selected for one part of the change is excluded from the others.
+      let earlier = MembershipPart.Kind.allCases.flatMap { found[$0] ?? [] }
+      guard let hosts = targets.hosts(part.servers, role: position == 0 ? .first : .second, besides: earlier) else {
         return nil
       }
-      found[part.wish, default: []] += hosts
+      found[part.kind, default: []] += hosts
       all += hosts
     }
-    let resolved = MembershipPart.Wish.allCases.compactMap { wish in
-      found[wish].map { MembershipPart(wish: wish, who: .hosts($0)) }
+    let resolved = MembershipPart.Kind.allCases.compactMap { kind in
+      found[kind].map { MembershipPart(kind: kind, servers: .hosts($0)) }
     }
     return ResolvedFault(FaultAction(MembershipCommand(parts: resolved)), hosts: Set(all).sorted())
   }
 
   package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
-    func hosts(_ wish: MembershipPart.Wish) -> [NodeID] {
-      if case .hosts(let hosts)? = parts.first(where: { $0.wish == wish })?.who { hosts } else { [] }
+    func hosts(_ kind: MembershipPart.Kind) -> [NodeID] {
+      if case .hosts(let hosts)? = parts.first(where: { $0.kind == kind })?.servers { hosts } else { [] }
     }
     let command =
       parts.isEmpty
       ? AdminCommand.abandon
       : .membership(adding: hosts(.add), learning: hosts(.learn), removing: hosts(.remove), turning: hosts(.turn))
     guard let leader = simulation.targets(fault.choiceKey).leader else { return }
-    simulation.give(command, to: leader, by: fault)
+    simulation.dispatch(command, to: leader, by: fault)
   }
 }
 
-/// The leader is told to transfer leadership to the selected server. If several are selected, it chooses the voter with
-/// the longest log.
+/// A fault that tells the leader to transfer leadership to the selected server. If several are selected, the leader
+/// chooses the voter with the longest log.
 package struct LeadershipTransfer: HostFault {
   package static let key = "transfer_leadership"
   package static let blank = LeadershipTransfer(hosts: .random)
@@ -87,19 +87,19 @@ package struct LeadershipTransfer: HostFault {
     [
       Key(
         key, \.hosts, .selector(context),
-        "The leader is told to transfer leadership to this server. If several are selected, the one with the longest log takes over."
+        "Tells the leader to transfer leadership to this server. If several are selected, the one with the longest log takes over."
       ).page("reference/raft.md#leadership-transfer")
     ]
   }
 
   package static func check(_ field: Field, _ context: FaultContext) throws(ScenarioError) {
-    try context.refuseWithoutLeader(field)
+    try context.requireLeaderRole(field)
   }
 
   package func name(_ hosts: Hosts) -> String { "leadership transfer to \(hosts.name(self.hosts))" }
   package var instantName: String? { "a command" }
 
-  package func resolved(by targets: TargetChoice) -> ResolvedFault? {
+  package func resolved(by targets: TargetResolver) -> ResolvedFault? {
     guard targets.leader != nil, let hosts = targets.hosts(hosts) else { return nil }
     return ResolvedFault(FaultAction(LeadershipTransfer(hosts: .hosts(hosts))), hosts: hosts)
   }
@@ -107,67 +107,67 @@ package struct LeadershipTransfer: HostFault {
   package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
     guard let leader = simulation.targets(fault.choiceKey).leader else { return }
     // A leadership transfer to the leader itself has no effect.
-    simulation.give(
+    simulation.dispatch(
       AdminCommand.transferLeadership(to: fault.hosts), to: leader, by: fault, hasEffect: fault.hosts != [leader])
   }
 }
 
-extension TargetChoice {
+extension TargetResolver {
   fileprivate var leader: NodeID? { hosts(.tagged("leader"))?.first }
 }
 
 extension FaultContext {
-  fileprivate func refuseWithoutLeader(_ field: Field) throws(ScenarioError) {
+  fileprivate func requireLeaderRole(_ field: Field) throws(ScenarioError) {
     guard !hosts.program.roles.contains(where: { $0.tag == "leader" }) else { return }
-    throw field.keyError("nodes of '\(hosts.program.name)' have no leader to tell; expected program: raft-kv")
+    throw field.keyError("nodes of '\(hosts.program.name)' have no leader; expected program: raft-kv")
   }
 }
 
 extension Format<[MembershipPart]> {
-  /// `{add: n6, remove: n1}`, or the word `abandon`.
+  /// The format of a membership change: a map such as `{add: n6, remove: n1}`, or `abandon`.
   fileprivate static func membership(_ context: FaultContext) -> Format {
-    let wishes = MembershipPart.Wish.allCases.map(\.rawValue)
+    let kinds = MembershipPart.Kind.allCases.map(\.rawValue)
     let selector = Format<Selector>.selector(context)
     return Format(
       read: { field throws(ScenarioError) in
         guard case .map = field.value.content else {
-          let expected = "a map with \(alternatives(wishes)), or the word abandon"
+          let expected = "a map with \(alternatives(kinds)), or the word abandon"
           guard try field.text(expected) == "abandon" else { throw field.mismatch(expected: expected) }
           return []
         }
-        let fields = try FieldReader(field.value, name: field.name, keys: wishes)
+        let fields = try FieldReader(field.value, name: field.name, keys: kinds)
         var parts: [MembershipPart] = []
         var named: Set<NodeID> = []
-        for wish in MembershipPart.Wish.allCases {
-          guard let who = fields.optional(wish.rawValue) else { continue }
-          let part = MembershipPart(wish: wish, who: try selector.read(who))
-          try check(part, who, context.hosts, &named)
+        for kind in MembershipPart.Kind.allCases {
+          guard let servers = fields.optional(kind.rawValue) else { continue }
+          let part = MembershipPart(kind: kind, servers: try selector.read(servers))
+          try check(part, servers, context.hosts, &named)
           parts.append(part)
         }
-        guard !parts.isEmpty else { throw field.error("nobody is named; expected \(alternatives(wishes))") }
+        guard !parts.isEmpty else { throw field.error("found no servers; expected \(alternatives(kinds))") }
         return parts
       },
       write: { parts in
-        parts.isEmpty ? "abandon" : Spelling.map(parts.map { ($0.wish.rawValue, selector.write($0.who)) })
+        parts.isEmpty ? "abandon" : CanonicalYAML.map(parts.map { ($0.kind.rawValue, selector.write($0.servers)) })
       },
       schema: [
         "anyOf": [
           ["const": "abandon"],
-          ScenarioSchema.map("The changes, each with its servers.", wishes.map { ($0, selector.schema) }),
+          ScenarioSchema.map("The changes, each with its servers.", kinds.map { ($0, selector.schema) }),
         ]
       ])
   }
 
   private static func check(
-    _ part: MembershipPart, _ who: Field, _ hosts: Hosts, _ named: inout Set<NodeID>
+    _ part: MembershipPart, _ servers: Field, _ hosts: Hosts, _ named: inout Set<NodeID>
   ) throws(ScenarioError) {
-    if part.who == .clients { throw who.mismatch(expected: "nodes: clients are no members") }
-    guard case .hosts(let nodes) = part.who else { return }
+    if part.servers == .clients { throw servers.mismatch(expected: "nodes: clients cannot be members") }
+    guard case .hosts(let nodes) = part.servers else { return }
     for node in nodes where node.index >= hosts.nodes.count {
-      throw who.mismatch(expected: "nodes: '\(hosts.name(of: node))' is a client")
+      throw servers.mismatch(expected: "nodes: '\(hosts.name(of: node))' is a client")
     }
     for node in nodes where !named.insert(node).inserted {
-      throw who.mismatch(expected: "other nodes: '\(hosts.name(of: node))' is named twice")
+      throw servers.mismatch(expected: "other nodes: '\(hosts.name(of: node))' is named twice")
     }
   }
 }

@@ -20,16 +20,16 @@ extension RaftSettings {
         "Whether leaders replicate log entries. With `false`, they only send heartbeats, for experiments with elections."
       )
       Key(
-        "randomise", \.randomises, .flag,
+        "randomise", \.randomizes, .flag,
         "Whether each seed chooses random limits, and random timeouts near the given ones. Some seeds also switch off rules such as `pre_vote`."
       ).page("reference/search.md")
-      Key("snapshots", isOn: \.takesSnapshots, within: snapshotKeys).written { !$0.drawsSnapshots }
+      Key("snapshots", isOn: \.takesSnapshots, within: snapshotKeys).written { !$0.randomizesSnapshots }
         .page("reference/raft.md#snapshots")
       Key(
-        "voters", \.voters, .nodes(nodes, atLeastOne: "at least one node: nobody could decide anything"),
+        "voters", \.voters, .nodes(nodes, atLeastOne: "at least one node: a group needs a voter"),
         "The initial voters of the group. The other nodes wait until a membership change adds them."
       ).otherwise("all").page("reference/raft.md#membership")
-      Key("begin", \.begin, .begin(nodes), "What the servers have stored when the run begins.")
+      Key("begin", \.begin, .begin(nodes), "The servers' stored state at the start of the run.")
         .written { $0.begin != Begin() }.otherwise("nothing").listing(Begin.keys(nodes))
       Key(
         "sessions", \.sessions, .integer(1...1_000_000),
@@ -37,13 +37,13 @@ extension RaftSettings {
     } check: { raft, fields throws(ScenarioError) in
       try raft.rules.timing.check(fields)
       if let begin = fields.optional("begin"), let leader = begin.inner("leader") {
-        try raft.begin.refuseHopeless(leader, raft.voters ?? nodes.indices.map { NodeID(UInt32($0)) })
+        try raft.begin.validateLeader(leader, raft.voters ?? nodes.indices.map { NodeID(UInt32($0)) })
       }
-      raft.drawsSnapshots = raft.randomises && fields.optional("snapshots") == nil
-      guard raft.randomises, let limit = limits.lazy.compactMap({ fields.optional($0.name) }).first else { return }
+      raft.randomizesSnapshots = raft.randomizes && fields.optional("snapshots") == nil
+      guard raft.randomizes, let limit = limits.lazy.compactMap({ fields.optional($0.name) }).first else { return }
       throw ScenarioError(
-        at: limit.keyPlace,
-        "\(limit.name) is drawn for each seed where 'randomise' is true; expected one of the two")
+        at: limit.keyLocation,
+        "\(limit.name) conflicts with 'randomise', which chooses it for each seed; expected only one of them")
     }
   }
 
@@ -54,7 +54,8 @@ extension RaftSettings {
     try raft.rules.timing.check(fields)
   }
 
-  /// - Parameter ofVariant: a variant always says `leader_stickiness`, because that of the base would hold otherwise.
+  /// - Parameter ofVariant: whether the keys are for a variant. A variant always writes `leader_stickiness`,
+  ///   because it would otherwise inherit the base value.
   @KeyList<RaftSettings>
   private static func rules(ofVariant isVariant: Bool) -> [Key<RaftSettings>] {
     Key(
@@ -75,8 +76,8 @@ extension RaftSettings {
     ).otherwise("as `check_quorum`").written { isVariant || $0.rules.leaderStickiness != $0.rules.checkQuorum }
     Key(
       "clock_error", \.rules.clockError, .clockError,
-      "The maximum rate error of clocks, fast or slow, with which leader leases are still safe.")
-    limits.map { $0.written { !$0.randomises } }
+      "The maximum clock drift, fast or slow, that leader leases tolerate.")
+    limits.map { $0.written { !$0.randomizes } }
     wireVersion
   }
 
@@ -91,10 +92,10 @@ extension RaftSettings {
       "The maximum size of the commands in one AppendEntries message. A single command can be larger.")
     Key(
       "in_flight", \.rules.limits.entriesInFlight, .integer(1...1_000_000),
-      "The maximum number of entries that are sent to a follower before it has acknowledged them.")
+      "The maximum number of unacknowledged entries per follower.")
     Key(
       "in_flight_size", \.rules.limits.bytesInFlight, .limit,
-      "The maximum size of the entries that are sent to a follower before it has acknowledged them.")
+      "The maximum size of the unacknowledged entries per follower.")
     Key(
       "queue", \.rules.limits.entriesUncommitted, .integer(1...1_000_000),
       "The maximum number of uncommitted entries in the leader's log. Further requests are rejected as `overloaded`."
@@ -105,7 +106,7 @@ extension RaftSettings {
     )
     Key(
       "reads", \.rules.limits.reads, .integer(1...1_000_000),
-      "The maximum number of reads that wait on a server. Further ones are rejected as `overloaded`.")
+      "The maximum number of pending reads per server. Further reads are rejected as `overloaded`.")
     Key(
       "segment", \.rules.limits.segment, .integer(1...65_536),
       "The number of entries in each segment of the log.")
@@ -124,7 +125,7 @@ extension RaftSettings {
   }
 
   private static let snapshotKeys = Section(
-    "Whether servers replace old log entries by snapshots: `off`, `on`, or a map of settings.",
+    "Whether servers replace old log entries with snapshots: `off`, `on`, or a map of settings.",
     RaftSettings()
   ) {
     Key(
@@ -137,17 +138,17 @@ extension RaftSettings {
       "keep", \.rules.limits.trailing, .integer(0...1_000_000_000),
       "The number of entries that stay in the log after a snapshot, for followers that are slightly behind.")
     Key(
-      "piece", \.rules.limits.snapshotPiece, .limit,
+      "piece", \.rules.limits.snapshotChunkBytes, .limit,
       "The maximum number of snapshot bytes in one InstallSnapshot message.")
     Key(
       "in_flight", \.rules.limits.snapshotBytesInFlight, .limit,
-      "The maximum size of snapshot data that is sent to a follower before it has acknowledged it.")
+      "The maximum size of unacknowledged snapshot data per follower.")
     Key(
       "compression", \.snapshots!.level, .integer(0...9),
       "The compression level of zlib, from 1 (fastest) to 9 (smallest), or 0 for no compression.")
     Key(
       "build_time", \.snapshots!.buildTime, .duration,
-      "The processor time for building a snapshot, during which the server goes on serving. Live nodes take the time that they need."
+      "The simulated CPU time to build a snapshot, during which the server keeps serving requests. On live nodes, the actual build time applies."
     ).written { $0.snapshots!.buildTime > .zero }
   }
 
@@ -158,8 +159,8 @@ extension RaftSettings {
 }
 
 extension Rules {
-  /// Changing `checkQuorum` also changes `leaderStickiness`, unless the scenario sets that too. One without the other
-  /// is only useful for experiments.
+  /// The value of the `check_quorum` key. Changing it also changes `leaderStickiness` unless the scenario sets that
+  /// too, because one without the other is only useful for experiments.
   fileprivate var checksQuorum: Bool {
     get { checkQuorum }
     set {

@@ -19,9 +19,9 @@ extension RaftSettings {
     package var leader: NodeID?
 
     /// The maximum number of entries that one server may begin with.
-    package static let mostEntries = 1_000_000
+    package static let maxEntries = 1_000_000
     /// The maximum number of entries of all servers together, which bounds the use of memory.
-    package static let mostEntriesInAll = 10_000_000
+    package static let maxTotalEntries = 10_000_000
 
     private static let purpose = Purpose(162, "first-logs")
 
@@ -35,9 +35,9 @@ extension RaftSettings {
       case .shuffled:
         let choices = Choices(seed: seed)
         var lengths = Array(1...servers)
-        for place in lengths.indices.dropFirst() {
-          let other = choices.choose(Self.purpose, Entities(UInt64(place)), 0, below: UInt64(place) + 1)
-          lengths.swapAt(place, Int(other))
+        for index in lengths.indices.dropFirst() {
+          let other = choices.choose(Self.purpose, Entities(UInt64(index)), 0, below: UInt64(index) + 1)
+          lengths.swapAt(index, Int(other))
         }
         return lengths
       }
@@ -49,19 +49,19 @@ extension RaftSettings {
   /// Defines when an election begins and ends, for `election_time`, `election_terms` and `split_vote`.
   package struct ElectionMeasure: Hashable, Sendable {
     package enum From: String, Sendable, CaseIterable {
-      /// When the first server campaigns; a pre-vote counts.
+      /// The election starts when the first server campaigns or requests pre-votes.
       case candidacy
-      /// When the group has lost its leader: the run begins, the leader stops or steps down, or another server
-      /// campaigns.
+      /// The election starts when the group loses its leader: the run begins, the leader stops or steps down, or
+      /// another server campaigns.
       case loss
     }
 
     package enum Until: String, Sendable, CaseIterable {
-      /// When a leader is elected.
+      /// The election ends when a leader is elected.
       case elected
-      /// When all servers that are up have heard from the new leader.
+      /// The election ends when all running servers have heard from the new leader.
       case heard
-      /// When a leader is elected that then leads for more than `heartbeats` heartbeat intervals.
+      /// The election ends when a leader is elected that then leads for more than `heartbeats` heartbeat intervals.
       case stable
     }
 

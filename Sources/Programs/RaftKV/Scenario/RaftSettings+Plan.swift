@@ -10,8 +10,8 @@ extension RaftSettings {
   package func plan(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan) -> SimulationPlan<RaftKV> {
     let servers = scenario.cluster.nodes.count
     let clients = scenario.workload?.clients ?? 0
-    let versions = (0..<servers).map { place in
-      ownVersions.first { $0.node.index == place }?.wireVersion ?? wireVersion
+    let versions = (0..<servers).map { position in
+      ownVersions.first { $0.node.index == position }?.wireVersion ?? wireVersion
     }
     var calls = scenario.workload?.calls
     calls?.deliversOnce = scenario.deliversOnce
@@ -21,11 +21,11 @@ extension RaftSettings {
         timeout: scenario.workload?.timeout ?? .seconds(5), calls: calls,
         usesSessions: scenario.workload?.usesSessions ?? true, snapshots: self.snapshots(seed: seed),
         voters: voters)
-      settings.campaignsAtOnce = begin.leader
-      return (0..<(servers + clients)).map { place in
-        guard place < servers else { return RaftKV(client: NodeID(UInt32(place)), settings: settings) }
-        settings.wireVersion = version ?? versions[place]
-        return RaftKV(server: NodeID(UInt32(place)), settings: settings)
+      settings.initialCandidate = begin.leader
+      return (0..<(servers + clients)).map { position in
+        guard position < servers else { return RaftKV(client: NodeID(UInt32(position)), settings: settings) }
+        settings.wireVersion = version ?? versions[position]
+        return RaftKV(server: NodeID(UInt32(position)), settings: settings)
       }
     }
     let workload = scenario.workload.map { plan in
@@ -36,7 +36,7 @@ extension RaftSettings {
       workload: workload, telemetry)
     plan.variants = variants.map { programs($0.rules, version: $0.wireVersion) }
     if begin.term > 0 {
-      plan.disksHold = begin.lengths(servers: servers, seed: seed).map {
+      plan.initialFiles = begin.lengths(servers: servers, seed: seed).map {
         RaftRecord.files(term: begin.term, entries: $0)
       }
     }

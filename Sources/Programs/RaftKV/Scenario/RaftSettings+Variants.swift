@@ -4,7 +4,7 @@ import FaultlineRaft
 import FaultlineScenarios
 import FaultlineWorkloads
 
-// Settings of single nodes, and variants, with which nodes may be restarted.
+// Per-node settings, and the variants that nodes can be restarted with.
 
 extension RaftSettings {
   package mutating func read(_ field: Field, ofNode node: NodeID) throws(ScenarioError) {
@@ -12,29 +12,29 @@ extension RaftSettings {
     if field.inner("wire_version") != nil { ownVersions.append(OwnVersion(node: node, wireVersion: version)) }
   }
 
-  package func written(ofNode node: NodeID) -> Spelling.Pairs {
+  package func written(ofNode node: NodeID) -> CanonicalYAML.Pairs {
     guard let own = ownVersions.first(where: { $0.node == node }) else { return [] }
     return Self.nodeKeys.write(RaftSettings(wireVersion: own.wireVersion))
   }
 
   package mutating func read(_ field: Field, ofVariant name: String) throws(ScenarioError) {
-    guard !randomises else {
+    guard !randomizes else {
       throw ScenarioError(
-        at: field.keyPlace,
-        "\(field.name) beside 'randomise', by which each seed draws all settings; expected one of the two")
+        at: field.keyLocation,
+        "\(field.name) conflicts with 'randomise', which chooses all settings; expected only one of them")
     }
     let settings = try Self.variantKeys.read(field, over: self)
     let version = field.inner("wire_version").map { _ in settings.wireVersion }
     let changesVersion = version.map { $0 != wireVersion || ownVersions.contains { $0.wireVersion != version } }
     guard settings.rules != rules || changesVersion == true else {
       throw ScenarioError(
-        at: field.value.place, "\(field.name) says what 'cluster.raft' says; expected something different")
+        at: field.value.location, "\(field.name) is identical to 'cluster.raft'; expected different settings")
     }
     variants.append(Variant(name: name, rules: settings.rules, wireVersion: version))
   }
 
-  package func written(ofVariant place: Int) -> Spelling.Pairs {
-    let variant = variants[place]
+  package func written(ofVariant index: Int) -> CanonicalYAML.Pairs {
+    let variant = variants[index]
     let settings = RaftSettings(rules: variant.rules, wireVersion: variant.wireVersion ?? .newest)
     return Self.variantKeys.write(settings).filter {
       $0.key != "wire_version" || variant.wireVersion != nil
@@ -49,17 +49,17 @@ extension RaftSettings {
     guard let workload, workload.plan.reads[Int(ReadMode.lease.rawValue)] > 0 else { return }
     guard rules.grantsLeases else {
       throw ScenarioError(
-        at: (workload.field.inner("reads") ?? workload.field).value.place,
-        "workload.reads: a lease rests on 'check_quorum' and 'leader_stickiness', of which one is off; expected another way to read, or both on"
+        at: (workload.field.inner("reads") ?? workload.field).value.location,
+        "workload.reads: lease reads require 'check_quorum' and 'leader_stickiness', but one is off; expected both on, or another read mode"
       )
     }
     for variant in variants
     where !variant.rules.grantsLeases || variant.rules.timing.minElectionTimeout != rules.timing.minElectionTimeout
     {
       throw ScenarioError(
-        at: cluster.value.place,
-        "cluster.variants: \(quoted(variant.name)) would break leases, by which 'workload.reads' reads; "
-          + "expected 'check_quorum' and 'leader_stickiness' on, and the shortest election timeout of all variants the same"
+        at: cluster.value.location,
+        "cluster.variants: \(quoted(variant.name)) would make the lease reads in 'workload.reads' unsafe; "
+          + "expected 'check_quorum' and 'leader_stickiness' on, and the same minimum election timeout in all variants"
       )
     }
   }

@@ -8,22 +8,21 @@ import FaultlineWorld
 
 /// The settings of the program `raft-kv`.
 package struct RaftSettings: Hashable, Sendable {
-  /// The rules with which nodes begin, unless `randomises` is true.
+  /// The rules that nodes start with, unless `randomizes` is true.
   package var rules: Rules
   /// The maximum number of client sessions that the store keeps open.
   package var sessions: Int
-  /// Whether each seed chooses its own limits and timeouts at random, the latter around those of `rules`, and may switch
-  /// some rules off.
-  package var randomises: Bool
-  /// nil if servers take no snapshots.
+  /// Whether each seed chooses random limits and random timeouts near those in `rules`, and may disable some rules.
+  package var randomizes: Bool
+  /// The snapshot settings, or nil if snapshots are disabled.
   package var snapshots: SnapshotSettings?
   /// Whether each seed also chooses the snapshot settings at random.
-  package var drawsSnapshots: Bool
+  package var randomizesSnapshots: Bool
   /// The highest wire version of messages that a server sends, unless `ownVersions` has one for it.
   package var wireVersion: WireVersion
-  /// Nodes whose highest wire version differs from the group's at the start, in the order of their numbers.
+  /// The nodes whose initial highest wire version differs from the group's, ordered by node ID.
   package var ownVersions: [OwnVersion] = []
-  /// Other settings with which nodes may be restarted.
+  /// Alternative settings that nodes can be restarted with.
   package var variants: [Variant] = []
   /// The initial voters of the group, in ascending order; nil for all nodes.
   package var voters: [NodeID]?
@@ -33,7 +32,7 @@ package struct RaftSettings: Hashable, Sendable {
   package struct Variant: Hashable, Sendable {
     package var name: String
     package var rules: Rules
-    /// nil if each node keeps the version with which it began.
+    /// The variant's wire version, or nil if each node keeps its initial version.
     package var wireVersion: WireVersion?
   }
 
@@ -43,20 +42,20 @@ package struct RaftSettings: Hashable, Sendable {
   }
 
   package init(
-    rules: Rules = .standard, sessions: Int = 1_024, randomises: Bool = false,
-    snapshots: SnapshotSettings? = .standard, drawsSnapshots: Bool = false, wireVersion: WireVersion = .newest
+    rules: Rules = .standard, sessions: Int = 1_024, randomizes: Bool = false,
+    snapshots: SnapshotSettings? = .standard, randomizesSnapshots: Bool = false, wireVersion: WireVersion = .newest
   ) {
     self.rules = rules
     self.sessions = sessions
-    self.randomises = randomises
+    self.randomizes = randomizes
     self.snapshots = snapshots
-    self.drawsSnapshots = drawsSnapshots
+    self.randomizesSnapshots = randomizesSnapshots
     self.wireVersion = wireVersion
   }
 }
 
-extension RaftSettings: VariedSettings, DrawnSettings {
-  /// Its checker sees the log of each server after each step.
+extension RaftSettings: OverridableSettings, RandomizedSettings {
+  /// Final reads are never needed, because the checker inspects each server's log after every step.
   package func finalReads(of workload: any Workload) -> FinalReads { .never }
 
   package static let about = ProgramDescription(
@@ -67,7 +66,7 @@ extension RaftSettings: VariedSettings, DrawnSettings {
     ],
     faults: [MembershipCommand.self, LeadershipTransfer.self],
     client: ClientDescription(
-      KVRequests.functions, standard: "register", keys: ["reads", "value_size", "sessions", "retry"]),
+      KVRequests.functions, defaultWorkload: "register", keys: ["reads", "value_size", "sessions", "retry"]),
     measures: ownMeasures, marks: ownMarks)
 
   package var variantNames: [String] { variants.map(\.name) }
@@ -94,8 +93,8 @@ extension RaftSettings: VariedSettings, DrawnSettings {
     var raft = self
     raft.rules = rules(seed: seed, keepsLeaders: scenario.keepsLeaders)
     raft.snapshots = snapshots(seed: seed)
-    raft.randomises = false
-    raft.drawsSnapshots = false
+    raft.randomizes = false
+    raft.randomizesSnapshots = false
     return raft
   }
 
@@ -107,18 +106,22 @@ extension RaftSettings: VariedSettings, DrawnSettings {
       {
         $0.reset(
           to: RaftSettings(
-            rules: $0.rules, randomises: $0.randomises, snapshots: $0.snapshots, drawsSnapshots: $0.drawsSnapshots,
+            rules: $0.rules, randomizes: $0.randomizes, snapshots: $0.snapshots, randomizesSnapshots: $0.randomizesSnapshots,
             wireVersion: $0.wireVersion))
       },
-      { ($0.snapshots, $0.drawsSnapshots) = (nil, false) }, { $0.wireVersion = .newest },
+      {
+        $0.snapshots = nil
+        $0.randomizesSnapshots = false
+      },
+      { $0.wireVersion = .newest },
       { $0.rules.limits = RaftSettings().rules.limits },
     ]
   }
 }
 
 extension RaftSettings {
-  /// Replaces the settings of the group. What single nodes and variants change, and what is measured, stays as it is,
-  /// because a failure may be about that.
+  /// Replaces the group's settings. Keeps per-node overrides, variants and the election measure, because the
+  /// failure may depend on them.
   fileprivate mutating func reset(to settings: RaftSettings) {
     var settings = settings
     settings.variants = variants

@@ -13,8 +13,8 @@ extension RaftSettings {
   /// - Parameter keepsLeaders: whether `checkQuorum` and `leaderStickiness` stay unchanged because the scenario needs
   ///   them.
   package func rules(seed: UInt64, keepsLeaders: Bool = true) -> Rules {
-    guard randomises else { return rules }
-    var draw = Draw(choices: Choices(seed: seed))
+    guard randomizes else { return rules }
+    var draw = Sampler(choices: Choices(seed: seed))
     var drawn = rules
     let low = rules.timing.minElectionTimeout
     let high = rules.timing.maxElectionTimeout
@@ -33,18 +33,18 @@ extension RaftSettings {
       entriesInFlight: draw.size(upTo: 1_024), bytesInFlight: draw.size(upTo: 4 << 20),
       entriesUncommitted: draw.size(upTo: 10_000), bytesUncommitted: draw.size(upTo: 64 << 20),
       reads: draw.size(upTo: 10_000), segment: draw.size(upTo: 4_096))
-    if drawsSnapshots {
-      // At least 64 bytes, so that a snapshot of a few kilobytes needs at most about a hundred pieces.
-      drawn.limits.snapshotPiece = 63 + draw.size(upTo: 1 << 16)
+    if randomizesSnapshots {
+      // At least 64 bytes, so that a snapshot of a few kilobytes needs at most about a hundred chunks.
+      drawn.limits.snapshotChunkBytes = 63 + draw.size(upTo: 1 << 16)
       drawn.limits.snapshotBytesInFlight = 63 + draw.size(upTo: 1 << 20)
       drawn.limits.trailing = draw.size(upTo: 1_000) - 1
     } else {
-      drawn.limits.snapshotPiece = rules.limits.snapshotPiece
+      drawn.limits.snapshotChunkBytes = rules.limits.snapshotChunkBytes
       drawn.limits.snapshotBytesInFlight = rules.limits.snapshotBytesInFlight
       drawn.limits.trailing = rules.limits.trailing
     }
     // Rules are only switched off at random, never on.
-    var switches = Draw(choices: Choices(seed: seed), from: 200)
+    var switches = Sampler(choices: Choices(seed: seed), from: 200)
     for rule in [\Rules.preVote, \.checkQuorum, \.leaderStickiness] {
       let isOff = switches.isOne(in: 4)
       if isOff, rule == \Rules.preVote || !keepsLeaders { drawn[keyPath: rule] = false }
@@ -54,23 +54,23 @@ extension RaftSettings {
 
   /// The snapshot settings for a run with this seed. If they are random, nearly every run takes snapshots.
   package func snapshots(seed: UInt64) -> SnapshotSettings? {
-    guard randomises, drawsSnapshots else { return snapshots }
-    var draw = Draw(choices: Choices(seed: seed), from: 100)
+    guard randomizes, randomizesSnapshots else { return snapshots }
+    var draw = Sampler(choices: Choices(seed: seed), from: 100)
     return SnapshotSettings(entries: draw.size(upTo: 1_000), level: draw.size(upTo: 2) - 1)
   }
 
-  private struct Draw {
+  private struct Sampler {
     let choices: Choices
     private var number: UInt64 = 0
 
-    /// - Parameter first: the number before that of the first choice. Independent groups of choices for one seed need
-    ///   different numbers.
+    /// - Parameter first: the offset after which choices are numbered. Independent groups of choices for one seed
+    ///   need different offsets.
     init(choices: Choices, from first: UInt64 = 0) {
       self.choices = choices
       number = first
     }
 
-    /// Uniform over low..<high.
+    /// Returns a uniformly random duration in `low..<high`.
     mutating func length(_ low: Nanoseconds, _ high: Nanoseconds) -> Nanoseconds {
       guard low < high else { return low }
       number += 1
@@ -83,13 +83,14 @@ extension RaftSettings {
       return choices.choose(purpose, Entities(number), 0, below: count) == 0
     }
 
-    /// From 1 to `most`. Each power of two is equally likely, because small limits have the greatest effect.
-    mutating func size(upTo most: Int) -> Int {
+    /// Returns a random size from 1 to `limit`. Each power of two is equally likely, because small limits have the
+    /// greatest effect.
+    mutating func size(upTo limit: Int) -> Int {
       number += 1
-      let bits = UInt64(Int.bitWidth - most.leadingZeroBitCount)
+      let bits = UInt64(Int.bitWidth - limit.leadingZeroBitCount)
       let exponent = choices.choose(purpose, Entities(number), 0, below: bits)
       let offset = choices.choose(purpose, Entities(number), 1, below: 1 << exponent)
-      return min(most, Int(1 << exponent + offset))
+      return min(limit, Int(1 << exponent + offset))
     }
   }
 }

@@ -2,10 +2,10 @@ import ArgumentParser
 import FaultlineSearch
 import Foundation
 
-/// `faultline-lab bench`: measures the selected rows.
+/// `faultline-lab bench`: runs the selected benchmarks.
 struct BenchCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "bench", abstract: "Measure how fast this program is.",
+    commandName: "bench", abstract: "Run Faultline's performance benchmarks.",
     discussion: "Values are costs in CPU time. A ratio above 1 is faster than the reference.")
 
   enum Format: String, ExpressibleByArgument, CaseIterable { case text, json }
@@ -17,7 +17,7 @@ struct BenchCommand: ParsableCommand {
     help: ArgumentHelp("Measure this row, or the rows that begin with NAME/; may be repeated.", valueName: "name"))
   var only: [String] = []
 
-  @Option(help: "How often each side runs; medians are printed.")
+  @Option(help: "Number of runs of each benchmark and its reference; medians are printed.")
   var runs = 7
 
   @Option(
@@ -44,7 +44,7 @@ struct BenchCommand: ParsableCommand {
 
   func validate() throws {
     guard (1...1000).contains(runs) else {
-      throw ValidationError("--runs is a number from 1 to 1000; found \(runs)")
+      throw ValidationError("--runs must be a number from 1 to 1000; found \(runs)")
     }
     guard !selected.isEmpty else {
       throw ValidationError("no benchmark begins with '\(only.joined(separator: "', '"))'")
@@ -53,7 +53,7 @@ struct BenchCommand: ParsableCommand {
 
   func run() throws {
     FreedMemory.keepForNextRun()
-    let table = Table(format: format)
+    let table = BenchmarkTable(format: format)
     table.printHeader()
     do {
       for (group, row) in selected {

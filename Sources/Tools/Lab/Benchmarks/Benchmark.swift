@@ -1,4 +1,4 @@
-/// A row of the table: a measured value and its reference.
+/// A benchmark result: the measured value and the reference value.
 struct Benchmark: Encodable {
   let name: String
   /// The median of the runs.
@@ -28,16 +28,16 @@ struct Benchmark: Encodable {
 
 /// Benchmarks that are measured together.
 protocol BenchmarkGroup {
-  /// The first word of its rows' names.
+  /// The group's name, which is the prefix of its benchmark names.
   var name: String { get }
 
-  /// The names of its rows, in order.
+  /// The names of the group's benchmarks, in order.
   var rows: [String] { get }
 
-  /// The names of further rows, which take minutes and are measured only if they are named exactly.
+  /// The names of additional benchmarks that take minutes and run only if selected by their exact name.
   var longRows: [String] { get }
 
-  /// Measures one row.
+  /// Runs the benchmark named `row`.
   func measure(_ row: String, options: BenchCommand) throws -> Benchmark
 }
 
@@ -47,7 +47,7 @@ extension BenchmarkGroup {
 
 /// The middle value, or the mean of the two middle ones if their number is even.
 func median(_ values: [Double]) -> Double {
-  precondition(!values.isEmpty, "no runs, no median")
+  precondition(!values.isEmpty, "the median requires at least one value")
   let sorted = values.sorted()
   let middle = sorted.count / 2
   return sorted.count % 2 == 1 ? sorted[middle] : (sorted[middle - 1] + sorted[middle]) / 2

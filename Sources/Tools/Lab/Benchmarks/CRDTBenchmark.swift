@@ -2,7 +2,7 @@ import FaultlineCompression
 import FaultlineReplication
 import Foundation
 
-/// Sets, and a text that replays the keystrokes of a real document.
+/// Benchmarks CRDT sets and maps, and the text CRDT with the keystrokes of a real document.
 struct CRDTBenchmark: BenchmarkGroup {
   let name = "crdt"
   let rows = ["crdt/set-merge", "crdt/set-churn", "crdt/map-churn"]
@@ -33,7 +33,8 @@ struct CRDTBenchmark: BenchmarkGroup {
     }
   }
 
-  /// Both sets have 10,000 elements. Since they were equal, each has replaced a different quarter of them.
+  /// Measures the CPU milliseconds to merge two sets of 10,000 elements, each of which replaced a different quarter
+  /// of their common elements.
   private func merge() -> Double {
     var left = ORSet<UInt64>()
     for element in 0..<elements { left.add(avalanche(element), by: a) }
@@ -49,8 +50,9 @@ struct CRDTBenchmark: BenchmarkGroup {
     return cost / 1e6
   }
 
-  /// Makes a million additions and removals of ever new keys, of which 1,000 are live. Two replicas exchange messages and collect after
-  /// each 200 changes. Returns the highest ratio of the state's size to that of a new state with the live keys.
+  /// Performs a million additions and removals of unique keys, with 1,000 live at a time. Two replicas synchronize
+  /// and collect garbage every 200 changes. Returns the peak ratio of the state's size to that of a fresh state
+  /// with only the live keys.
   private func churn<State: CRDT>(_ change: (inout State, UInt64, _ adds: Bool, HybridTimestamp) -> State) -> Double
   {
     let live: UInt64 = 1_000
@@ -75,7 +77,8 @@ struct CRDTBenchmark: BenchmarkGroup {
     let trace = try EditingTrace(path)
     let library = row.hasSuffix("loro") ? "loro" : "yjs"
     let isTime = row.contains("time")
-    var (own, others): ([Double], [Double]) = ([], [])
+    var own: [Double] = []
+    var others: [Double] = []
     for _ in 0..<(isTime ? options.runs : 1) {
       var text = Text()
       let cost = ProcessClock.nanoseconds { text = trace.replay(by: a) }
@@ -85,8 +88,8 @@ struct CRDTBenchmark: BenchmarkGroup {
       // Loro compresses its snapshots, and Yjs does not.
       let size = library == "loro" ? Frame.wrap(text.bytes, as: "SYNC", level: 6).count : text.wireSize
       own.append(isTime ? cost / 1e6 : Double(size) / 1e3)
-      let answer = try ReferenceProgram.python("editing_trace.py", [library, path])
-      others.append(isTime ? answer[0] * 1e3 : answer[1] / 1e3)
+      let result = try ReferenceProgram.python("editing_trace.py", [library, path])
+      others.append(isTime ? result[0] * 1e3 : result[1] / 1e3)
     }
     return Benchmark(name: row, value: median(own), unit: isTime ? "CPU ms" : "kB", reference: median(others))
   }
@@ -101,9 +104,9 @@ private struct EditingTrace: Decodable {
 
     init(from decoder: any Decoder) throws {
       var values = try decoder.unkeyedContainer()
-      (index, removed, inserted) = try (
-        values.decode(Int.self), values.decode(Int.self), values.decode(String.self)
-      )
+      index = try values.decode(Int.self)
+      removed = try values.decode(Int.self)
+      inserted = try values.decode(String.self)
     }
   }
 
@@ -117,7 +120,7 @@ private struct EditingTrace: Decodable {
     } catch { throw ReferenceError(message: "\(path) cannot be read as a sequential editing trace") }
   }
 
-  /// Stops at an edit that is outside of the text.
+  /// Applies the trace's edits to an empty text. Stops at the first edit that is out of bounds.
   func replay(by replica: ReplicaID) -> Text {
     var text = Text()
     for transaction in txns {

@@ -5,8 +5,8 @@ import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineWorld
 
-/// The cost of a commit, with five nodes, links of 1 ms, disks without latency, commands of 64 bytes, and up to eight
-/// clients with sessions. The history of the clients is recorded.
+/// Measures the cost of a commit with five nodes, 1 ms links, zero-latency disks, 64-byte commands, and up to eight
+/// clients with sessions. The client history is recorded.
 struct CommitBenchmark: BenchmarkGroup {
   let name = "commits"
   let rows = ["commits/one-in-flight", "commits/64-in-flight", "commits/64-unjudged", "commits/memory"]
@@ -39,7 +39,7 @@ struct CommitBenchmark: BenchmarkGroup {
       batch = cost.batch
       return cost.commits / (cost.nanoseconds / 1e9)
     }
-    complain("\(row): \(batch.formatted(.number.precision(.fractionLength(1)))) entries in the mean AppendEntries")
+    complain("\(row): \(batch.formatted(.number.precision(.fractionLength(1)))) entries per AppendEntries (mean)")
     return result
   }
 
@@ -67,7 +67,7 @@ struct CommitBenchmark: BenchmarkGroup {
       """
     let scenario = try ScenarioReader.read(text: text, file: "benchmark.yaml")
     guard let raft = scenario.cluster.raft else {
-      throw ReferenceError(message: "the benchmark's scenario is one of raft-kv")
+      throw ReferenceError(message: "the benchmark scenario must use raft-kv")
     }
     let end = Instant.zero + scenario.duration
     // `SimulationBenchmark` says why the loop is not called directly.
@@ -85,7 +85,7 @@ struct CommitBenchmark: BenchmarkGroup {
     var cluster = simulation
     var reason = StopReason.budget
     let nanoseconds = ProcessClock.nanoseconds { reason = loop(&cluster) }
-    guard reason == .reached else { throw ReferenceError(message: "commits: the run did not end well") }
+    guard reason == .reached else { throw ReferenceError(message: "commits: the run failed") }
     let commits = (0..<5).map { cluster.program($0).serverStatus.commit }.max() ?? 0
     let sent = cluster.recording().messages.byKind[2]
     return Cost(commits: Double(commits), nanoseconds: nanoseconds, batch: Double(commits * 4) / Double(sent))

@@ -16,7 +16,7 @@ struct DigestBenchmark: BenchmarkGroup {
       costs.append(ProcessClock.nanoseconds { Self.fold(into: &digest) } / Double(Self.folds))
     }
     // Uses the result, so that no fold can be optimized away.
-    precondition(digest != Digest(), "a digest that stands still")
+    precondition(digest != Digest(), "the digest did not change")
     return Benchmark(name: row, value: median(costs), unit: "ns/fold")
   }
 

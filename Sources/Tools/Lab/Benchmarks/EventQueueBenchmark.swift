@@ -19,11 +19,11 @@ struct EventQueueBenchmark: BenchmarkGroup {
       var model = HoldModel(pending: pending)
       model.hold(2 * pending)
       costs.append(ProcessClock.nanoseconds { model.hold(Self.events) } / Double(Self.events))
-      if let answer = try reference?.run(pending: pending, events: Self.events) {
-        guard answer.checksum == model.checksum else {
+      if let result = try reference?.run(pending: pending, events: Self.events) {
+        guard result.checksum == model.checksum else {
           throw ReferenceError(message: "\(row): the queue and its reference popped different events")
         }
-        referenceCosts.append(answer.cost)
+        referenceCosts.append(result.cost)
       }
     }
     return Benchmark(

@@ -2,7 +2,7 @@ import Faultline
 import FaultlineExperiments
 import FaultlineScenarioLanguage
 
-/// Nodes of other packages, compared with the built-in program that does the same.
+/// Compares nodes written against the public `Node` API with the equivalent built-in program.
 struct GuestBenchmark: BenchmarkGroup {
   let name = "guests"
   let rows = ["guests/gossip"]
@@ -18,7 +18,7 @@ struct GuestBenchmark: BenchmarkGroup {
     expect: [safety]
     """
 
-  /// Measures events per second of CPU time, for the nodes of another package and for the built-in ones.
+  /// Measures events per second of CPU time, for user-defined nodes and for built-in nodes.
   func measure(_ row: String, options: BenchCommand) throws -> Benchmark {
     var speeds: (own: [Double], reference: [Double]) = ([], [])
     for _ in 0..<options.runs {
@@ -34,7 +34,7 @@ struct GuestBenchmark: BenchmarkGroup {
   }
 
   private func guests() throws -> Double {
-    let cluster = Cluster(nodes: Self.nodes) { _ in Rumours() }
+    let cluster = Cluster(nodes: Self.nodes) { _ in GossipNode() }
     cluster.recordsTelemetry = false
     cluster.messages(every: .seconds(10), until: .seconds(Self.seconds / 2)) { .begin($0) }
     var failure: (any Error)?
@@ -46,8 +46,8 @@ struct GuestBenchmark: BenchmarkGroup {
   }
 }
 
-/// What the program `gossip` does.
-private struct Rumours: Node {
+/// A reimplementation of the `gossip` program with the public `Node` API.
+private struct GossipNode: Node {
   enum Message: Codable {
     case begin(Int)
     case rumours([Int])
@@ -64,15 +64,15 @@ private struct Rumours: Node {
   mutating func receive(_ message: Message, from peer: Peer, _ context: inout Context<Self>) {
     let before = known.count
     switch message {
-    case .begin(let rumour): learn(rumour)
-    case .rumours(let rumours): for rumour in rumours { learn(rumour) }
+    case .begin(let rumor): learn(rumor)
+    case .rumours(let rumours): for rumor in rumours { learn(rumor) }
     }
     if known.count > before { context.save(known) }
   }
 
-  private mutating func learn(_ rumour: Int) {
-    let place = known.firstIndex { $0 >= rumour } ?? known.count
-    if place == known.count || known[place] != rumour { known.insert(rumour, at: place) }
+  private mutating func learn(_ rumor: Int) {
+    let index = known.firstIndex { $0 >= rumor } ?? known.count
+    if index == known.count || known[index] != rumor { known.insert(rumor, at: index) }
   }
 
   mutating func timerFired(_ timer: String, _ context: inout Context<Self>) {

@@ -51,7 +51,7 @@ struct HoldModel {
 
   mutating func hold(_ events: Int) {
     for _ in 0..<events {
-      guard let event = queue.popFirst() else { preconditionFailure("the hold model ran dry") }
+      guard let event = queue.popFirst() else { preconditionFailure("the hold model's queue is empty") }
       let time = UInt64(event.time.nanoseconds)
       checksum = (checksum ^ time ^ event.payload.words.0) &* 0x100_0000_01B3
       queue.push(event.payload, at: Instant(nanoseconds: Int64(time + delays.delay())))

@@ -16,10 +16,10 @@ struct LinearizabilityBenchmark: BenchmarkGroup {
       costs.append(
         ProcessClock.nanoseconds { verdict = Linearizability(Linearizability.Model.kv).check(history) } / 1e9)
       guard case .linearizable? = verdict else {
-        throw ReferenceError(message: "\(row): the history is linearizable, but the check did not find that")
+        throw ReferenceError(message: "\(row): the history is linearizable, but the checker did not confirm it")
       }
     }
-    complain("\(row): \(ProcessClock.peakMemory >> 20) MiB at most")
+    complain("\(row): \(ProcessClock.peakMemory >> 20) MiB peak memory")
     return Benchmark(name: row, value: median(costs), unit: "CPU s")
   }
 
@@ -32,12 +32,12 @@ struct LinearizabilityBenchmark: BenchmarkGroup {
       choices.choose(purpose, Entities(UInt64(number)), what, below: bound)
     }
     struct Pending {
-      let place: Int
+      let position: Int
       let process: Int
       let effect: Int64
       let end: Int64
       var value: Int32 = 0
-      var outcome = History.Ending.ok
+      var outcome = History.Completion.ok
     }
     var history = History()
     let processes = (1...8).map { history.process(named: "c\($0)") }
@@ -61,7 +61,7 @@ struct LinearizabilityBenchmark: BenchmarkGroup {
       let isUnknown = draw(number, 2, below: 100) == 0
       let value = history.number(of: .integer(Int64(number)))
       let function: History.Access = kind < 5 ? .read : kind < 9 ? .write : .cas
-      let place = history.invoke(
+      let position = history.invoke(
         History.Entry(
           process: names[process], function: function, key: keys[key], value: function == .read ? 0 : value,
           expected: function == .cas ? store[key] : 0, call: now, number: UInt64(number)))
@@ -69,10 +69,10 @@ struct LinearizabilityBenchmark: BenchmarkGroup {
       let end = effect + 1 + Int64(draw(number, 4, below: 1_000_000))
       free[process] = end + 1
       if !isUnknown {
-        pending.append(Pending(place: place, process: process, effect: effect, end: end))
+        pending.append(Pending(position: position, process: process, effect: effect, end: end))
       } else {
         if draw(number, 5, below: 2) == 0 {
-          pending.append(Pending(place: place, process: process, effect: effect, end: .max, outcome: .unknown))
+          pending.append(Pending(position: position, process: process, effect: effect, end: .max, outcome: .unknown))
         }
         // After an unknown outcome the client continues as a new process.
         names[process] = history.process(named: "c\(process + 1)-\(number)")
@@ -82,7 +82,7 @@ struct LinearizabilityBenchmark: BenchmarkGroup {
     return history
 
     func apply(_ each: inout Pending) {
-      let operation = history.operations[each.place]
+      let operation = history.operations[each.position]
       let key = keys.firstIndex(of: operation.key)!
       var value: Int32?
       switch operation.function {
@@ -95,7 +95,7 @@ struct LinearizabilityBenchmark: BenchmarkGroup {
         }
       default: store[key] = operation.value
       }
-      history.end(each.place, each.outcome, value: value, index: 0, at: each.end)
+      history.end(each.position, each.outcome, value: value, index: 0, at: each.end)
     }
   }
 }

@@ -3,7 +3,8 @@ import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 
-/// Meshes of increasing size: failure detection alone, and complete meshes with links, routes, probes and requests.
+/// Benchmarks meshes of increasing size: failure detection alone, and complete meshes with links, routes, probes
+/// and requests.
 struct MeshBenchmark: BenchmarkGroup {
   let name = "mesh"
   let rows = [
@@ -18,7 +19,7 @@ struct MeshBenchmark: BenchmarkGroup {
   /// Measures simulated seconds per second of CPU time, with all checks on; the median of several runs.
   func measure(_ row: String, options: BenchCommand) throws -> Benchmark {
     let parts = row.split(separator: "-")
-    guard let nodes = parts.last.flatMap({ Int($0) }) else { preconditionFailure("each row ends with a number") }
+    guard let nodes = parts.last.flatMap({ Int($0) }) else { preconditionFailure("a row name must end in a number") }
     let healing = ", work: {exponential: {mean: 5ms}}, healing: {interval: 3s}"
     let text =
       switch parts[0] {
@@ -45,7 +46,7 @@ struct MeshBenchmark: BenchmarkGroup {
     var result: RunResult?
     let cost = ProcessClock.nanoseconds { result = try? Run(scenario, telemetry: .off).perform() }
     guard let result, result.verdict == .pass else {
-      throw ReferenceError(message: "\(row): the run did not end well")
+      throw ReferenceError(message: "\(row): the run failed")
     }
     return (scenario.duration.seconds / (cost / 1e9), cost / Double(result.events))
   }
@@ -66,8 +67,8 @@ struct MeshBenchmark: BenchmarkGroup {
     """
   }
 
-  /// Hellos and the routes that result from them, and almost nothing else, because a node is probed only once per hour.
-  /// Three nodes crash, so that there are changes to spread.
+  /// A scenario that consists almost only of hello messages and route updates, because nodes are probed only once
+  /// per hour. Three nodes crash, so that there are changes to propagate.
   private static func links(_ nodes: Int) -> String {
     """
     faultline: 1

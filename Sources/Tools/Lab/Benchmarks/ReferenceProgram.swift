@@ -8,21 +8,21 @@ final class ReferenceProgram {
     "faultline-bench-\(UUID().uuidString)")
 
   /// The result of one run.
-  struct Answer {
+  struct RunOutput {
     /// CPU time per event, in nanoseconds.
     let cost: Double
     let checksum: UInt64
   }
 
-  /// Returns nil, after a message on standard error, if there is no source or no compiler. The rows then have no
-  /// reference.
+  /// Compiles the program. If the source is missing or does not compile, prints a warning and returns nil; the
+  /// benchmarks then run without a reference.
   init?(_ name: String, options: [String], needing packages: String) {
     guard let source = Self.findSource(name),
       (try? Self.run([name.hasSuffix(".c") ? "cc" : "c++", "-O3", "-o", executable.path, source.path] + options))
         != nil
     else {
       complain(
-        "there is no reference, because \(name) could not be compiled; it needs the sources of Faultline, and \(packages)"
+        "skipping the reference: cannot compile \(name), which needs the Faultline sources and \(packages)"
       )
       return nil
     }
@@ -30,18 +30,19 @@ final class ReferenceProgram {
 
   deinit { try? FileManager.default.removeItem(at: executable) }
 
-  /// Measures a speed in turn with that of the fixture of canonical/raft.
+  /// Measures `speed` and the speed of the canonical/raft fixture in alternating runs.
   ///
-  /// - Parameter inFlight: the number of commands; 0 for an idle cluster.
+  /// - Parameter inFlight: the number of concurrent commands, or 0 for an idle cluster.
   static func againstFixture(_ row: String, unit: String, inFlight: Int, runs: Int, _ speed: () throws -> Double)
     throws -> Benchmark
   {
     let fixture = ReferenceProgram("raft_fixture.c", options: ["-lraft"], needing: "libraft-dev 0.15")
-    var (own, theirs): ([Double], [Double]) = ([], [])
+    var own: [Double] = []
+    var theirs: [Double] = []
     for _ in 0..<runs {
       own.append(try speed())
-      if let answer = try fixture?.run(pending: inFlight, events: inFlight == 0 ? 3_000 : 20_000) {
-        theirs.append(1e9 / answer.cost)
+      if let result = try fixture?.run(pending: inFlight, events: inFlight == 0 ? 3_000 : 20_000) {
+        theirs.append(1e9 / result.cost)
       }
     }
     return Benchmark(
@@ -49,16 +50,16 @@ final class ReferenceProgram {
       moreIsBetter: true)
   }
 
-  func run(pending: Int, events: Int) throws -> Answer {
+  func run(pending: Int, events: Int) throws -> RunOutput {
     let output = try Self.run([executable.path, String(pending), String(events)])
     let fields = output.split(whereSeparator: \.isWhitespace)
     guard fields.count == 2, let cost = Double(fields[0]), let checksum = UInt64(fields[1]) else {
-      throw ReferenceError(message: "the reference printed something else than a cost and a checksum")
+      throw ReferenceError(message: "invalid output from the reference program; expected a cost and a checksum")
     }
-    return Answer(cost: cost, checksum: checksum)
+    return RunOutput(cost: cost, checksum: checksum)
   }
 
-  /// Runs a reference in Python, which prints two numbers.
+  /// Runs a Python reference script and returns the two numbers that it prints.
   static func python(_ name: String, _ arguments: [String]) throws -> [Double] {
     let output = findSource(name).flatMap { try? run(["python3", $0.path] + arguments) } ?? ""
     let numbers = output.split(whereSeparator: \.isWhitespace).compactMap { Double($0) }
@@ -90,7 +91,7 @@ final class ReferenceProgram {
   }
 }
 
-/// A benchmark or its reference failed, or did other work than expected.
+/// An error for a benchmark or reference program that failed or did not do the expected work.
 struct ReferenceError: Error {
   let message: String
 }

@@ -2,7 +2,7 @@ import FaultlineCommand
 import FaultlineExperiments
 import FaultlineScenarioLanguage
 
-/// The included scenarios with all their checks, and the reading of a large sweep.
+/// Benchmarks running the bundled scenarios with all their checks, and parsing a large sweep.
 struct ScenarioBenchmark: BenchmarkGroup {
   let name = "scenarios"
   let rows = ["scenarios/hunt", "scenarios/crdt", "scenarios/grid"]
@@ -31,7 +31,7 @@ struct ScenarioBenchmark: BenchmarkGroup {
     return cost / 1e9
   }
 
-  /// 900 faults at each of 1,000 points.
+  /// A sweep scenario with 1,000 points and 900 faults at each point.
   private static var grid: String {
     let times = (1...10).map { "\($0)ms" }
     return """

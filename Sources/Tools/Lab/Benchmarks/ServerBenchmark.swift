@@ -1,12 +1,12 @@
 import FaultlineExperiments
 import FaultlineScenarioLanguage
 
-/// Unmodified servers on virtual time. The host and the servers take turns, so that on an idle machine the real time of a
-/// run is the processor time of all of them together.
+/// Benchmarks unmodified servers on virtual time. The simulator and the servers never run concurrently, so on an
+/// idle host a run's wall-clock time equals their total CPU time.
 struct ServerBenchmark: BenchmarkGroup {
   let name = "servers"
   let rows: [String] = []
-  /// These need etcd and Redis.
+  /// The server benchmarks, which require etcd and Redis to be installed.
   let longRows = ["servers/etcd-idle", "servers/redis"]
 
   private static let seconds = 100

@@ -5,7 +5,7 @@ import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineWorld
 
-/// Whole simulations: the cost of an idle cluster, of digests, and of a fork.
+/// Benchmarks whole simulations: the cost of an idle cluster, of digests, and of a fork.
 struct SimulationBenchmark: BenchmarkGroup {
   let name = "simulation"
   let rows = ["simulation/idle", "simulation/digests", "simulation/fork"]
@@ -18,14 +18,14 @@ struct SimulationBenchmark: BenchmarkGroup {
     }
   }
 
-  // It is run by `RaftObserver.run`. A direct call would compile a slower copy of the loop here, which the linker may choose
-  // for all rows.
+  // Always run the cluster through `RaftObserver.run`. A direct call would compile a slower copy of the loop in
+  // this module, which the linker might choose for all benchmarks.
   private typealias Cluster = Simulation<RaftKV, RaftObserver>
 
   // MARK: Idle
 
-  /// Five nodes, a heartbeat every 100 ms, constant latencies of 1 ms, all checks on: 80 messages per simulated second,
-  /// half of them responses.
+  /// The idle scenario: five nodes, 100 ms heartbeats, a constant 1 ms latency, and all checks enabled. It sends 80
+  /// messages per simulated second, half of them responses.
   private static let quiet = """
     faultline: 1
     name: idle
@@ -51,16 +51,16 @@ struct SimulationBenchmark: BenchmarkGroup {
     var result: RunResult?
     let cost = ProcessClock.nanoseconds { result = try? run.perform() }
     guard let result, result.violations.isEmpty else {
-      throw ReferenceError(message: "simulation/idle: the run did not end well")
+      throw ReferenceError(message: "simulation/idle: the run failed")
     }
     let deliveries = Double(result.recording.messages.delivered) / scenario.duration.seconds
     guard deliveries >= 79.9 else {
-      throw ReferenceError(message: "simulation/idle: \(deliveries) deliveries a simulated second; expected 80")
+      throw ReferenceError(message: "simulation/idle: \(deliveries) deliveries per simulated second; expected 80")
     }
     return scenario.duration.seconds / (cost / 1e9)
   }
 
-  /// The same with digests, and as the reference without them.
+  /// Measures the speed of the idle scenario with digests, using the speed without digests as the reference.
   private func digests(_ options: BenchCommand) throws -> Benchmark {
     var with: [Double] = []
     var without: [Double] = []
@@ -88,13 +88,13 @@ struct SimulationBenchmark: BenchmarkGroup {
     expect: [safety]
     """
 
-  /// Measures a fork until every part of it was written to and nothing is shared any more. This includes the cost of
-  /// the copies that a fork defers.
+  /// Measures the cost of a fork, including its deferred copy-on-write copies, by running it until it shares no
+  /// state.
   private func fork(_ options: BenchCommand) throws -> Benchmark {
     var cluster = try Self.cluster(Self.loaded)
     while (0..<5).contains(where: { cluster.program($0).serverStatus.applied < Self.entries }) {
       guard RaftObserver.run(&cluster, until: cluster.now + .seconds(1), budget: .max) == .reached else {
-        throw ReferenceError(message: "simulation/fork: the cluster stopped before it had its entries")
+        throw ReferenceError(message: "simulation/fork: the cluster stopped before applying enough entries")
       }
     }
     let stretch = Nanoseconds.milliseconds(150)
@@ -112,7 +112,7 @@ struct SimulationBenchmark: BenchmarkGroup {
   private static func cluster(_ text: String) throws -> Cluster {
     let scenario = try ScenarioReader.read(text: text, file: "benchmark.yaml")
     guard let raft = scenario.cluster.raft else {
-      throw ReferenceError(message: "the benchmark's scenario is one of raft-kv")
+      throw ReferenceError(message: "the benchmark scenario must use raft-kv")
     }
     return raft.simulation(of: scenario, seed: 1)
   }

@@ -4,7 +4,7 @@ import FaultlineRaft
 import FaultlineRaftKVProgram
 
 /// Transfers a snapshot of a store with a million keys from one server to another, in memory: the snapshot is taken,
-/// compressed, split into pieces, encoded and decoded as messages, reassembled, decompressed and restored.
+/// compressed, split into chunks, encoded and decoded as messages, reassembled, decompressed and restored.
 struct SnapshotBenchmark: BenchmarkGroup {
   let name = "snapshots"
   let rows = ["snapshots/million-keys", "snapshots/size"]
@@ -28,13 +28,13 @@ struct SnapshotBenchmark: BenchmarkGroup {
     }
     return row == rows[0]
       ? Benchmark(name: row, value: median(costs), unit: "CPU s")
-      : Benchmark(name: row, value: share, unit: "bytes a key of 32")
+      : Benchmark(name: row, value: share, unit: "bytes per 32-byte entry")
   }
 
   /// Creates the store. Keys and values are 16 pseudorandom bytes each.
   private static func filled() -> KVStore {
     var store = KVStore(sessions: 8)
-    let opening = KVCommand.bytes(openingFor: Endpoint(NodeID(9)), wish: RequestID(0))
+    let opening = KVCommand.bytes(openingFor: Endpoint(NodeID(9)), requestID: RequestID(0))
     _ = store.apply(Entry(term: 1, command: opening), at: 1)
     func bytes(_ number: UInt64) -> [UInt8] {
       var writer = WireWriter(capacity: 16)
@@ -58,13 +58,13 @@ struct SnapshotBenchmark: BenchmarkGroup {
     var actions = Outbox<Action>()
     var leader = Self.leader(snapshot, &actions)
     var follower = Self.member(1)
-    var under: [(message: Message, isForFollower: Bool)] = []
+    var pending: [(message: Message, isForFollower: Bool)] = []
     var installed: KVStore?
     var restored: KVStore?
     func collect(_ isLeader: Bool) throws {
       while let action = actions.popFirst() {
         switch action {
-        case .send(let message, let to, _) where to == NodeID(isLeader ? 1 : 0): under.append((message, isLeader))
+        case .send(let message, let to, _) where to == NodeID(isLeader ? 1 : 0): pending.append((message, isLeader))
         case .examine(let arrived):
           restored = try KVStore(arrived.content, sessions: 8, limit: .max)
           follower.accept(arrived, &actions)
@@ -77,9 +77,9 @@ struct SnapshotBenchmark: BenchmarkGroup {
     do {
       try collect(true)
       var next = 0
-      while next < under.count, installed == nil {
-        let (message, isForFollower) = under[next]
-        under[next].message = .readIndex(term: 0, ticket: 0)
+      while next < pending.count, installed == nil {
+        let (message, isForFollower) = pending[next]
+        pending[next].message = .readIndex(term: 0, ticket: 0)
         next += 1
         var writer = WireWriter(capacity: message.wireSize())
         message.encode(into: &writer)
@@ -96,7 +96,7 @@ struct SnapshotBenchmark: BenchmarkGroup {
       return .failure(ReferenceError(message: "\(error)"))
     }
     guard installed?.fingerprint == store.fingerprint else {
-      return .failure(ReferenceError(message: "another store arrived than was sent"))
+      return .failure(ReferenceError(message: "the restored store differs from the original"))
     }
     return .success(snapshot.content.count)
   }

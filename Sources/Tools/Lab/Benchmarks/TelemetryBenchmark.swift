@@ -13,7 +13,7 @@ struct TelemetryBenchmark: BenchmarkGroup {
     "telemetry/" + $0
   }
 
-  /// As scenarios/raft/leader-crash.yaml, with its checks.
+  /// The benchmark scenario, equivalent to scenarios/raft/leader-crash.yaml including its checks.
   private static let text = """
     faultline: 1
     name: leader-crash
@@ -38,7 +38,7 @@ struct TelemetryBenchmark: BenchmarkGroup {
     }
   }
 
-  /// Runs ten seeds with and without telemetry, in turn.
+  /// Measures the CPU overhead of telemetry by alternating runs with and without it, over ten seeds.
   private func cost(_ row: String, _ scenario: Scenario, _ plan: TelemetryPlan, _ options: BenchCommand)
     -> Benchmark
   {
@@ -51,7 +51,7 @@ struct TelemetryBenchmark: BenchmarkGroup {
     return Benchmark(name: row, value: median(shares), unit: "% more CPU time")
   }
 
-  /// Includes encoding and the system's `write`.
+  /// Measures the throughput of exporting a telemetry file, including encoding and the `write` system call.
   private func speed(
     _ row: String, _ scenario: Scenario, _ encode: (TelemetrySource) -> [UInt8], _ options: BenchCommand
   ) throws -> Benchmark {

@@ -1,8 +1,8 @@
 import FaultlineHistories
 import FaultlinePrimitives
 
-/// The cost of reading and checking a history of appends in Jepsen's format, as Elle's generator makes it for a strictly serializable
-/// database with ten clients.
+/// Measures the cost of parsing and checking a list-append history in Jepsen's format, like one that Elle generates
+/// for a strictly serializable database with ten clients.
 struct TransactionBenchmark: BenchmarkGroup {
   let name = "transactions"
   let rows = ["transactions/1m", "transactions/long-lists"]
@@ -19,7 +19,7 @@ struct TransactionBenchmark: BenchmarkGroup {
       }
       guard isolation?.anomalies.isEmpty == true else {
         throw ReferenceError(
-          message: "\(row): the history is strictly serializable, but the check did not find that")
+          message: "\(row): the history is strictly serializable, but the checker did not confirm it")
       }
       costs.append(cost / 1e9)
     }

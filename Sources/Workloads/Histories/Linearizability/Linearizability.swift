@@ -1,31 +1,32 @@
 import FaultlineNode
 
-/// What a correct object answers, with a search for a linearization. `Linearizability.Model` has a fast search for stores, and
-/// every `SequentialSpecification` has a general one.
+/// A model of a correct object, with a search for a linearization. `Linearizability.Model` provides a fast search
+/// for key-value stores, and every `SequentialSpecification` gets a generic one.
 package protocol ConsistencyModel: Sendable {
-  /// The parameters are those of `Linearizability.init` and `Linearizability.check`.
+  /// Searches for a linearization in at most `budget` steps. See `Linearizability.check` for `progress`.
   func search(_ history: History, budget: Int, progress: (Int) -> Bool) -> Linearizability.Verdict
 }
 
-/// Checks whether a history is linearizable. It is if it has a linearization: an order of its operations in which every
-/// answer is correct, and every operation takes effect at some time between its call and its end (Herlihy and Wing,
-/// "Linearizability", 1990, section 2).
+/// Checks whether a history has a linearization: an order of its operations in which every response is correct and
+/// every operation takes effect between its invocation and its completion (Herlihy and Wing, "Linearizability",
+/// 1990, section 2).
 ///
-/// Each key is an object of its own. A history is linearizable if and only if it is linearizable for each object
-/// (theorem 1 in the paper). Failed operations did not take place, and reads of unknown outcome give no information:
-/// both are left out. An operation of unknown outcome may take effect at any time after its call, or never.
+/// Each key is a separate object. A history is linearizable if and only if it is linearizable for each object
+/// (theorem 1 in the paper). Failed operations have no effect and reads with an unknown outcome carry no
+/// information, so both are ignored. An operation with an unknown outcome may take effect at any time after its
+/// invocation, or never.
 package struct Linearizability: Sendable {
   package enum Model: String, ConsistencyModel, CaseIterable {
-    /// Read and write.
+    /// A register with read and write.
     case register
-    /// Read, write and compare-and-set.
+    /// A register with read, write and compare-and-set.
     case casRegister = "cas-register"
-    /// Get, put, append, delete and compare-and-set, by key.
+    /// A key-value store with get, put, append, delete and compare-and-set.
     case kv
-    /// Add elements, each at most once, and read the whole set.
+    /// A set that is read as a whole and to which each element is added at most once.
     case set
 
-    /// Whether a history of this model may contain such an operation.
+    /// Whether this model supports the given kind of operation.
     package func has(_ access: History.Access) -> Bool {
       switch access {
       case .read: true
@@ -42,35 +43,37 @@ package struct Linearizability: Sendable {
   package enum Verdict: Sendable {
     case linearizable
     case violated(LinearizabilityExplanation)
-    /// No order of the operations explains the outcome of this call. The general search knows no more.
+    /// No order of the operations explains the outcome of this call. The generic search provides no further detail.
     case unexplained(Call)
-    /// The budget was used up while this key was checked. The key is given by its number.
+    /// The search budget ran out while checking the key with this value number.
     case inconclusive(key: Int32)
   }
 
-  /// The default number of search steps for all objects together. They take minutes at most.
-  package static let standardBudget = 50_000_000
+  /// The default number of search steps for all objects combined, which takes at most a few minutes.
+  package static let defaultBudget = 50_000_000
 
   private let model: any ConsistencyModel
   private let budget: Int
 
-  /// - Parameter budget: the maximum number of search steps.
-  package init(_ model: any ConsistencyModel, budget: Int = Linearizability.standardBudget) {
+  /// Creates a checker that performs at most `budget` search steps.
+  package init(_ model: any ConsistencyModel, budget: Int = Linearizability.defaultBudget) {
     self.model = model
     self.budget = budget
   }
 
-  /// The operations on one key that are checked.
+  /// The operations to check for one key.
   package struct Object: Sendable {
     package let key: Int32
-    /// Their indices in the history.
-    package fileprivate(set) var places: [Int] = []
-    /// The budget of the last search, which was too small.
+    /// The indices of the operations in the history.
+    package fileprivate(set) var positions: [Int] = []
+    /// The step budget that the last search of this object exhausted.
     fileprivate var tried = 0
   }
 
-  /// - Parameter progress: called with the number of operations checked so far. If it returns false, the check stops
-  ///   and its verdict is inconclusive.
+  /// Checks a history against the model.
+  ///
+  /// - Parameter progress: called with the number of operations checked so far. Returning false cancels the check,
+  ///   with an inconclusive verdict.
   package func check(_ history: History, progress: (Int) -> Bool = { _ in true }) -> Verdict {
     model.search(history, budget: budget, progress: progress)
   }
@@ -82,25 +85,25 @@ package struct Linearizability: Sendable {
     -> Verdict
   {
     var open = objects(of: history)
-    var left = budget
+    var remainingBudget = budget
     var checked = 0
     var factor = 1
     while !open.isEmpty {
       var hard: [Object] = []
       var isNew = false
       for var object in open {
-        let preparation = LinearizabilityPreparation(history, object.places, model)
+        let preparation = LinearizabilityPreparation(history, object.positions, model)
         if factor == 1 {
           var witness = LinearizabilityWitness(preparation.search(budget: 0))
           if witness.isFound() {
-            checked += object.places.count
+            checked += object.positions.count
             continue
           }
           if preparation.contradiction() != nil {
             return .violated(LinearizabilityExplanation(history, object, model, suspect: nil))
           }
         }
-        let steps = min(left, (1_000 + 4 * object.places.count) * factor)
+        let steps = min(remainingBudget, (1_000 + 4 * object.positions.count) * factor)
         guard steps > object.tried else {
           hard.append(object)
           continue
@@ -108,15 +111,15 @@ package struct Linearizability: Sendable {
         isNew = true
         var search = preparation.search(budget: steps)
         switch search.run() {
-        case .legal: checked += object.places.count
+        case .legal: checked += object.positions.count
         case .illegal(let item):
           return .violated(
-            LinearizabilityExplanation(history, object, model, suspect: search.items[item].place))
+            LinearizabilityExplanation(history, object, model, suspect: search.items[item].position))
         case .exhausted:
           object.tried = steps
           hard.append(object)
         }
-        left -= steps - max(0, search.budget)
+        remainingBudget -= steps - max(0, search.budget)
         guard progress(checked) else { return .inconclusive(key: object.key) }
       }
       if !isNew, let first = hard.first { return .inconclusive(key: first.key) }
@@ -131,31 +134,30 @@ package struct Linearizability: Sendable {
     var objects: [Object] = []
     // Never iterated: the order would not be deterministic.
     var known: [Int32: Int] = [:]
-    for place in history.operations.indices {
-      let operation = history.operations[place]
-      guard operation.outcome != .fail, operation.promise == .linearizable,
+    for position in history.operations.indices {
+      let operation = history.operations[position]
+      guard operation.outcome != .fail, operation.consistency == .linearizable,
         operation.outcome != .unknown || operation.function != .read
       else { continue }
       if let object = known[operation.key] {
-        objects[object].places.append(place)
+        objects[object].positions.append(position)
       } else {
         known[operation.key] = objects.count
-        objects.append(Object(key: operation.key, places: [place]))
+        objects.append(Object(key: operation.key, positions: [position]))
       }
     }
     return objects
   }
 
-  /// Whether the history could violate linearizability at all. This takes an answer that depends on an object's state
-  /// (of a read or a compare-and-set), and a sign that the state is not always empty: a write, or a value in such an
-  /// answer.
+  /// Whether the history could violate linearizability at all. That requires a state-dependent response (to a read
+  /// or compare-and-set), and evidence that the state is not always empty: a write, or a value in such a response.
   package static func canFail(_ history: History) -> Bool {
-    let answers = history.operations.filter {
-      $0.promise == .linearizable
+    let responses = history.operations.filter {
+      $0.consistency == .linearizable
         && ($0.function == .read && $0.outcome == .ok
           || $0.function == .cas && ($0.outcome == .ok || $0.outcome == .mismatch))
     }
-    return !answers.isEmpty && (isWritten(history) || answers.contains { $0.value != 0 })
+    return !responses.isEmpty && (isWritten(history) || responses.contains { $0.value != 0 })
   }
 
   /// Whether there is an operation that may have changed an object.

@@ -3,18 +3,18 @@ import FaultlinePrimitives
 /// Finds simple proofs that no linearization exists, without a search (after Gibbons and Korach, "Testing shared
 /// memories", 1997, section 4).
 ///
-/// If only one operation writes a value, the object has this value without interruption from the first end of an
-/// operation that writes or observes it to the last call of one. No other value can be written or observed within that
-/// time.
+/// If only one operation writes a value, the object holds that value continuously from the earliest completion to
+/// the latest invocation of the operations that write or observe it. No other value can be written or observed in
+/// that interval.
 extension LinearizabilityPreparation {
   /// Operations that cannot all be correct, as indices in the history.
   struct Contradiction {
-    var places: [Int] = []
-    /// The values that these operations write or observe.
+    var positions: [Int] = []
+    /// The values that the conflicting operations write or observe.
     var values: [Int32] = []
   }
 
-  /// The time during which the object certainly has a value, if `firstEnd` is before `lastCall`.
+  /// The interval during which the object must hold a value. Empty unless `firstEnd` is before `lastCall`.
   private struct Presence {
     var firstEnd: Int64
     var lastCall: Int64
@@ -24,28 +24,29 @@ extension LinearizabilityPreparation {
     let value: Int32
   }
 
-  /// - Returns: nil if no contradiction is found. This does not mean that a linearization exists.
+  /// Returns a contradiction, or nil if none is found. A nil result does not imply that a linearization exists.
   func contradiction() -> Contradiction? {
     guard !facts.hasAppends, model != .set else { return nil }
     if let item = unwrittenObservation() {
-      return Contradiction(places: [items[item].place], values: [value(of: items[item].effect.observed!, item)])
+      return Contradiction(positions: [items[item].position], values: [value(of: items[item].effect.observed!, item)])
     }
     let presences = presences()
-    // Sorted by the last call. For each position, `earliest` has the two presences with the lowest `firstEnd` from
-    // there on. It has two, because one of them may be the presence that is being compared.
+    // Sort by last invocation. For each suffix, `earliest` holds the two presences with the lowest `firstEnd`. Two
+    // are needed because one may be the presence being compared.
     let order = presences.indices.sorted {
       (presences[$0].lastCall, $0) < (presences[$1].lastCall, $1)
     }
     var earliest = [(Int, Int)](repeating: (-1, -1), count: order.count + 1)
-    for place in order.indices.reversed() {
-      var (first, second) = earliest[place + 1]
-      let each = order[place]
+    for position in order.indices.reversed() {
+      var (first, second) = earliest[position + 1]
+      let each = order[position]
       if first < 0 || presences[each].firstEnd < presences[first].firstEnd {
-        (first, second) = (each, first)
+        second = first
+        first = each
       } else if second < 0 || presences[each].firstEnd < presences[second].firstEnd {
         second = each
       }
-      earliest[place] = (first, second)
+      earliest[position] = (first, second)
     }
     for (number, presence) in presences.enumerated() where presence.firstEnd < presence.lastCall {
       let (first, second) = earliest[
@@ -54,14 +55,13 @@ extension LinearizabilityPreparation {
       guard other >= 0, presences[other].firstEnd < presence.lastCall else { continue }
       let both = [presence, presences[other]]
       return Contradiction(
-        places: both.flatMap { [$0.first, $0.last] }.filter { $0 >= 0 }.map { items[$0].place },
+        positions: both.flatMap { [$0.first, $0.last] }.filter { $0 >= 0 }.map { items[$0].position },
         values: both.map(\.value))
     }
     return nil
   }
 
-  /// The first item that observed a state although no operation that writes the state had been called before the item
-  /// ended.
+  /// Returns the first item that observed a state but completed before any write of that state was invoked.
   private func unwrittenObservation() -> Int? {
     // Never iterated: the order would not be deterministic.
     var written: [Int32: Int64] = [start: .min]
@@ -74,8 +74,8 @@ extension LinearizabilityPreparation {
     }
   }
 
-  /// In the order in which the values first occur. If several operations write a value, each operation that writes or
-  /// observes it has a presence of its own.
+  /// Returns the presence interval of each value, in order of first occurrence. If a value has several writers,
+  /// each operation that writes or observes it gets its own interval.
   private func presences() -> [Presence] {
     var presences: [Presence] = []
     // Never iterated: the order would not be deterministic.
@@ -92,9 +92,15 @@ extension LinearizabilityPreparation {
       for state in [observed, items[item].effect.written] {
         guard let state else { continue }
         let isUnique = facts.isUnique(state)
-        if isUnique, let place = known[state] {
-          if end < presences[place].firstEnd { (presences[place].firstEnd, presences[place].first) = (end, item) }
-          if call > presences[place].lastCall { (presences[place].lastCall, presences[place].last) = (call, item) }
+        if isUnique, let position = known[state] {
+          if end < presences[position].firstEnd {
+            presences[position].firstEnd = end
+            presences[position].first = item
+          }
+          if call > presences[position].lastCall {
+            presences[position].lastCall = call
+            presences[position].last = item
+          }
         } else {
           if isUnique { known[state] = presences.count }
           presences.append(
@@ -106,9 +112,9 @@ extension LinearizabilityPreparation {
     return presences
   }
 
-  /// The value, as a number in the history, that an item writes or observes as this state.
+  /// Returns the history's value number for a state that the item writes or observes.
   private func value(of state: Int32, _ item: Int) -> Int32 {
-    let operation = history.operations[items[item].place]
+    let operation = history.operations[items[item].position]
     if case .cas(let expected, _, _) = items[item].effect, expected == state { return operation.expected }
     return operation.function == .delete ? 0 : operation.value
   }

@@ -1,24 +1,23 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// Reduces the operations on one object that have no linearization to a small subset that has none either.
+/// Reduces the non-linearizable operations on one object to a small subset that is still not linearizable.
 ///
-/// The following can be left out, because a linearization of all operations remains one without them:
-/// - An operation that changes nothing: a read, or a compare-and-set that found another value.
-/// - Everything after some point in time. An operation that had not ended by then gets an unknown outcome.
-/// - A value, with every operation that writes or reads it. A compare-and-set that expected it becomes a write. This is
-///   not valid if there is also a compare-and-set that found another value, because it might now find the value that it
-///   expected.
-/// - An element of sets or lists, removed from every value.
-/// - An appended text that no answer contains.
+/// The following can be removed, because any linearization stays valid without them:
+/// - An operation that changes nothing: a read or a mismatched compare-and-set.
+/// - Everything after some point in time. An operation still pending at that time gets an unknown outcome.
+/// - A value, with every operation that writes or reads it. A compare-and-set that expected it becomes a write.
+///   This is not valid if there is a mismatched compare-and-set, which might then find its expected value.
+/// - A set or list element, removed from every value.
+/// - An appended string that no response contains.
 struct LinearizabilityCore {
   struct Part {
     var operation: History.Entry
     /// The operation's index in the history.
-    let place: Int
+    let position: Int
   }
 
-  /// The kinds of things that can be left out.
+  /// The kinds of unit that a reduction can remove.
   private enum Unit { case observation, value, element }
 
   private let model: Linearizability.Model
@@ -27,42 +26,43 @@ struct LinearizabilityCore {
   private var history: History
   private var states = LinearizabilityStates()
   private(set) var parts: [Part]
-  private static let few = 4_000
-  /// The number of operations and search steps that may still be processed. The initial value takes about one second in
-  /// an optimized build.
-  private var effort = 3_000_000
-  /// Whether `parts` ends with the first wrong answer.
+  private static let smallHistoryLimit = 4_000
+  /// The remaining work budget, in operations and search steps. The initial budget lasts about one second in an
+  /// optimized build.
+  private var workBudget = 3_000_000
+  /// Whether `parts` was truncated at the first incorrect response.
   private var isCut = false
 
   init(_ history: History, _ object: Linearizability.Object, _ model: Linearizability.Model) {
     self.model = model
     self.object = object
     self.history = history.with([])
-    parts = object.places.map { Part(operation: history.operations[$0], place: $0) }
+    parts = object.positions.map { Part(operation: history.operations[$0], position: $0) }
   }
 
-  /// - Parameter suspect: the index in the history of an operation at which a search failed.
-  /// - Returns: the index in `parts` of the answer that is wrong if all answers before it are right.
+  /// Applies all reductions to `parts`.
+  ///
+  /// - Parameter suspect: the history index of an operation at which a search failed.
+  /// - Returns: the index in `parts` of the response that is incorrect if all earlier responses are correct.
   mutating func reduce(suspect: Int?) -> Int {
-    // Finding the first wrong answer takes about a dozen searches. If there are many operations, it is done after the
-    // first reductions.
-    if parts.count <= Self.few { cut(near: suspect) }
+    // Finding the first incorrect response takes about a dozen searches, so large histories are reduced first.
+    if parts.count <= Self.smallHistoryLimit { cut(near: suspect) }
     keepContradiction()
     let plain = parts.filter { $0.operation.outcome != .mismatch }
     if plain.count < parts.count, isIllegal(plain) { parts = plain }
     if !isCut { cut(near: suspect) }
     let unit = self.unit
-    if let unit { leaveOut(unit) }
-    leaveOut(.observation)
-    if let unit { leaveOut(unit) } else { leaveOutUnseenTexts() }
-    let answers = parts.indices.filter { parts[$0].operation.end != .max && parts[$0].operation.isObservation }
-    let last = answers.max { parts[$0].operation.endsBefore(parts[$1].operation) }
-    let suspected = isCut ? nil : parts.firstIndex { $0.place == suspect }
+    if let unit { removeUnits(unit) }
+    removeUnits(.observation)
+    if let unit { removeUnits(unit) } else { removeUnobservedAppends() }
+    let responses = parts.indices.filter { parts[$0].operation.end != .max && parts[$0].operation.isObservation }
+    let last = responses.max { parts[$0].operation.endsBefore(parts[$1].operation) }
+    let suspected = isCut ? nil : parts.firstIndex { $0.position == suspect }
     return suspected ?? last ?? 0
   }
 
-  /// What can be left out besides observations; nil for texts that are appended to, and if a compare-and-set found
-  /// another value.
+  /// The unit that can be removed in addition to observations, or nil if there are string appends or a mismatched
+  /// compare-and-set.
   private var unit: Unit? {
     if model == .set { return .element }
     let hasAppends = parts.contains { $0.operation.function == .append }
@@ -79,15 +79,16 @@ struct LinearizabilityCore {
       history.with(ContiguousArray(parts.map(\.operation))), Array(parts.indices), model)
   }
 
-  /// Whether the parts are linearizable, and their linearization. The verdict is nil if that takes too much effort.
+  /// Returns whether the parts are linearizable and, if so, their linearization. The verdict is nil if the budget
+  /// runs out.
   private mutating func isLegal(_ parts: [Part]) -> (verdict: Bool?, order: [Int]) {
-    guard effort > 0 else { return (nil, []) }
+    guard workBudget > 0 else { return (nil, []) }
     let preparation = prepare(parts)
-    effort -= 8 * parts.count
+    workBudget -= 8 * parts.count
     if preparation.contradiction() != nil { return (false, []) }
-    let steps = max(1, min(effort, 200_000))
+    let steps = max(1, min(workBudget, 200_000))
     var search = preparation.search(budget: steps)
-    defer { effort -= steps - max(0, search.budget) }
+    defer { workBudget -= steps - max(0, search.budget) }
     switch search.run() {
     case .legal(let order): return (true, order)
     case .illegal: return (false, [])
@@ -97,8 +98,8 @@ struct LinearizabilityCore {
 
   private mutating func isIllegal(_ parts: [Part]) -> Bool { isLegal(parts).verdict == false }
 
-  /// A linearization of the parts before the culprit got its wrong answer, without the culprit itself. The result has
-  /// indices in the history.
+  /// Returns a linearization of the parts before the culprit's incorrect response, as history indices without the
+  /// culprit.
   mutating func order(without culprit: Int) -> [Int] {
     var before = parts
     if before[culprit].operation.function == .read {
@@ -107,7 +108,7 @@ struct LinearizabilityCore {
       before[culprit].operation.outcome = .unknown
       before[culprit].operation.end = .max
     }
-    return isLegal(before).order.map { before[$0].place }.filter { $0 != parts[culprit].place }
+    return isLegal(before).order.map { before[$0].position }.filter { $0 != parts[culprit].position }
   }
 
   // MARK: Reductions
@@ -115,27 +116,27 @@ struct LinearizabilityCore {
   private mutating func keepContradiction() {
     guard let found = prepare(parts).contradiction() else { return }
     let values = Set(found.values.map { states.state(of: $0, history) })
-    let kept = Set(found.places.map { parts[$0].place })
+    let kept = Set(found.positions.map { parts[$0].position })
     var few = parts.filter { $0.operation.outcome != .mismatch }
     few = without(Set(units(.value, of: few)).subtracting(values.map(Int.init)), .value, few)
-    few.removeAll { $0.operation.function == .read && !kept.contains($0.place) }
+    few.removeAll { $0.operation.function == .read && !kept.contains($0.position) }
     if isIllegal(few) { parts = few }
   }
 
-  /// Cuts the history off at the first answer with which it is not linearizable.
+  /// Truncates the history at the first response that makes it non-linearizable.
   private mutating func cut(near suspect: Int?) {
     let ends = Set(parts.filter { $0.operation.isObservation }.map(\.operation.end)).subtracting([.max]).sorted()
     guard var high = ends.indices.last else { return }
-    if let end = parts.first(where: { $0.place == suspect })?.operation.end,
-      let place = ends.lastIndex(where: { $0 <= end }), isIllegal(ended(at: ends[place]))
+    if let end = parts.first(where: { $0.position == suspect })?.operation.end,
+      let position = ends.lastIndex(where: { $0 <= end }), isIllegal(ended(at: ends[position]))
     {
-      high = place
+      high = position
     } else if !isIllegal(ended(at: ends[high])) {
       return
     }
     let first = (0..<high).partitioningIndex { isIllegal(ended(at: ends[$0])) }
     parts = ended(at: ends[first])
-    isCut = effort > 0
+    isCut = workBudget > 0
   }
 
   private func ended(at time: Int64) -> [Part] { Self.ended(parts, at: time) }
@@ -152,13 +153,13 @@ struct LinearizabilityCore {
     }
   }
 
-  /// Leaves out as many units as possible: first all at once, then halves, quarters and so on.
-  private mutating func leaveOut(_ unit: Unit) {
+  /// Removes as many units as possible, trying all at once, then halves, quarters and so on.
+  private mutating func removeUnits(_ unit: Unit) {
     var left = units(unit, of: parts)
     var size = left.count
     while size > 0 {
       var start = 0
-      while start < left.count, effort > 0 {
+      while start < left.count, workBudget > 0 {
         let end = min(start + size, left.count)
         let fewer = without(Set(left[start..<end]), unit, parts)
         if isIllegal(fewer) {
@@ -168,15 +169,15 @@ struct LinearizabilityCore {
           start = end
         }
       }
-      size = size == 1 || effort <= 0 ? 0 : (size + 1) / 2
+      size = size == 1 || workBudget <= 0 ? 0 : (size + 1) / 2
     }
   }
 
-  /// The units that can be left out, in the order in which they first occur: indices of observations in the history,
-  /// states, or numbers of elements.
+  /// Returns the removable units in order of first occurrence: history indices of observations, states, or element
+  /// numbers.
   private mutating func units(_ unit: Unit, of parts: [Part]) -> [Int] {
     var units: [Int] = []
-    // Never iterated: the order would not be deterministic. Elements that exist from the beginning are never left out.
+    // Never iterated: the order would not be deterministic. Elements of the initial value are never removed.
     var known: Set<Int> = []
     if unit == .element {
       for element in history.data[Int(history.initial)].elements { known.insert(Int(history.number(of: element))) }
@@ -185,7 +186,7 @@ struct LinearizabilityCore {
     for part in parts {
       let operation = part.operation
       switch unit {
-      case .observation: if operation.function == .read || operation.outcome == .mismatch { add(part.place) }
+      case .observation: if operation.function == .read || operation.outcome == .mismatch { add(part.position) }
       case .value:
         add(Int(states.state(of: operation.written, history)))
         if operation.function == .cas { add(Int(states.state(of: operation.expected, history))) }
@@ -207,7 +208,7 @@ struct LinearizabilityCore {
       var part = part
       let operation = part.operation
       switch unit {
-      case .observation: return left.contains(part.place) ? nil : part
+      case .observation: return left.contains(part.position) ? nil : part
       case .value:
         guard !left.contains(Int(states.state(of: operation.written, history))) else { return nil }
         if operation.function == .cas, left.contains(Int(states.state(of: operation.expected, history))) {
@@ -217,9 +218,9 @@ struct LinearizabilityCore {
         if operation.function == .add || operation.function == .append {
           return left.contains(Int(operation.value)) ? nil : part
         }
-        part.operation.value = strike(left, from: operation.value)
-        part.operation.expected = strike(left, from: operation.expected)
-        // Without these elements the list might not even exist, so the answer no longer gives any information.
+        part.operation.value = removingElements(left, from: operation.value)
+        part.operation.expected = removingElements(left, from: operation.expected)
+        // Without these elements the list might not even exist, so the response carries no information.
         if model != .set, operation.function == .read, part.operation.value != operation.value,
           isEmpty(part.operation.value)
         {
@@ -235,7 +236,7 @@ struct LinearizabilityCore {
 
   private func isEmpty(_ value: Int32) -> Bool { history.data[Int(value)].elements.isEmpty }
 
-  private mutating func strike(_ left: Set<Int>, from value: Int32) -> Int32 {
+  private mutating func removingElements(_ left: Set<Int>, from value: Int32) -> Int32 {
     let datum = history.data[Int(value)]
     let elements = datum.elements.filter { !left.contains(Int(history.number(of: $0))) }
     guard elements.count < datum.elements.count else { return value }
@@ -243,9 +244,9 @@ struct LinearizabilityCore {
     return history.number(of: .list(elements))
   }
 
-  private mutating func leaveOutUnseenTexts() {
+  private mutating func removeUnobservedAppends() {
     guard !parts.contains(where: { $0.operation.outcome == .mismatch }) else { return }
-    let answers = parts.compactMap { part -> [UInt8]? in
+    let responses = parts.compactMap { part -> [UInt8]? in
       switch part.operation.function {
       case .read: Array(history.text(part.operation.value).utf8)
       case .cas: Array(history.text(part.operation.expected).utf8)
@@ -255,36 +256,36 @@ struct LinearizabilityCore {
     let seen = parts.filter { part in
       guard part.operation.function == .append else { return true }
       let piece = Array(history.text(part.operation.value).utf8)
-      return answers.contains { answer in
-        answer.indices.contains { answer[$0...].starts(with: piece) } || piece.isEmpty
+      return responses.contains { response in
+        response.indices.contains { response[$0...].starts(with: piece) } || piece.isEmpty
       }
     }
     if seen.count < parts.count, isIllegal(seen) { parts = seen }
   }
 
-  // MARK: Correct answers
+  // MARK: Correct responses
 
-  /// The values with which the operation could have been answered correctly, sorted; empty if that cannot be
-  /// determined.
-  mutating func possibleValues(for place: Int, in history: History) -> [String] {
-    let culprit = history.operations[place]
+  /// Returns the sorted values that the operation could correctly have observed, or an empty array if they cannot
+  /// be determined.
+  mutating func possibleValues(for position: Int, in history: History) -> [String] {
+    let culprit = history.operations[position]
     guard model != .set, culprit.outcome == .ok, culprit.function == .read || culprit.function == .cas else {
       return []
     }
-    effort = 1_000_000
+    workBudget = 1_000_000
     let all = Self.ended(
-      object.places.map { Part(operation: history.operations[$0], place: $0) }, at: culprit.end)
+      object.positions.map { Part(operation: history.operations[$0], position: $0) }, at: culprit.end)
     guard !all.contains(where: { $0.operation.function == .append }),
-      let index = all.firstIndex(where: { $0.place == place })
+      let index = all.firstIndex(where: { $0.position == position })
     else { return [] }
     let writes = all.filter {
-      $0.place != place && $0.operation.function != .read && $0.operation.outcome != .mismatch
+      $0.position != position && $0.operation.function != .read && $0.operation.outcome != .mismatch
     }
-    // One of the writes began at `gone` and ended before the culprit was called. Values whose writes had ended before
-    // `gone` are overwritten.
-    let gone = writes.filter { $0.operation.end < culprit.call }.map(\.operation.call).max() ?? .min
-    var candidates = writes.filter { $0.operation.end >= gone }.map(\.operation.written)
-    if gone == .min { candidates.append(history.initial) }
+    // Some write was invoked at `cutoff` and completed before the culprit was invoked, so it overwrote every write
+    // that completed before `cutoff`.
+    let cutoff = writes.filter { $0.operation.end < culprit.call }.map(\.operation.call).max() ?? .min
+    var candidates = writes.filter { $0.operation.end >= cutoff }.map(\.operation.written)
+    if cutoff == .min { candidates.append(history.initial) }
     var possible: [Value] = []
     for value in Set(candidates).sorted() {
       var other = all
@@ -305,9 +306,9 @@ struct LinearizabilityCore {
 }
 
 extension History.Entry {
-  /// Whether the operation's answer depends on the object's state.
+  /// Whether the operation's response depends on the object's state.
   var isObservation: Bool { function == .read || function == .cas && (outcome == .ok || outcome == .mismatch) }
 
-  /// The value that the operation leaves behind, or that a read returned.
+  /// The value that the operation stores, or that a read returned.
   var written: Int32 { function == .delete ? 0 : value }
 }

@@ -1,22 +1,24 @@
 import FaultlinePrimitives
 
-/// Explains why a history is not linearizable: by the answer that is wrong, and by the few operations that prove it.
+/// Explains why a history is not linearizable, by identifying the incorrect response and a few operations that
+/// prove it.
 package struct LinearizabilityExplanation: Hashable, Sendable {
   /// An operation in readable form.
   package struct Line: Hashable, Sendable {
-    /// Its index in the history.
-    let place: Int
+    /// The operation's index in the history.
+    let position: Int
     package let number: UInt64
     package let process: String
-    /// For example `c2: read k3 and got 5`, followed by its position in the history and its times.
+    /// A description such as `c2: read k3 and got 5`, followed by the operation's location and times.
     package let text: String
-    /// The time of the call; nil if the history has no times.
+    /// The invocation time, or nil if the history has no timestamps.
     package let call: Int64?
-    /// The time of the end; nil if the history has no times or the outcome is unknown.
+    /// The completion time, or nil if the history has no timestamps or the outcome is unknown.
     package let end: Int64?
-    /// The line of the call in the history's file; nil for a simulation run.
+    /// The line number of the invocation in the history file, or nil for a simulation run.
     package let line: Int?
-    /// The kind of operation and answer without names, values and times, such as `read and got nothing` or `wrote`.
+    /// The kind of operation and response without names, values or times, such as `read and got nothing` or
+    /// `wrote`.
     package let shape: String
   }
 
@@ -24,14 +26,14 @@ package struct LinearizabilityExplanation: Hashable, Sendable {
   package let key: String
   /// The explanation in one sentence, for readers who do not know linearizability.
   package let sentence: String
-  /// The operation whose answer is wrong, if all answers before it are right.
+  /// The operation whose response is incorrect, assuming that all earlier responses are correct.
   package let culprit: Line
-  /// The values with which the culprit could have been answered correctly; empty if they are not known.
+  /// The values that the culprit could correctly have observed, or empty if unknown.
   package let states: [String]
-  /// Operations that have no linearization, whatever the other operations did. They are in order of their calls and
-  /// include the culprit.
+  /// Operations that have no linearization regardless of the remaining ones, in invocation order and including the
+  /// culprit.
   package let proof: [Line]
-  /// A linearization of operations of the proof, before the culprit was answered.
+  /// A linearization of the proof's operations up to the culprit's response.
   package let order: [Line]
   /// The operations of the proof that are not in `order`, except for the culprit.
   package let around: [Line]
@@ -39,42 +41,43 @@ package struct LinearizabilityExplanation: Hashable, Sendable {
   package let checked: Int
 
   /// The maximum number of operations that `text` lists.
-  private static let most = 24
+  private static let maxListedOperations = 24
 
-  /// - Parameter suspect: the index in the history of the operation at which a search failed.
+  /// Builds the explanation for a non-linearizable object. `suspect` is the history index of the operation at which
+  /// a search failed.
   init(
     _ history: History, _ object: Linearizability.Object, _ model: Linearizability.Model, suspect: Int?
   ) {
     var core = LinearizabilityCore(history, object, model)
     let culprit = core.reduce(suspect: suspect)
-    let place = core.parts[culprit].place
+    let position = core.parts[culprit].position
     let order = core.order(without: culprit)
     key = object.key == 0 ? "" : history.text(object.key)
-    states = core.possibleValues(for: place, in: history)
-    checked = object.places.count
-    self.culprit = Line(history, place)
-    proof = core.parts.map { Line(history, $0.place) }
+    states = core.possibleValues(for: position, in: history)
+    checked = object.positions.count
+    self.culprit = Line(history, position)
+    proof = core.parts.map { Line(history, $0.position) }
     self.order = order.map { Line(history, $0) }
     // Never iterated: the order would not be deterministic.
-    let ordered = Set(order + [place])
-    around = core.parts.filter { !ordered.contains($0.place) }.map { Line(history, $0.place) }
+    let ordered = Set(order + [position])
+    around = core.parts.filter { !ordered.contains($0.position) }.map { Line(history, $0.position) }
     sentence =
       LinearizabilitySentence(
-        history: history, places: object.places, proof: core.parts.map(\.place), culprit: place, possible: states
+        history: history, positions: object.positions, proof: core.parts.map(\.position), culprit: position, possible: states
       ).text
   }
 
-  /// The sentence, followed by the operations that prove it.
+  /// The full explanation: the summary sentence, followed by the operations that prove it.
   package var text: String {
     let object = key.isEmpty ? "" : " on \(key)"
     var lines = [sentence + "."]
     if checked == proof.count {
-      lines.append(checked == 1 ? "The operation\(object):" : "The operations\(object), in order of their calls:")
+      lines.append(checked == 1 ? "The operation\(object):" : "The operations\(object), in invocation order:")
     } else {
       let all = HumanFormat.count(UInt64(checked), "operation")
       lines.append("\(proof.count) of the \(all)\(object) \(proof.count == 1 ? "proves" : "prove") it:")
     }
-    let hidden = max(0, proof.count - Self.most)
+    let hidden = max(0, proof.count - Self.maxListedOperations)
     if hidden > 0 { lines.append("  … \(hidden) before these") }
     for line in proof.dropFirst(hidden) { lines.append("  \(line.text)") }
     return lines.joined(separator: "\n")
@@ -82,23 +85,24 @@ package struct LinearizabilityExplanation: Hashable, Sendable {
 }
 
 extension LinearizabilityExplanation.Line {
-  init(_ history: History, _ place: Int) {
-    let operation = history.operations[place]
-    let origin = history.origins.isEmpty ? nil : history.origins[place]
-    func told(_ time: Int64) -> Int64? { time == History.Origin.unknown ? nil : time }
-    self.place = place
+  init(_ history: History, _ position: Int) {
+    let operation = history.operations[position]
+    let origin = history.origins.isEmpty ? nil : history.origins[position]
+    func ifKnown(_ time: Int64) -> Int64? { time == History.Origin.unknown ? nil : time }
+    self.position = position
     number = operation.number
     process = history.processes[Int(operation.process)]
-    call = origin.map { told($0.call) } ?? operation.call
-    end = operation.outcome == .unknown ? nil : origin.map { told($0.end) } ?? operation.end
+    call = origin.map { ifKnown($0.call) } ?? operation.call
+    end = operation.outcome == .unknown ? nil : origin.map { ifKnown($0.end) } ?? operation.end
     line = origin.map { Int($0.line) }
     shape = Self.shape(operation)
     text =
-      "\(history.client(operation)): \(Self.words(operation, history)) "
+      "\(history.client(operation)): \(Self.describe(operation, history)) "
       + "(\(Self.location(operation, origin, history.isNumbered, call, end)))"
   }
 
-  /// For example `line 5, answered on line 6, :index 4 and 5, from 1.00 ms to 2.00 ms`.
+  /// Formats an operation's location, such as `line 5, completed on line 6, :index 4 and 5, from 1.00 ms to 2.00
+  /// ms`.
   static func location(
     _ operation: History.Entry, _ origin: History.Origin?, _ isNumbered: Bool, _ call: Int64?,
     _ end: Int64?
@@ -107,7 +111,7 @@ extension LinearizabilityExplanation.Line {
     var parts = isNumbered ? ["operation \(operation.number)"] : []
     if let origin {
       parts.append("line \(origin.line)")
-      if !isOpen { parts.append("answered on line \(origin.endLine)") }
+      if !isOpen { parts.append("completed on line \(origin.endLine)") }
       if origin.index != History.Origin.unknown {
         let second = isOpen || origin.endIndex == History.Origin.unknown ? "" : " and \(origin.endIndex)"
         parts.append(":index \(origin.index)\(second)")
@@ -132,7 +136,7 @@ extension LinearizabilityExplanation.Line {
     }
   }
 
-  private static func words(_ operation: History.Entry, _ history: History) -> String {
+  private static func describe(_ operation: History.Entry, _ history: History) -> String {
     let key = operation.key == 0 ? "" : " \(history.text(operation.key))"
     let value = history.brief(operation.value)
     let target = key.isEmpty ? "" : "\(key) ="
@@ -154,7 +158,7 @@ extension LinearizabilityExplanation.Line {
 }
 
 extension History {
-  /// For example `c3` or `process 3`.
+  /// Returns the display name of an operation's client, such as `c3` or `process 3`.
   func client(_ operation: Entry) -> String {
     Self.client(named: processes[Int(operation.process)])
   }

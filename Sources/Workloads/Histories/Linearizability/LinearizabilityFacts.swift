@@ -1,19 +1,19 @@
-/// What is known about an object's states before the search.
+/// Precomputed facts about an object's states, used to prune the search.
 struct LinearizabilityFacts {
   /// Whether there are appends. The states that they create are not known in advance, so none of the facts below hold.
   var hasAppends = false
-  /// Whether some compare-and-set must find another value than it expects.
+  /// Whether any compare-and-set reported a mismatch.
   var hasMismatches = false
   /// For each state, the number of operations that can create it. The initial state counts as one.
   private var writers: [Int32: Int] = [:]
-  /// For each state, the last moment at which an operation ends that needs it, or may need it. Moments are indices in
-  /// `ends` of the search.
+  /// The last moment at which an operation that may need each state completes. Moments are indices into
+  /// `LinearizabilitySearch.ends`.
   private var needs: [Int32: Int] = [:]
-  /// The same, but only for operations that certainly took effect.
-  private var sureNeeds: [Int32: Int] = [:]
-  /// For each state, the last item in order of calls that needs it.
+  /// Like `needs`, but only for operations that definitely took effect.
+  private var definiteNeeds: [Int32: Int] = [:]
+  /// The last item, in invocation order, that needs each state.
   private var calls: [Int32: Int] = [:]
-  /// For each element, the size of the smallest set that was read with it.
+  /// The size of the smallest read set that contains each element.
   var ranks: [Int32: Int] = [:]
   /// For each state that was read as a set, the size of the set.
   var sizes: [Int32: Int] = [:]
@@ -22,7 +22,7 @@ struct LinearizabilityFacts {
 
   mutating func observe(_ state: Int32, item: Int) { calls[state] = max(calls[state] ?? -1, item) }
 
-  /// Returns whether `moment` is later than the known one.
+  /// Records that a state may be needed until `moment`. Returns whether that extends the recorded moment.
   @discardableResult
   mutating func need(_ state: Int32, until moment: Int) -> Bool {
     guard moment > needs[state] ?? -1 else { return false }
@@ -30,16 +30,16 @@ struct LinearizabilityFacts {
     return true
   }
 
-  mutating func needForSure(_ state: Int32, until moment: Int) {
-    sureNeeds[state] = max(sureNeeds[state] ?? -1, moment)
+  mutating func needDefinitely(_ state: Int32, until moment: Int) {
+    definiteNeeds[state] = max(definiteNeeds[state] ?? -1, moment)
   }
 
-  /// Whether to try a write of the state early, although no operation in flight needs the state. Not if an operation
-  /// that ends later certainly needs it, because the value would be overwritten before that operation observes it. Also
-  /// not if no operation needs it any more, because the write can then take effect unobserved just before another one.
+  /// Whether to try a write of the state early, although no in-flight operation needs it. False if a later
+  /// operation definitely needs the state, because it would be overwritten before being observed. Also false if the
+  /// state is no longer needed, because the write can then take effect unobserved just before another write.
   func mayComeEarly(_ state: Int32, at moment: Int) -> Bool {
     if !isUnique(state) || hasMismatches { return true }
-    return sureNeeds[state] ?? -1 < moment && need(of: state) >= moment
+    return definiteNeeds[state] ?? -1 < moment && need(of: state) >= moment
   }
 
   func isUnique(_ state: Int32) -> Bool { !hasAppends && writers[state] == 1 }

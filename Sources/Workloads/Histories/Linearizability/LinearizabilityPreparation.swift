@@ -12,25 +12,25 @@ struct LinearizabilityPreparation {
   private(set) var items: [Item] = []
   let start: Int32
 
-  init(_ history: History, _ places: [Int], _ model: Linearizability.Model) {
+  init(_ history: History, _ positions: [Int], _ model: Linearizability.Model) {
     self.history = history
     self.model = model
     start =
       model == .set && history.initial == 0 ? states.emptySet() : states.state(of: history.initial, history)
-    facts.hasAppends = places.contains { history.operations[$0].function == .append }
-    states.appendsElements = facts.hasAppends && history.appendsElements(places)
-    items.reserveCapacity(places.count)
-    for place in places {
-      let operation = history.operations[place]
+    facts.hasAppends = positions.contains { history.operations[$0].function == .append }
+    states.appendsElements = facts.hasAppends && history.appendsElements(positions)
+    items.reserveCapacity(positions.count)
+    for position in positions {
+      let operation = history.operations[position]
       items.append(
         Item(
-          place: place, process: operation.process, effect: effect(of: operation), call: operation.call,
+          position: position, process: operation.process, effect: effect(of: operation), call: operation.call,
           end: operation.end))
     }
     // The order must not depend on which of two lines with the same time comes first in the file.
     items.sort { left, right in
-      let a = history.operations[left.place]
-      let b = history.operations[right.place]
+      let a = history.operations[left.position]
+      let b = history.operations[right.position]
       if left.call != right.call { return left.call < right.call }
       if left.process != right.process {
         return history.processes[Int(left.process)] < history.processes[Int(right.process)]
@@ -41,7 +41,7 @@ struct LinearizabilityPreparation {
       if case .cas(_, _, matched: .some(false)) = $0.effect { true } else { false }
     }
     countWriters()
-    bindUnknowns()
+    resolveUnknownOutcomes()
     findPredecessors()
   }
 
@@ -51,8 +51,8 @@ struct LinearizabilityPreparation {
     search.ends = endsInOrder()
     search.unknowns = items.indices.filter { items[$0].isOpen }.map { Int32($0) }
     var last: [Effect: Int32] = [:]
-    search.twins = search.unknowns.map { last.updateValue($0, forKey: items[Int($0)].effect) ?? -1 }
-    layOut(&search)
+    search.previousEquivalents = search.unknowns.map { last.updateValue($0, forKey: items[Int($0)].effect) ?? -1 }
+    assignSlots(&search)
     findNeeds(&search)
     if facts.hasAppends {
       search.observers = items.indices.filter { !items[$0].isOpen && items[$0].effect.observed != nil }
@@ -90,35 +90,36 @@ struct LinearizabilityPreparation {
     for item in items { if let state = item.effect.written { facts.write(state) } }
   }
 
-  /// If only one operation can have written a value, and the value was observed, then the write took effect before the
-  /// observing operation ended. Its outcome is no longer unknown.
-  private mutating func bindUnknowns() {
-    if model == .set { return bindElements() }
+  /// Resolves unknown outcomes where possible. If an observed value has only one possible writer, that write took
+  /// effect before the observing operation completed.
+  private mutating func resolveUnknownOutcomes() {
+    if model == .set { return resolveUnknownAdditions() }
     guard !facts.hasAppends, items.contains(where: \.isOpen) else { return }
     var observed: [Int32: Int64] = [:]
     for item in items where !item.isOpen {
       if let state = item.effect.observed { observed[state] = min(observed[state] ?? .max, item.end) }
     }
-    for place in items.indices where items[place].isOpen {
-      switch items[place].effect {
+    for position in items.indices where items[position].isOpen {
+      switch items[position].effect {
       case .write(let state) where facts.isUnique(state):
-        if let end = observed[state], end >= items[place].call { items[place].end = end }
+        if let end = observed[state], end >= items[position].call { items[position].end = end }
       case .cas(let expected, let new, matched: nil) where facts.isUnique(new):
-        guard let end = observed[new], end >= items[place].call else { continue }
-        items[place].end = end
-        items[place].effect = .cas(expected: expected, new: new, matched: true)
+        guard let end = observed[new], end >= items[position].call else { continue }
+        items[position].end = end
+        items[position].effect = .cas(expected: expected, new: new, matched: true)
       default: continue
       }
     }
   }
 
-  /// Each element is added at most once and never removed. An element that was read was added before that read ended.
-  /// Additions of unknown outcome are left out if no read returned their element.
-  private mutating func bindElements() {
+  /// Resolves set additions with unknown outcomes. Each element is added at most once and never removed, so an
+  /// element that was read was added before that read completed.
+  /// Additions with an unknown outcome are dropped if no read returned their element.
+  private mutating func resolveUnknownAdditions() {
     var seen: [Value: Int64] = [:]
     for item in items where !item.isOpen {
       guard case .read(let state) = item.effect,
-        case .set(let elements) = history.data[Int(history.operations[item.place].value)]
+        case .set(let elements) = history.data[Int(history.operations[item.position].value)]
       else { continue }
       facts.sizes[state] = elements.count
       for element in elements { seen[element] = min(seen[element] ?? .max, item.end) }
@@ -126,7 +127,7 @@ struct LinearizabilityPreparation {
     var smallest: [Value: Int] = [:]
     for item in items where !item.isOpen {
       guard case .read = item.effect,
-        case .set(let elements) = history.data[Int(history.operations[item.place].value)]
+        case .set(let elements) = history.data[Int(history.operations[item.position].value)]
       else { continue }
       for element in elements { smallest[element] = min(smallest[element] ?? .max, elements.count) }
     }
@@ -144,21 +145,22 @@ struct LinearizabilityPreparation {
 
   // MARK: Order
 
-  /// At equal times, an operation precedes another one only if the same process executed them in this order.
+  /// Links each item to the preceding operation of its process if their times touch. At equal times, only process
+  /// order is certain.
   private mutating func findPredecessors() {
     var last: [Int32: Int] = [:]
-    for place in items.indices {
-      let process = items[place].process
-      // The times in the history are used here. An end that was derived in `bindUnknowns` is not the time at which the
+    for position in items.indices {
+      let process = items[position].process
+      // Use the history's times, because a completion time inferred by `resolveUnknownOutcomes` is not when the
       // process continued.
-      let operation = history.operations[items[place].place]
-      if let before = last[process], history.operations[items[before].place].end == operation.call,
-        history.operations[items[before].place].precedes(operation)
+      let operation = history.operations[items[position].position]
+      if let before = last[process], history.operations[items[before].position].end == operation.call,
+        history.operations[items[before].position].precedes(operation)
       {
-        items[place].before = Int32(before)
+        items[position].before = Int32(before)
         items[before].isAwaited = true
       }
-      last[process] = place
+      last[process] = position
     }
   }
 
@@ -168,22 +170,21 @@ struct LinearizabilityPreparation {
       let a = items[Int(left)]
       let b = items[Int(right)]
       if a.end != b.end { return a.end < b.end }
-      // Operations that ended at the same time can be tried in any order. The order of the log, if it is known,
-      // succeeds immediately.
-      let first = history.operations[a.place].index
-      let second = history.operations[b.place].index
+      // Simultaneous completions can be tried in any order. Log order, if known, succeeds immediately.
+      let first = history.operations[a.position].index
+      let second = history.operations[b.position].index
       return first != second ? first < second : left < right
     }
     return ends
   }
 
-  /// Gives each operation a slot for the time that it is in flight. Slots are reused.
-  private func layOut(_ search: inout LinearizabilitySearch) {
+  /// Assigns each operation a slot for the time that it is in flight. Slots are reused.
+  private func assignSlots(_ search: inout LinearizabilitySearch) {
     var free: [Int32] = []
     var slots: Int32 = 0
     var next = 0
     for end in search.ends {
-      // At equal times, calls come first: an operation that is not certainly earlier is concurrent.
+      // At equal times, invocations come first: an operation that is not definitely earlier is concurrent.
       while next < items.count, items[next].call <= items[Int(end)].end {
         if !items[next].isOpen {
           search.items[next].slot = free.popLast() ?? slots
@@ -201,13 +202,13 @@ struct LinearizabilityPreparation {
     for (moment, item) in search.ends.enumerated() {
       guard let state = items[Int(item)].effect.observed else { continue }
       search.facts.need(state, until: moment)
-      search.facts.needForSure(state, until: moment)
+      search.facts.needDefinitely(state, until: moment)
     }
-    for place in items.indices where !items[place].isOpen {
-      if let state = items[place].effect.observed { search.facts.observe(state, item: place) }
+    for position in items.indices where !items[position].isOpen {
+      if let state = items[position].effect.observed { search.facts.observe(state, item: position) }
     }
-    // A state that a compare-and-set of unknown outcome would write may be needed. Then the state that it expects may
-    // be needed too.
+    // If the state written by a compare-and-set with an unknown outcome may be needed, so may the state that it
+    // expects.
     var changed = true
     while changed {
       changed = false

@@ -1,13 +1,13 @@
 import FaultlinePrimitives
 
-/// Detects states from which the search cannot succeed if there are appends. Appends only extend the present value, so
-/// each answer begins with every state since the last write.
+/// Detects dead-end states in histories with appends. Appends only extend the current value, so every state since
+/// the last write is a prefix of the next response.
 extension LinearizabilitySearch {
-  /// The number of later answers that are checked in addition to those of operations in flight. The next ones exclude
-  /// the most states. Leaving out the others costs time, but no correctness.
+  /// The number of upcoming responses to check in addition to those of in-flight operations. The nearest ones prune
+  /// the most states, and skipping the rest affects only speed.
   private static let lookahead = 4
 
-  /// Whether there is a later answer that can be reached neither from this state nor from a later write.
+  /// Whether some later response is unreachable both from this state and from every later write.
   mutating func isDeadEnd(_ state: Int32, _ configuration: Configuration, after item: Int) -> Bool {
     guard !observers.isEmpty, state != configuration.state else { return false }
     for slot in slots.indices where slots[slot] >= 0 && !configuration.done.contains(slot) {
@@ -23,15 +23,15 @@ extension LinearizabilitySearch {
     return false
   }
 
-  /// Returns the state, or `lost` if no later answer begins with it.
+  /// Returns the state, or `unobserved` if it is not a prefix of any later response.
   mutating func relevant(_ state: Int32, _ configuration: Configuration) -> Int32 {
-    // A compare-and-set that found another value can distinguish such states.
-    guard facts.hasAppends, !facts.hasMismatches, state != configuration.state, state != LinearizabilityStates.lost
+    // A mismatched compare-and-set can distinguish unobserved states.
+    guard facts.hasAppends, !facts.hasMismatches, state != configuration.state, state != LinearizabilityStates.unobserved
     else { return state }
     let next = firstObserver(from: begun[moment])
     if let known = awaited[state], known >= next { return state }
     for slot in slots.indices where slots[slot] >= 0 && !configuration.done.contains(slot) {
-      if let answer = items[Int(slots[slot])].effect.observed, states.isPrefix(state, of: answer, history) {
+      if let response = items[Int(slots[slot])].effect.observed, states.isPrefix(state, of: response, history) {
         return state
       }
     }
@@ -40,16 +40,16 @@ extension LinearizabilitySearch {
         return state
       }
     }
-    for place in next..<observers.count {
-      if let answer = items[observers[place]].effect.observed, states.isPrefix(state, of: answer, history) {
-        awaited[state] = place
+    for position in next..<observers.count {
+      if let response = items[observers[position]].effect.observed, states.isPrefix(state, of: response, history) {
+        awaited[state] = position
         return state
       }
     }
-    return LinearizabilityStates.lost
+    return LinearizabilityStates.unobserved
   }
 
-  /// The index in `observers` of the first one that is not before `item` in order of calls.
+  /// Returns the index of the first entry in `observers` that was not invoked before `item`.
   private func firstObserver(from item: Int) -> Int {
     observers.indices.partitioningIndex { observers[$0] >= item }
   }
@@ -57,10 +57,10 @@ extension LinearizabilitySearch {
   private mutating func canObserve(
     _ observer: Int, _ state: Int32, _ configuration: Configuration, after item: Int
   ) -> Bool {
-    guard let answer = items[observer].effect.observed else { return true }
-    if state != LinearizabilityStates.lost, states.isPrefix(state, of: answer, history) { return true }
+    guard let response = items[observer].effect.observed else { return true }
+    if state != LinearizabilityStates.unobserved, states.isPrefix(state, of: response, history) { return true }
     // The last sources are the most likely ones not to have taken effect yet.
-    return sources(of: answer).reversed().contains { source in
+    return sources(of: response).reversed().contains { source in
       if source == item { return false }
       if source >= begun[moment] { return true }
       if items[source].isOpen { return !configuration.used.contains(Int32(source)) }
@@ -69,13 +69,13 @@ extension LinearizabilitySearch {
     }
   }
 
-  private mutating func sources(of answer: Int32) -> [Int] {
-    if let known = sources[answer] { return known }
+  private mutating func sources(of response: Int32) -> [Int] {
+    if let known = sources[response] { return known }
     var found: [Int] = []
     for item in resets {
-      if let state = items[item].effect.written, states.isPrefix(state, of: answer, history) { found.append(item) }
+      if let state = items[item].effect.written, states.isPrefix(state, of: response, history) { found.append(item) }
     }
-    sources[answer] = found
+    sources[response] = found
     return found
   }
 }

@@ -1,22 +1,22 @@
-/// Decides which operations may take effect before the one whose end is being processed.
+/// Determines which operations may take effect before the one whose completion is being processed.
 ///
-/// These rules reduce the number of alternatives, and none of them loses a linearization:
-/// - An operation that does not change the state (a read, or a compare-and-set that found another value) takes effect
-///   as soon as possible. A linearization remains one if the operation is moved there.
+/// These rules prune alternatives without losing any linearization:
+/// - An operation that does not change the state (a read or a mismatched compare-and-set) takes effect as soon as
+///   possible. Moving it there keeps any linearization valid.
 /// - If only one operation can create a state, the state is kept until all operations that need it have taken effect,
 ///   because it cannot occur again.
 /// - A write whose value is no longer needed takes effect just before another write, where no operation observes it.
 /// - If only one write creates a value and the value is certainly needed later, the write is tried early only if an
 ///   operation in flight needs it. Otherwise the value would be overwritten before it is observed.
-/// - A write is also tried early if the next operation of the same process was called at the time at which the write
-///   ended, because that operation must wait for it.
-/// - An operation of unknown outcome is used only if the state that it would create is still needed. Otherwise it can
-///   be left out, and the state before it remains.
-/// - Of two operations of unknown outcome with the same effect, the one that was called first is used first.
-/// - With appends, a state is not entered if a later answer could not be reached any more. All states with which no
-///   later answer begins are treated as one.
-/// - A compare-and-set that must find another value than the present one may need any change of the state, so all
-///   operations are tried.
+/// - A write is also tried early if the next operation of the same process was invoked at the instant the write
+///   completed, because that operation must wait for it.
+/// - An operation with an unknown outcome is used only if the state that it would create is still needed. Otherwise
+///   it can be omitted, which preserves the previous state.
+/// - If two operations with unknown outcomes have the same effect, the one invoked first is used first.
+/// - With appends, a state is not entered if it makes a later response unreachable. All states that are not a
+///   prefix of a later response are merged.
+/// - A mismatched compare-and-set that expected the current value may need any state change, so all operations are
+///   tried.
 extension LinearizabilitySearch {
   /// The configurations that result if one more operation takes effect, other than the one in the slot `target`.
   mutating func moves(from configuration: Configuration, towards target: Int) -> [Configuration] {
@@ -29,18 +29,18 @@ extension LinearizabilitySearch {
       else { continue }
       if let next = taking(item, in: configuration) { moves.append(next) }
     }
-    for (place, unknown) in unknowns.enumerated() where unknown < begun[moment] {
-      let twin = twins[place]
+    for (position, unknown) in unknowns.enumerated() where unknown < begun[moment] {
+      let equivalent = previousEquivalents[position]
       guard wanted.everything || facts.need(of: items[Int(unknown)].effect) >= moment,
         wanted.wants(items[Int(unknown)].effect, facts), !configuration.used.contains(unknown),
-        twin < 0 || configuration.used.contains(twin) || items[Int(twin)].before >= 0
+        equivalent < 0 || configuration.used.contains(equivalent) || items[Int(equivalent)].before >= 0
       else { continue }
       if let next = taking(Int(unknown), in: configuration) { moves.append(next) }
     }
     return moves
   }
 
-  /// What the operations in flight need.
+  /// The states that the in-flight operations need to observe.
   struct Wanted {
     var states: [Int32] = []
     /// The size of the largest set that an operation in flight has read; -1 if there is none.
@@ -98,10 +98,10 @@ extension LinearizabilitySearch {
     } else {
       // An operation of unknown outcome is useless if it neither changes the state nor lets other writes take effect
       // unobserved, or if no operation observes its result.
-      guard state != LinearizabilityStates.lost, state != configuration.state || next.length > configuration.length
+      guard state != LinearizabilityStates.unobserved, state != configuration.state || next.length > configuration.length
       else { return nil }
-      let place = next.used.firstIndex { $0 > Int32(item) } ?? next.used.count
-      next.used.insert(Int32(item), at: place)
+      let position = next.used.firstIndex { $0 > Int32(item) } ?? next.used.count
+      next.used.insert(Int32(item), at: position)
     }
     next.state = state
     extend(&next, item)
@@ -109,7 +109,7 @@ extension LinearizabilitySearch {
     return next
   }
 
-  /// Lets all operations take effect that are possible now and do not change the state.
+  /// Applies every enabled operation that is valid in the current state and does not change it.
   mutating func settle(_ configuration: inout Configuration) {
     var changed = true
     while changed {
@@ -126,8 +126,8 @@ extension LinearizabilitySearch {
     }
   }
 
-  /// Lets writes take effect whose values are no longer needed. The next write follows immediately, so no operation
-  /// observes them.
+  /// Applies the writes whose values are no longer needed. `writer` follows immediately, so no operation observes
+  /// them.
   private mutating func absorb(before writer: Int, _ configuration: inout Configuration) {
     guard !facts.hasMismatches, !facts.hasAppends else { return }
     for slot in slots.indices where slots[slot] >= 0 && !configuration.done.contains(slot) {
@@ -155,7 +155,7 @@ extension LinearizabilitySearch {
     return slots[slot] != before || configuration.done.contains(slot)
   }
 
-  /// Whether the present state must be kept, because an operation needs it and it cannot occur again.
+  /// Whether the current state must be kept, because an operation needs it and it cannot occur again.
   private func isStillNeeded(_ configuration: Configuration, leavingFor state: Int32, by leaver: Int) -> Bool {
     let present = configuration.state
     guard state != present, facts.isUnique(present) else { return false }
@@ -181,7 +181,7 @@ extension LinearizabilitySearch {
       case nil: state == expected ? new : state
       }
     case .append(let datum):
-      state == LinearizabilityStates.lost ? state : states.appending(datum, to: state, history)
+      state == LinearizabilityStates.unobserved ? state : states.appending(datum, to: state, history)
     case .add(let datum): states.adding(datum, to: state, history)
     }
   }

@@ -7,11 +7,11 @@
 /// object's state, the operations in flight that have taken effect, and the operations of unknown outcome that were
 /// used. The rules that limit the alternatives are in `LinearizabilitySearch+Moves`.
 struct LinearizabilitySearch {
-  /// What an operation does to a state.
+  /// An operation's effect on the object's state.
   enum Effect: Hashable {
     case read(Int32)
     case write(Int32)
-    /// `matched` is nil if it is not known whether the expected value was found.
+    /// A compare-and-set. `matched` is nil if it is unknown whether the expected value was found.
     case cas(expected: Int32, new: Int32, matched: Bool?)
     case append(Int32)
     case add(Int32)
@@ -23,7 +23,7 @@ struct LinearizabilitySearch {
       }
     }
 
-    /// The state that the operation needs; nil if it does not need a certain one.
+    /// The state that the operation must observe, or nil if it requires no specific state.
     var observed: Int32? {
       switch self {
       case .read(let state), .cas(let state, _, matched: .some(true)): state
@@ -31,7 +31,7 @@ struct LinearizabilitySearch {
       }
     }
 
-    /// The state that the operation creates, or may create; nil if that depends on the state before.
+    /// The state that the operation creates or may create, or nil if that depends on the previous state.
     var written: Int32? {
       switch self {
       case .write(let state), .cas(_, let state, matched: nil), .cas(_, let state, matched: .some(true)): state
@@ -40,17 +40,17 @@ struct LinearizabilitySearch {
     }
   }
 
-  /// An operation as the search uses it. Items are in order of their calls.
+  /// The search's representation of an operation. Items are sorted by invocation time.
   struct Item {
-    let place: Int
+    let position: Int
     let process: Int32
     var effect: Effect
     let call: Int64
     var end: Int64
-    /// The operation of the same process that ended at the time of this call, or -1. At equal times, no other order is
-    /// certain.
+    /// The item of the same process that completed at this item's invocation time, or -1. At equal times, no other
+    /// order is certain.
     var before: Int32 = -1
-    /// Whether this is the `before` of another operation.
+    /// Whether another item refers to this one in `before`.
     var isAwaited = false
     /// The slot of the operation while it is in flight; -1 if its outcome is unknown.
     var slot: Int32 = -1
@@ -62,34 +62,34 @@ struct LinearizabilitySearch {
     var state: Int32
     /// The slots of the operations in flight that have taken effect.
     var done = SlotSet()
-    /// Operations of unknown outcome that were used and whose state may still be needed, ascending.
+    /// The applied operations with unknown outcomes whose states may still be needed, in ascending order.
     var used: ContiguousArray<Int32> = []
-    /// The last operation that took effect, as an index in `chain`, which links it to those before; -1 if there is
-    /// none.
+    /// The index in `chain` of the last operation that took effect, or -1 if there is none. `chain` links it to its
+    /// predecessors.
     var last: Int32 = -1
     var length = 0
   }
 
   enum Verdict {
-    /// The operations that took effect, in order, as indices in the history.
+    /// A linearization exists. `order` lists the operations that took effect, as history indices.
     case legal(order: [Int])
     /// No configuration gets past the end of this item.
     case illegal(item: Int)
     case exhausted
   }
 
-  /// A moment, and the configurations from which the search may get past it.
+  /// A backtracking frame: a moment, and the candidate configurations for advancing past it.
   private struct Frame {
     let key: Key
-    var open: [Way]
+    var open: [PendingConfiguration]
     // Never iterated: the order would not be deterministic.
     var seen: Set<Key> = []
     let chainCount: Int
   }
 
-  /// A configuration, and whether the operation that ends was already tried from it. The other operations are tried
-  /// after that.
-  struct Way {
+  /// A configuration to explore. The completing operation is tried first, which sets `isTried`, and the other
+  /// operations afterward.
+  struct PendingConfiguration {
     var configuration: Configuration
     var isTried = false
   }
@@ -111,37 +111,37 @@ struct LinearizabilitySearch {
   let history: History
   var states: LinearizabilityStates
   var items: [Item]
-  /// What is known about the states in advance.
+  /// Precomputed facts about the states.
   var facts = LinearizabilityFacts()
-  /// The items of known outcome, in order of their ends.
+  /// The items with known outcomes, in completion order.
   var ends: [Int32] = []
-  /// For each moment, the number of items that were called up to then.
+  /// The number of items invoked up to each moment.
   var begun: [Int] = []
-  /// For each slot, the item that is in flight there at the present moment, or -1.
+  /// The in-flight item in each slot at the current moment, or -1.
   var slots: [Int32] = []
-  /// Items of unknown outcome, in order of calls.
+  /// The items with unknown outcomes, in invocation order.
   var unknowns: [Int32] = []
   /// For each index in `unknowns`, the previous item with the same effect, or -1.
-  var twins: [Int32] = []
-  /// Items that need a state, and items that create one regardless of the state before, both in order of calls. Both
-  /// are empty without appends.
+  var previousEquivalents: [Int32] = []
+  /// The items that must observe a specific state, in invocation order. Empty without appends.
   var observers: [Int] = []
+  /// The items that overwrite the state, in invocation order. Empty without appends.
   var resets: [Int] = []
   /// For each state, the items among `resets` from which appends may lead to it.
   var sources: [Int32: [Int]] = [:]
-  /// For each state, an index in `observers` of an answer that begins with it.
+  /// A cache that maps a state to the index in `observers` of a response that has it as a prefix.
   var awaited: [Int32: Int] = [:]
   var chain: ContiguousArray<(item: Int32, parent: Int32)> = []
   let start: Int32
-  /// The number of steps that may still be tried.
+  /// The number of search steps remaining.
   var budget: Int
   var moment = -1
   /// The latest moment that the search has reached.
   private var farthest = -1
 
-  /// The approximate number of bytes that may still be used to remember configurations that failed. Other
-  /// configurations may be searched again.
-  private var room = 400_000_000
+  /// The approximate number of bytes left for caching failed configurations. Uncached configurations may be
+  /// searched again.
+  private var cacheBytesLeft = 400_000_000
 
   init(_ history: History, _ items: [Item], states: LinearizabilityStates, start: Int32, budget: Int) {
     self.history = history
@@ -161,21 +161,21 @@ struct LinearizabilitySearch {
       guard next < ends.count else { return .legal(order: order(configuration)) }
       let key = Key(configuration, moment: moment)
       if !failed.contains(key) {
-        frames.append(Frame(key: key, open: [Way(configuration: configuration)], chainCount: chain.count))
+        frames.append(Frame(key: key, open: [PendingConfiguration(configuration: configuration)], chainCount: chain.count))
       }
       // Backtracks to the newest frame that has an alternative left.
       while true {
         guard budget > 0 else { return .exhausted }
         guard var frame = frames.popLast() else { return .illegal(item: Int(ends[farthest])) }
-        retreat(to: frame.key.moment)
+        rewind(to: frame.key.moment)
         if let arrived = explore(&frame.open, &frame.seen) {
           configuration = arrived
           frames.append(frame)
           break
         }
         chain.removeLast(chain.count - frame.chainCount)
-        if room > 0 {
-          room -= 100 + 4 * frame.key.used.count
+        if cacheBytesLeft > 0 {
+          cacheBytesLeft -= 100 + 4 * frame.key.used.count
           failed.insert(frame.key)
         }
       }
@@ -187,8 +187,8 @@ struct LinearizabilitySearch {
     return .legal(order: order(configuration))
   }
 
-  /// Goes to the next moment whose operation has not taken effect yet, and returns it; returns `ends.count` if there is
-  /// none.
+  /// Advances to the next moment whose operation has not taken effect yet. Returns that moment, or `ends.count` if
+  /// there is none.
   private mutating func advance(_ configuration: inout Configuration) -> Int? {
     while true {
       moment += 1
@@ -211,9 +211,8 @@ struct LinearizabilitySearch {
     }
   }
 
-  /// Goes back to an earlier moment. Operations that have ended since then are in flight again. Operations that were
-  /// called since then are not.
-  private mutating func retreat(to earlier: Int) {
+  /// Rewinds to an earlier moment, restoring the set of operations that were in flight then.
+  private mutating func rewind(to earlier: Int) {
     while moment > earlier {
       if moment < ends.count {
         let first = begun[moment - 1]
@@ -226,21 +225,21 @@ struct LinearizabilitySearch {
   }
 
   /// The next configuration in which the moment's operation has taken effect; nil if there is none left.
-  private mutating func explore(_ open: inout [Way], _ seen: inout Set<Key>) -> Configuration? {
+  private mutating func explore(_ open: inout [PendingConfiguration], _ seen: inout Set<Key>) -> Configuration? {
     let item = Int(ends[moment])
     let slot = Int(items[item].slot)
-    while let way = open.popLast(), budget > 0 {
-      let configuration = way.configuration
+    while let branch = open.popLast(), budget > 0 {
+      let configuration = branch.configuration
       if configuration.done.contains(slot) { return configuration }
-      if way.isTried {
+      if branch.isTried {
         farthest = max(farthest, moment)
         seen.insert(Key(configuration, moment: moment))
         for next in moves(from: configuration, towards: slot) where seen.insert(Key(next, moment: moment)).inserted
         {
-          open.append(Way(configuration: next))
+          open.append(PendingConfiguration(configuration: next))
         }
       } else {
-        open.append(Way(configuration: configuration, isTried: true))
+        open.append(PendingConfiguration(configuration: configuration, isTried: true))
         if let arrived = taking(item, in: configuration) { return arrived }
       }
     }
@@ -253,7 +252,7 @@ struct LinearizabilitySearch {
     order.reserveCapacity(configuration.length)
     var link = configuration.last
     while link >= 0 {
-      order.append(items[Int(chain[Int(link)].item)].place)
+      order.append(items[Int(chain[Int(link)].item)].position)
       link = chain[Int(link)].parent
     }
     return order.reversed()
@@ -263,7 +262,7 @@ struct LinearizabilitySearch {
 /// A set of slots. Slots below 64, usually all of them, need no allocation.
 struct SlotSet: Hashable {
   private var low: UInt64 = 0
-  /// Slots from 64 on, without trailing zeros, so that equal sets compare equal.
+  /// The bitmap for slots 64 and above, without trailing zero words so that equal sets compare equal.
   private var high: ContiguousArray<UInt64> = []
 
   func contains(_ slot: Int) -> Bool {

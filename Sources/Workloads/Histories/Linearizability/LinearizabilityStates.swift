@@ -1,8 +1,8 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// Numbers the states of one object, so that equal states have equal numbers. The search compares and stores only these
-/// numbers.
+/// Interns the states of one object, so that equal states have equal numbers. The search compares and stores only
+/// these numbers.
 ///
 /// A state is identified by its kind, its length and two 64-bit hashes. For concatenation and insertion, these can be
 /// computed without the content, so a list of a million appended elements is never built. Two states that differ but
@@ -14,30 +14,31 @@ struct LinearizabilityStates {
     var kind: Kind
     var first: UInt64 = 0
     var second: UInt64 = 0
-    /// The number of bytes of a text, or of elements of a list or a set.
+    /// The length of a string in bytes, or the number of elements in a list or set.
     var count = 0
   }
 
-  /// Results by a state and another number. A third of a search went into hashing these pairs in a `Dictionary`.
+  /// A cache keyed by a state and a second integer. With a `Dictionary`, hashing these pairs took a third of the
+  /// search time.
   private struct Memo<Result> {
     private var pairs = Numbering()
     private var results: [Result?] = []
 
     subscript(state: Int32, other: Int32) -> Result? {
       mutating get {
-        let place = place(state, other)
-        return results[place]
+        let position = position(state, other)
+        return results[position]
       }
       set {
-        let place = place(state, other)
-        results[place] = newValue
+        let position = position(state, other)
+        results[position] = newValue
       }
     }
 
-    private mutating func place(_ state: Int32, _ other: Int32) -> Int {
-      let place = Int(pairs.number(of: Int64(other), in: state))
-      if place == results.count { results.append(nil) }
-      return place
+    private mutating func position(_ state: Int32, _ other: Int32) -> Int {
+      let position = Int(pairs.number(of: Int64(other), in: state))
+      if position == results.count { results.append(nil) }
+      return position
     }
   }
 
@@ -50,16 +51,16 @@ struct LinearizabilityStates {
   private var contents: [Int32] = []
   private var prefixes = Memo<Bool>()
   /// For each datum, the hashes of its prefixes whose lengths are multiples of `spacing`.
-  private var beginnings: [Int32: [Hashes]] = [:]
+  private var prefixCheckpoints: [Int32: [Hashes]] = [:]
 
-  /// Whether an append adds an element to a list. Otherwise it extends a text.
+  /// Whether an append adds a list element rather than extending a string.
   var appendsElements = false
 
   /// The state of an object that does not exist.
   static let absent: Int32 = 0
 
-  /// Stands for every state that no operation observes before the next write.
-  static let lost: Int32 = -1
+  /// A sentinel that represents every state that no operation observes before the next write.
+  static let unobserved: Int32 = -1
 
   init() { _ = number(Identity(kind: .absent)) }
 
@@ -76,7 +77,7 @@ struct LinearizabilityStates {
   /// The empty set, which is the initial state of a set.
   mutating func emptySet() -> Int32 { number(Self.identity(.set([]))) }
 
-  /// The state after an append: the text with another one at its end, or the list with one more element.
+  /// Returns the state after appending a value to a string or list.
   mutating func appending(_ datum: Int32, to state: Int32, _ history: History) -> Int32 {
     let addsElement = appendsElements
     return step(state, datum) { left in
@@ -101,7 +102,7 @@ struct LinearizabilityStates {
   mutating func adding(_ datum: Int32, to state: Int32, _ history: History) -> Int32 {
     // A second addition of the same element is rejected when a history is read.
     step(state, datum) { left in
-      let element = Self.letter(history.data[Int(datum)])
+      let element = Self.elementHash(history.data[Int(datum)])
       return Identity(
         kind: .set, first: left.first &+ element.first, second: left.second &+ element.second, count: left.count + 1
       )
@@ -126,8 +127,8 @@ struct LinearizabilityStates {
 
   // MARK: Prefixes
 
-  /// Whether appends can lead from `state` to `whole`, which is a state that some operation names. Also true if this is
-  /// not known.
+  /// Whether appends can lead from `state` to `whole`, a state that occurs in the history. Conservatively true if
+  /// unknown.
   mutating func isPrefix(_ state: Int32, of whole: Int32, _ history: History) -> Bool {
     let left = identities[Int(state)]
     let right = identities[Int(whole)]
@@ -140,22 +141,22 @@ struct LinearizabilityStates {
     let datum = contents[Int(whole)]
     guard datum != 0 else { return true }
     if let known = prefixes[state, whole] { return known }
-    let isPrefix = beginning(of: datum, left.count, history) == Hashes(first: left.first, second: left.second)
+    let isPrefix = prefixHashes(of: datum, left.count, history) == Hashes(first: left.first, second: left.second)
     prefixes[state, whole] = isPrefix
     return isPrefix
   }
 
   private static let spacing = 64
 
-  /// The hashes of the first `count` bytes of a text, or elements of a list.
-  private mutating func beginning(of datum: Int32, _ count: Int, _ history: History) -> Hashes {
+  /// Returns the hashes of the first `count` bytes of a string or elements of a list.
+  private mutating func prefixHashes(of datum: Int32, _ count: Int, _ history: History) -> Hashes {
     let content = history.data[Int(datum)]
-    var known = beginnings[datum] ?? []
+    var known = prefixCheckpoints[datum] ?? []
     if known.isEmpty {
       var hashes = Hashes()
       known.append(hashes)
       Self.extend(&hashes, by: content, from: 0) { if $0 % Self.spacing == 0 { known.append($1) } }
-      beginnings[datum] = known
+      prefixCheckpoints[datum] = known
     }
     var hashes = known[count / Self.spacing]
     Self.extend(&hashes, by: content, from: count / Self.spacing * Self.spacing, to: count)
@@ -168,42 +169,42 @@ struct LinearizabilityStates {
     var first: UInt64 = 0
     var second: UInt64 = 0
 
-    mutating func append(_ letter: Hashes) {
-      first = first &* LinearizabilityStates.base.first &+ letter.first
-      second = second &* LinearizabilityStates.base.second &+ letter.second
+    mutating func append(_ elementHash: Hashes) {
+      first = first &* LinearizabilityStates.base.first &+ elementHash.first
+      second = second &* LinearizabilityStates.base.second &+ elementHash.second
     }
   }
 
-  // Odd, so that no power of them is zero.
+  // The bases are odd, so their powers are never zero.
   private static let base = Hashes(first: MixingConstant.a | 1, second: MixingConstant.d | 1)
 
-  /// Adds the bytes of a text or the elements of a list from index `start` up to `end` (exclusive) to the hashes. Calls
-  /// `told` after each one with the count and the hashes so far.
+  /// Adds the string bytes or list elements in `start..<end` to the hashes. Calls `visit` after each with the count
+  /// and hashes so far.
   private static func extend(
     _ hashes: inout Hashes, by content: Value, from start: Int, to end: Int = Int(Int32.max),
-    _ told: (Int, Hashes) -> Void = { _, _ in }
+    _ visit: (Int, Hashes) -> Void = { _, _ in }
   ) {
     var count = start
     switch content {
     case .text(let text):
       for byte in text.utf8.dropFirst(start).prefix(end - start) {
-        let letter = avalanche(UInt64(byte) &+ 1)
-        hashes.append(Hashes(first: letter, second: letter))
+        let elementHash = avalanche(UInt64(byte) &+ 1)
+        hashes.append(Hashes(first: elementHash, second: elementHash))
         count += 1
-        told(count, hashes)
+        visit(count, hashes)
       }
     case .list(let elements):
       for element in elements.dropFirst(start).prefix(end - start) {
-        hashes.append(letter(element))
+        hashes.append(elementHash(element))
         count += 1
-        told(count, hashes)
+        visit(count, hashes)
       }
     default: break
     }
   }
 
   /// The hashes of one element, which can be any value.
-  private static func letter(_ datum: Value) -> Hashes {
+  private static func elementHash(_ datum: Value) -> Hashes {
     let identity = identity(datum)
     var digest = Digest()
     digest.fold(UInt64(identity.kind.rawValue), UInt64(identity.count))
@@ -220,9 +221,9 @@ struct LinearizabilityStates {
     case .set(let elements):
       var sum = Identity(kind: .set, count: elements.count)
       for element in elements {
-        let letter = letter(element)
-        sum.first &+= letter.first
-        sum.second &+= letter.second
+        let elementHash = elementHash(element)
+        sum.first &+= elementHash.first
+        sum.second &+= elementHash.second
       }
       return sum
     case .map: return identity(.set(datum.members.map { .list([.text($0.key), $0.value]) }))
@@ -240,7 +241,9 @@ struct LinearizabilityStates {
   }
 
   private static func power(_ base: UInt64, _ exponent: Int) -> UInt64 {
-    var (result, square, left): (UInt64, UInt64, Int) = (1, base, exponent)
+    var result: UInt64 = 1
+    var square = base
+    var left = exponent
     while left > 0 {
       if left & 1 == 1 { result = result &* square }
       square = square &* square

@@ -1,19 +1,21 @@
-/// Finds a linearization without a search, if all operations went through one replicated log. Each answer then has the
-/// log index that it reflects, and operations take effect in the order of the log.
+/// Finds a linearization without a search if all operations went through one replicated log. Each response then
+/// carries the log index that it reflects, and operations take effect in log order.
 ///
-/// If an answer needs a state that is not there, operations of unknown outcome that create it are inserted. Each step
-/// is checked as in the search, so the order is a proof. If no order is found, the history may still have one.
+/// If a response requires a different state, operations with unknown outcomes are inserted to create it. Each step
+/// is validated as in the search, so the resulting order is a proof. If no order is found, the history may still be
+/// linearizable.
 struct LinearizabilityWitness {
   private var search: LinearizabilitySearch
   private var state: Int32
-  /// Operations of unknown outcome that are not in the order yet.
+  /// The operations with unknown outcomes that have not been linearized yet.
   private var unused: [Int]
   private var isOrdered: [Bool]
-  /// The latest call of all operations in the order. An operation that ended before it cannot follow.
+  /// The latest invocation time among the linearized operations. An operation that completed earlier cannot follow
+  /// them.
   private var latestCall = Int64.min
 
   /// The maximum number of operations of unknown outcome that are inserted in a row.
-  private static let longestBridge = 3
+  private static let maxBridgeLength = 3
 
   init(_ search: LinearizabilitySearch) {
     self.search = search
@@ -35,7 +37,7 @@ struct LinearizabilityWitness {
     for item in known.sorted(by: { rank($0) < rank($1) }) {
       if take(item) { continue }
       var missing: [Int] = []
-      for length in 1...Self.longestBridge where missing.isEmpty { missing = bridge(to: item, from: state, length) }
+      for length in 1...Self.maxBridgeLength where missing.isEmpty { missing = bridge(to: item, from: state, length) }
       unused.removeAll { missing.contains($0) }
       guard !missing.isEmpty, missing.allSatisfy({ take($0) }), take(item) else { return false }
     }
@@ -43,7 +45,7 @@ struct LinearizabilityWitness {
   }
 
   private static func operation(_ item: Int, _ search: LinearizabilitySearch) -> History.Entry {
-    search.history.operations[search.items[item].place]
+    search.history.operations[search.items[item].position]
   }
 
   private mutating func take(_ item: Int) -> Bool {

@@ -1,28 +1,29 @@
 import FaultlineNode
 import FaultlineTelemetry
 
-/// The operations that a history may have.
+/// The set of operations that a history may contain.
 package enum Vocabulary: Sendable {
-  /// Those of a store.
+  /// The operations of a key-value store model.
   case store(Linearizability.Model)
-  /// Those of any other workload.
+  /// The functions of a workload that is not a key-value store.
   case functions([Function])
 }
 
 extension History {
-  /// The history of a run.
+  /// Builds a history from the events of a simulation run.
   ///
   /// - Parameter processes: the names of the run's processes.
-  /// - Throws: if clients have reported operations that no history of this vocabulary has. The place is the index of the event.
-  package init(_ events: [HistoryEvent], processes: [String], _ vocabulary: Vocabulary) throws(Malformed) {
+  /// - Throws: if clients reported operations that are invalid in this vocabulary. The error's position is the
+  ///   event index.
+  package init(_ events: [HistoryEvent], processes: [String], _ vocabulary: Vocabulary) throws(MalformedHistory) {
     var assembly = HistoryAssembly(vocabulary, initial: .null, order: .run, isKeyed: false)
-    for (place, event) in events.enumerated() {
-      try assembly.add(HistoryRecord(event, by: processes[event.process], at: place))
+    for (position, event) in events.enumerated() {
+      try assembly.add(HistoryRecord(event, by: processes[event.process], at: position))
     }
     self = try assembly.finish()
   }
 
-  /// The history in a file.
+  /// Reads a history from a file.
   ///
   /// - Parameter initial: the value of each object before the first operation.
   package init(_ reader: HistoryReader, _ vocabulary: Vocabulary, initial: Value = .null) throws(HistoryError) {
@@ -30,9 +31,9 @@ extension History {
     var assembly = HistoryAssembly(vocabulary, initial: initial, order: reader.order, isKeyed: isKeyed)
     var reader = reader
     while let record = try reader.next() {
-      do { try assembly.add(record) } catch { throw reader.scanner.error(error.message, at: error.place) }
+      do { try assembly.add(record) } catch { throw reader.scanner.error(error.message, at: error.position) }
     }
-    do { self = try assembly.finish() } catch { throw reader.scanner.error(error.message, at: error.place) }
+    do { self = try assembly.finish() } catch { throw reader.scanner.error(error.message, at: error.position) }
   }
 }
 
@@ -44,23 +45,23 @@ private struct HistoryAssembly {
   }
 
   private let vocabulary: Vocabulary
-  /// nil unless the history is that of a store.
+  /// The store model, or nil if the history is not that of a key-value store.
   private let model: Linearizability.Model?
   private var pairing: Pairing
-  /// Whether values are pairs of a key and a value.
+  /// Whether each `value` field is a key-value pair.
   private let isKeyed: Bool
   private var history: History
-  /// For each process of `pairing`, its number in the history.
+  /// The history's process number for each process in `pairing`.
   private var processes: [Int32?] = []
-  /// The elements that were added to sets, and those that every set contains from the beginning.
+  /// The elements added to each set so far, excluding `initialElements`.
   private var added: Set<Addition> = []
   private var initialElements: Set<Int32> = []
-  /// For each operation, the offset in the file of the record whose value counts.
-  private var places: ContiguousArray<Int> = []
+  /// The file offset of the record that supplied each operation's value.
+  private var positions: ContiguousArray<Int> = []
 
-  private var order: Pairing.Order { pairing.order }
+  private var order: Pairing.EventOrdering { pairing.order }
 
-  init(_ vocabulary: Vocabulary, initial: Value, order: Pairing.Order, isKeyed: Bool) {
+  init(_ vocabulary: Vocabulary, initial: Value, order: Pairing.EventOrdering, isKeyed: Bool) {
     self.vocabulary = vocabulary
     model = if case .store(let model) = vocabulary { model } else { nil }
     pairing = Pairing(order)
@@ -69,8 +70,8 @@ private struct HistoryAssembly {
     for element in initial.elements where model == .set { initialElements.insert(history.number(of: element)) }
   }
 
-  /// Whether values are pairs of a key and a value. The first read decides, because it is invoked either with a key and
-  /// nothing else, or with nothing. Without any read, values are keyed if all of them are pairs.
+  /// Detects whether `value` fields are key-value pairs. The first read decides, because its invocation has either
+  /// just a key or no argument. Without reads, the history is keyed if all values are pairs.
   static func isKeyed(_ reader: HistoryReader) throws(HistoryError) -> Bool {
     var reader = reader
     var hasInvocations = false
@@ -90,14 +91,14 @@ private struct HistoryAssembly {
     return true
   }
 
-  mutating func add(_ record: HistoryRecord) throws(Malformed) {
+  mutating func add(_ record: HistoryRecord) throws(MalformedHistory) {
     let process = try pairing.advance(to: record)
     guard case .outcome(let kind) = record.kind else {
       try pairing.open(record, by: process, as: history.operations.count)
       return try invoke(record, by: process, at: pairing.moment)
     }
     switch try pairing.close(record, by: process) {
-    case .invoked(let place): try end(place, record, kind)
+    case .invoked(let position): try end(position, record, kind)
     case .implied(let call):
       try invoke(record, by: process, at: call)
       try end(history.operations.count - 1, record, kind)
@@ -112,16 +113,16 @@ private struct HistoryAssembly {
     return number
   }
 
-  private mutating func invoke(_ record: HistoryRecord, by process: Int, at moment: Int64) throws(Malformed) {
+  private mutating func invoke(_ record: HistoryRecord, by process: Int, at moment: Int64) throws(MalformedHistory) {
     let process = number(ofProcess: process)
     let function = try access(of: record)
     let (key, value, expected) = model == nil ? (record.key, nil, nil) : arguments(record, function)
     if key == nil, isKeyed || model == .kv {
-      throw Malformed("this operation names no key; expected a pair of key and value", at: record.place)
+      throw MalformedHistory("this operation has no key; expected a key-value pair", at: record.position)
     }
     if function == .cas, expected == nil, order == .position || record.key == nil {
-      throw Malformed(
-        "found the value \((value ?? .null)); expected a pair of the old and the new one", at: record.place)
+      throw MalformedHistory(
+        "found the value \((value ?? .null)); expected a pair of old and new values", at: record.position)
     }
     var operation = History.Entry(
       process: process, function: function, key: history.number(of: key ?? .null),
@@ -129,9 +130,9 @@ private struct HistoryAssembly {
       expected: history.number(of: expected ?? .null), call: moment, number: record.number ?? UInt64(record.line))
     if function == .add, model != nil { try add(operation.value, to: operation.key, record) }
     if let consistency = record.consistency {
-      operation.promise = consistency == "session" ? .session : consistency == "stale" ? .stale : .linearizable
+      operation.consistency = consistency == "session" ? .session : consistency == "stale" ? .stale : .linearizable
     }
-    let place = history.invoke(operation)
+    let position = history.invoke(operation)
     var origin = History.Origin(line: record.line)
     if let time = record.time { origin.call = time }
     if let event = record.event { origin.index = event }
@@ -139,74 +140,74 @@ private struct HistoryAssembly {
     if let function = self.function(of: record) {
       var whole = Operation(function, key: record.key, value: record.value, expected: record.expected)
       whole.server = record.server
-      let isCurrent = operation.promise == .linearizable
+      let isCurrent = operation.consistency == .linearizable
       let client = history.client(operation)
       history.calls.append(
         Call(
-          place: place, number: operation.number, client: client, operation: whole, isCurrent: isCurrent,
+          position: position, number: operation.number, client: client, operation: whole, isCurrent: isCurrent,
           call: moment))
     }
-    places.append(record.place)
+    positions.append(record.position)
     if record.number == nil { history.isNumbered = false }
   }
 
-  private mutating func end(_ place: Int, _ record: HistoryRecord, _ kind: OutcomeKind) throws(Malformed) {
-    let operation = history.operations[place]
-    let begun = model == nil ? history.calls[place].operation.function : nil
+  private mutating func end(_ position: Int, _ record: HistoryRecord, _ kind: OutcomeKind) throws(MalformedHistory) {
+    let operation = history.operations[position]
+    let begun = model == nil ? history.calls[position].operation.function : nil
     guard begun.map({ $0 == function(of: record) }) ?? (Self.function(named: record.function) == operation.function)
     else {
-      throw Malformed(
+      throw MalformedHistory(
         "\(record.name) ends with the operation '\(record.function)'; expected "
-          + "'\(begun?.name.description ?? operation.function.name)', with which it began", at: record.place)
+          + "'\(begun?.name.description ?? operation.function.name)', with which it began", at: record.position)
     }
-    let outcome: History.Ending =
+    let outcome: History.Completion =
       switch kind {
       case .fail: .fail
       case .info: .unknown
       case .ok: record.result == "mismatch" ? .mismatch : .ok
       }
-    let (value, expected) = try outcome == .ok && model != nil ? answer(record, to: operation) : (nil, nil)
+    let (value, expected) = try outcome == .ok && model != nil ? response(record, to: operation) : (nil, nil)
     if model == nil {
       var whole = outcome == .mismatch ? .mismatch : Outcome(kind, value: record.value)
       whole.server = record.server
       whole.argument = record.argument
-      history.calls[place].outcome = whole
-      history.calls[place].stop = pairing.moment
+      history.calls[position].outcome = whole
+      history.calls[position].stop = pairing.moment
     } else if operation.function == .add {
-      // An element that was not added after all may be added again.
+      // An element whose addition did not take effect may be added again.
       if outcome == .fail || value != nil { added.remove(Addition(key: operation.key, element: operation.value)) }
       if let value { try add(value, to: operation.key, record) }
     }
-    if value != nil { places[place] = record.place }
-    history.end(place, outcome, value: value, expected: expected, index: record.index, at: pairing.moment)
+    if value != nil { positions[position] = record.position }
+    history.end(position, outcome, value: value, expected: expected, index: record.index, at: pairing.moment)
     guard order != .run else { return }
-    history.origins[place].endLine = Int32(truncatingIfNeeded: record.line)
-    if let time = record.time { history.origins[place].end = time }
-    if let event = record.event { history.origins[place].endIndex = event }
+    history.origins[position].endLine = Int32(truncatingIfNeeded: record.line)
+    if let time = record.time { history.origins[position].end = time }
+    if let event = record.event { history.origins[position].endIndex = event }
   }
 
   private mutating func add(
     _ element: Int32, to key: Int32, _ record: HistoryRecord
-  ) throws(Malformed) {
+  ) throws(MalformedHistory) {
     let isNew = added.insert(Addition(key: key, element: element)).inserted
     guard isNew, !initialElements.contains(element) else {
-      throw Malformed(
-        "\(history.text(element)) is added a second time; expected each element once", at: record.place)
+      throw MalformedHistory(
+        "\(history.text(element)) is added a second time; expected each element once", at: record.position)
     }
   }
 
   // MARK: Interpretation
 
-  /// nil for a store, and for a function that the vocabulary does not have.
+  /// Returns the record's function, or nil for a key-value history or a function outside the vocabulary.
   private func function(of record: HistoryRecord) -> Function? {
     guard case .functions(let functions) = vocabulary else { return nil }
-    // A history of one function need not name it.
+    // Transaction histories may omit the function name.
     return functions.first {
       record.function.isEmpty ? $0.name == "txn" : $0.name.bytes.elementsEqual(record.function.utf8)
     }
   }
 
-  private func access(of record: HistoryRecord) throws(Malformed) -> History.Access {
+  private func access(of record: HistoryRecord) throws(MalformedHistory) -> History.Access {
     let access = Self.function(named: record.function)
     let expected: String
     switch vocabulary {
@@ -218,7 +219,7 @@ private struct HistoryAssembly {
       expected = functions.map(\.name.description).joined(separator: ", ")
     }
     let found = record.function.isEmpty ? "no operation in 'f'" : "the operation '\(record.function)'"
-    throw Malformed("found \(found); expected one of \(expected)", at: record.place)
+    throw MalformedHistory("found \(found); expected one of \(expected)", at: record.position)
   }
 
   private static func function(named name: String) -> History.Access? {
@@ -239,38 +240,39 @@ private struct HistoryAssembly {
     return .set(elements.filter { known.insert($0).inserted })
   }
 
-  /// The key, the value and the expected value, from separate fields or from Jepsen's single value; nil for what is
-  /// missing.
+  /// Extracts the key, value and expected value from separate fields or from Jepsen's combined value. Missing parts
+  /// are nil.
   private func arguments(
     _ record: HistoryRecord, _ function: History.Access
   ) -> (key: Value?, value: Value?, expected: Value?) {
-    func told(_ datum: Value?) -> Value? { if case .null? = datum { nil } else { datum } }
+    func nonNull(_ datum: Value?) -> Value? { if case .null? = datum { nil } else { datum } }
     var key = record.key
     var value = record.value
     if key == nil, isKeyed {
       if case .list(let pair)? = value, pair.count == 2 {
-        (key, value) = (pair[0], pair[1])
+        key = pair[0]
+        value = pair[1]
       } else if function == .delete {
-        key = told(value)
+        key = nonNull(value)
         value = nil
       }
     }
     if function == .cas, record.expected == nil, case .list(let pair)? = value, pair.count == 2 {
       return (key, pair[1], pair[0])
     }
-    return (key, told(value), record.expected)
+    return (key, nonNull(value), record.expected)
   }
 
-  /// The value that an operation read or wrote. If the outcome has another value than the invocation, the outcome
-  /// counts, as in Jepsen.
-  private mutating func answer(
+  /// Returns the value that an operation read or wrote. As in Jepsen, the outcome's value takes precedence over the
+  /// invocation's.
+  private mutating func response(
     _ record: HistoryRecord, to operation: History.Entry
-  ) throws(Malformed) -> (value: Int32?, expected: Int32?) {
+  ) throws(MalformedHistory) -> (value: Int32?, expected: Int32?) {
     let (key, value, expected) = arguments(record, operation.function)
     if let key, history.number(of: key) != operation.key {
-      throw Malformed(
+      throw MalformedHistory(
         "\(record.name) ends with the key \(key); expected \(history.text(operation.key)), with which it "
-          + "began", at: record.place)
+          + "began", at: record.position)
     }
     switch operation.function {
     case .read where model == .set:
@@ -279,8 +281,8 @@ private struct HistoryAssembly {
       // The read found no value, so the set is still empty.
       case nil where record.value != nil: return (history.number(of: Self.set([])), nil)
       default:
-        throw Malformed(
-          "found the value \((record.value ?? .null)); expected the elements of a set", at: record.place)
+        throw MalformedHistory(
+          "found the value \((record.value ?? .null)); expected the elements of a set", at: record.position)
       }
     case .read: return (history.number(of: value ?? .null), nil)
     case .delete: return (nil, nil)
@@ -291,19 +293,19 @@ private struct HistoryAssembly {
     }
   }
 
-  func finish() throws(Malformed) -> History {
+  func finish() throws(MalformedHistory) -> History {
     try checkAppends()
     return history
   }
 
-  /// Checks that objects with appends hold only texts or only lists. Appends extend a text or a list, and are undefined
-  /// for other values.
-  private func checkAppends() throws(Malformed) {
+  /// Checks that each object with appends holds only strings or only lists, because appending is undefined for
+  /// other values.
+  private func checkAppends() throws(MalformedHistory) {
     guard history.operations.contains(where: { $0.function == .append }) else { return }
     for object in Linearizability.objects(of: history) {
-      let operations = object.places.map { history.operations[$0] }
+      let operations = object.positions.map { history.operations[$0] }
       guard let first = operations.firstIndex(where: { $0.function == .append }) else { continue }
-      let isList = history.appendsElements(object.places)
+      let isList = history.appendsElements(object.positions)
       func isRight(_ value: Int32) -> Bool {
         switch history.data[Int(value)] {
         case .null: true
@@ -312,17 +314,17 @@ private struct HistoryAssembly {
         default: false
         }
       }
-      for (place, operation) in zip(object.places, operations) {
+      for (position, operation) in zip(object.positions, operations) {
         let values = operation.function == .append ? [] : [operation.value, operation.expected]
         guard let wrong = values.first(where: { !isRight($0) }) else { continue }
-        throw Malformed(
+        throw MalformedHistory(
           "found the value \(history.text(wrong)) of \(history.text(object.key)), to which operations append; expected "
-            + "texts alone or lists alone", at: places[place])
+            + "only strings or only lists", at: positions[position])
       }
       guard isRight(history.initial) else {
-        throw Malformed(
-          "found an append to the initial value \(history.text(history.initial)); expected a text or a list",
-          at: places[object.places[first]])
+        throw MalformedHistory(
+          "found an append to the initial value \(history.text(history.initial)); expected a string or a list",
+          at: positions[object.positions[first]])
       }
     }
   }

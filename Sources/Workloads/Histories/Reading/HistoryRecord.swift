@@ -2,17 +2,17 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// One event of a file or of a run, before it is interpreted.
+/// A raw event from a history file or a run, before interpretation.
 struct HistoryRecord {
-  /// The offset in the file in bytes, or the index among the events of a run.
-  let place: Int
+  /// The byte offset in the file, or the event index in a run.
+  let position: Int
   let line: Int
-  /// The number of events before it.
+  /// The number of preceding events.
   let ordinal: Int
   var kind = HistoryEvent.Kind.invoke
-  /// `null` if the history does not say.
+  /// The client process, or `null` if the history does not record it.
   var process = Value.null
-  /// Empty if the history does not say.
+  /// The function name, or empty if the history does not record it.
   var function = ""
   var key: Value?
   var value: Value?
@@ -21,9 +21,9 @@ struct HistoryRecord {
   var server: String?
   /// The additional result of an `ok`: `mismatch` for a compare-and-set that found another value.
   var result: String?
-  /// The consistency that a read was promised: `session` or `stale`, otherwise linearizable.
+  /// The consistency level of a read: `session` or `stale`. Any other value means linearizable.
   var consistency: String?
-  /// The time in the file, in nanoseconds.
+  /// The event's timestamp, in nanoseconds.
   var time: Int64?
   var number: UInt64?
   /// The log index of the state that the response reflects; 0 if it is not known.
@@ -31,13 +31,13 @@ struct HistoryRecord {
   /// The event's `:index` in a Jepsen history.
   var event: Int64?
 
-  /// The subject of a sentence about it.
+  /// The name that error messages use for the record, such as `operation 3`.
   var name: String { number.map { "operation \($0)" } ?? (process == .null ? "a client" : "process \(process)") }
 }
 
 extension HistoryRecord {
-  init(_ event: HistoryEvent, by process: String, at place: Int) {
-    self.init(place: place, line: 0, ordinal: place)
+  init(_ event: HistoryEvent, by process: String, at position: Int) {
+    self.init(position: position, line: 0, ordinal: position)
     kind = event.kind
     self.process = .text(process)
     function = event.name.description
@@ -59,49 +59,49 @@ extension HistoryRecord {
   }
 }
 
-/// Why records do not form a history.
-package struct Malformed: Error {
+/// An error indicating that records do not form a valid history.
+package struct MalformedHistory: Error {
   package let message: String
-  /// The place of the record at fault.
-  package let place: Int
+  /// The byte offset or event index of the offending record.
+  package let position: Int
 
-  init(_ message: String, at place: Int) {
+  init(_ message: String, at position: Int) {
     self.message = message
-    self.place = place
+    self.position = position
   }
 }
 
-/// Gives each record its moment, and matches each outcome with its invocation.
+/// Assigns each record a logical time (its moment) and matches each outcome with its invocation.
 struct Pairing {
-  /// What orders the events.
-  enum Order {
+  /// The criterion by which events are ordered.
+  enum EventOrdering {
     case position
-    /// Their times. Events with equal times are simultaneous.
+    /// Events are ordered by timestamp, and equal timestamps are simultaneous.
     case time
-    /// The same for a run, whose moments are the times.
+    /// Events come from a simulation run, and their timestamps are used directly as moments.
     case run
   }
 
-  let order: Order
-  /// That of the last record.
+  let order: EventOrdering
+  /// The logical time of the most recent record.
   private(set) var moment: Int64 = 0
-  /// Number 0 stands for all records that name no process.
+  /// The interned process names. Number 0 represents records without a process.
   private(set) var processes = ValueNumbers()
   private var lastTime = Int64.min
-  /// For each process, its open operation if that has no number, and the moment of its last outcome.
+  /// Each process's pending unnumbered operation, and the moment of its last outcome.
   private var states: [(open: Int?, lastEnd: Int64)] = [(nil, 0)]
   private var openByNumber: [UInt64: Int] = [:]
   private var openWithoutProcess: [(function: String, operation: Int)] = []
 
-  init(_ order: Order) { self.order = order }
+  init(_ order: EventOrdering) { self.order = order }
 
-  /// Moves on to a record, and returns the number of its process.
-  mutating func advance(to record: borrowing HistoryRecord) throws(Malformed) -> Int {
+  /// Advances the logical time to a record and returns the record's process number.
+  mutating func advance(to record: borrowing HistoryRecord) throws(MalformedHistory) -> Int {
     if let time = record.time, order != .position {
       guard time >= lastTime || order == .run else {
-        throw Malformed(
-          "time runs backwards, from \(lastTime) to \(time); expected lines in the order of their times",
-          at: record.place)
+        throw MalformedHistory(
+          "time runs backwards, from \(lastTime) to \(time); expected lines in chronological order",
+          at: record.position)
       }
       if order == .run { moment = time } else if time > lastTime { moment += 1 }
       lastTime = time
@@ -113,8 +113,8 @@ struct Pairing {
     return process
   }
 
-  /// - Parameter operation: what `close` returns for the outcome of this invocation.
-  mutating func open(_ record: borrowing HistoryRecord, by process: Int, as operation: Int) throws(Malformed) {
+  /// Registers an invocation. `close` returns `operation` for the matching outcome.
+  mutating func open(_ record: borrowing HistoryRecord, by process: Int, as operation: Int) throws(MalformedHistory) {
     var earlier: Int?
     if let number = record.number {
       earlier = openByNumber.updateValue(operation, forKey: number)
@@ -124,27 +124,28 @@ struct Pairing {
       openWithoutProcess.append((record.function, operation))
     }
     guard earlier != nil else { return }
-    throw Malformed("\(record.name) invokes while it is open; expected its outcome first", at: record.place)
+    throw MalformedHistory("\(record.name) already has a pending invocation; expected its outcome first", at: record.position)
   }
 
-  enum Beginning {
+  enum InvocationMatch {
     case invoked(operation: Int)
-    /// The history has no invocation. The operation has begun at this moment at the earliest.
+    /// The history has no matching invocation. `call` is the earliest moment at which the operation can have
+    /// started.
     case implied(call: Int64)
   }
 
-  mutating func close(_ record: borrowing HistoryRecord, by process: Int) throws(Malformed) -> Beginning {
+  mutating func close(_ record: borrowing HistoryRecord, by process: Int) throws(MalformedHistory) -> InvocationMatch {
     if let number = record.number {
       guard let operation = openByNumber.removeValue(forKey: number) else {
-        throw Malformed("\(record.name) ends and has not begun; expected its invocation first", at: record.place)
+        throw MalformedHistory("\(record.name) completes without being invoked; expected its invocation first", at: record.position)
       }
       return .invoked(operation: operation)
     }
     guard process > 0 else {
-      // If several fit, the earliest one is taken, as clients that wait in turn would have it.
+      // If several invocations match, assume that they complete in FIFO order.
       let function = record.function
-      let place = openWithoutProcess.firstIndex { $0.function == function }
-      return place.map { .invoked(operation: openWithoutProcess.remove(at: $0).operation) } ?? .implied(call: 0)
+      let position = openWithoutProcess.firstIndex { $0.function == function }
+      return position.map { .invoked(operation: openWithoutProcess.remove(at: $0).operation) } ?? .implied(call: 0)
     }
     let (open, lastEnd) = exchange(&states[process], with: (nil, moment))
     return open.map { .invoked(operation: $0) } ?? .implied(call: lastEnd)

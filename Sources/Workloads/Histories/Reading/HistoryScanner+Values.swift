@@ -1,26 +1,26 @@
 import FaultlineNode
 
 extension Value {
-  /// Parses a value that a user typed: EDN or JSON, or otherwise plain text. It is nil for invalid text that begins like a
-  /// collection or a quoted string.
+  /// Parses user input as EDN or JSON, falling back to a plain string. Returns nil for invalid input that starts
+  /// like a collection or a quoted string.
   package init?(typed text: String) {
     let parsed: Value? = Array(text.utf8).withUnsafeBufferPointer { bytes in
       var scanner = HistoryScanner(file: "", bytes: bytes)
       scanner.isJSON = text.hasPrefix("{\"")
-      guard let value = try? scanner.value(), (try? scanner.blank()) != nil, scanner.isAtEnd else { return nil }
+      guard let value = try? scanner.value(), (try? scanner.skipWhitespace()) != nil, scanner.isAtEnd else { return nil }
       return value
     }
     guard parsed != nil || text.first.map("[({#\"".contains) != true else { return nil }
     self = parsed ?? .text(text)
   }
 
-  /// Parses a line that is one JSON object. This is many times as fast as Foundation.
+  /// Parses a line that contains one JSON object, many times faster than Foundation does.
   package init?(line: String) {
     var line = line
     let parsed: Value? = line.withUTF8 { bytes in
       var scanner = HistoryScanner(file: "", bytes: bytes)
       scanner.isJSON = true
-      guard let value = try? scanner.value(), (try? scanner.blank()) != nil, scanner.isAtEnd else { return nil }
+      guard let value = try? scanner.value(), (try? scanner.skipWhitespace()) != nil, scanner.isAtEnd else { return nil }
       return value
     }
     guard let parsed, parsed.map != nil else { return nil }
@@ -28,10 +28,10 @@ extension Value {
   }
 }
 
-/// The values of EDN (https://github.com/edn-format/edn) and of JSON.
+/// Parsing of EDN (https://github.com/edn-format/edn) and JSON values.
 extension HistoryScanner {
-  /// A keyword or a string of at most 15 bytes, as two numbers. Most of a history consists of the same few words, and comparing them in
-  /// this form needs no `String`.
+  /// A keyword or string of at most 15 bytes, packed into two integers. Histories repeat the same few words, and
+  /// this form compares them without creating a `String`.
   struct Word: Equatable, ExpressibleByStringLiteral {
     private var high: UInt64 = 0
     private var low: UInt64 = 0
@@ -40,7 +40,7 @@ extension HistoryScanner {
       self.init(UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
     }
 
-    /// Longer words are equal to each other, and to no shorter one.
+    /// Packs the bytes. All words longer than 15 bytes map to one value, which differs from every shorter word.
     @inline(__always)
     init(_ bytes: some Collection<UInt8>) {
       guard bytes.count < 16 else {
@@ -63,7 +63,7 @@ extension HistoryScanner {
 
   /// Skips white space, commas, comments and discarded forms (`#_`).
   @inline(__always)
-  mutating func blank(depth: Int = 0) throws(HistoryError) {
+  mutating func skipWhitespace(depth: Int = 0) throws(HistoryError) {
     skip { $0 <= 0x20 || $0 == UInt8(ascii: ",") }
     if byte == UInt8(ascii: ";") || byte == UInt8(ascii: "#") { try skipComments(depth) }
   }
@@ -82,9 +82,10 @@ extension HistoryScanner {
     }
   }
 
-  /// Consumes a keyword, or a string without escapes, and returns the range of its letters; nil if something else follows.
+  /// Consumes a keyword or a string without escapes and returns the byte range of its content. Returns nil for any
+  /// other token.
   @inline(__always)
-  mutating func letters() -> Range<Int>? {
+  mutating func plainToken() -> Range<Int>? {
     let start = position
     if byte == UInt8(ascii: ":"), !isJSON {
       position += 1
@@ -92,13 +93,14 @@ extension HistoryScanner {
     }
     guard byte == UInt8(ascii: "\"") else { return nil }
     position += 1
-    let letters = word { $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\") && $0 >= 0x20 }
+    let plainToken = word { $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\") && $0 >= 0x20 }
     let isPlain = byte == UInt8(ascii: "\"")
     position = isPlain ? position + 1 : start
-    return isPlain ? letters : nil
+    return isPlain ? plainToken : nil
   }
 
-  /// Consumes the same bytes as an earlier part of the file has, if they follow and end a value.
+  /// Consumes the next bytes if they repeat an earlier range of the file and end at a delimiter. Returns whether it
+  /// did.
   @inline(__always)
   mutating func take(again earlier: Range<Int>) -> Bool {
     guard earlier.count >= 8, position + earlier.count < bytes.count,
@@ -106,9 +108,9 @@ extension HistoryScanner {
     else { return false }
     let raw = UnsafeRawBufferPointer(bytes)
     let distance = position - earlier.lowerBound
-    func differs(at place: Int) -> Bool {
-      raw.loadUnaligned(fromByteOffset: place, as: UInt64.self)
-        != raw.loadUnaligned(fromByteOffset: place &+ distance, as: UInt64.self)
+    func differs(at offset: Int) -> Bool {
+      raw.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
+        != raw.loadUnaligned(fromByteOffset: offset &+ distance, as: UInt64.self)
     }
     guard !differs(at: earlier.upperBound - 8),
       !stride(from: earlier.lowerBound, to: earlier.upperBound - 8, by: 8).contains(where: differs)
@@ -117,21 +119,21 @@ extension HistoryScanner {
     return true
   }
 
-  /// Reads any value, and returns its text as a word.
+  /// Parses any value and returns its description as a `Word`.
   @inline(__always)
   mutating func name() throws(HistoryError) -> Word {
-    if let letters = letters() { return Word(bytes[letters]) }
+    if let plainToken = plainToken() { return Word(bytes[plainToken]) }
     return Word(try value().description.utf8)
   }
 
-  /// Reads a value. Keywords, symbols and the keys of maps become texts, and tags are ignored.
+  /// Parses a value. Keywords, symbols and map keys become strings, and tags are ignored.
   mutating func value(_ depth: Int = 0) throws(HistoryError) -> Value {
-    guard depth < Self.deepest else {
-      throw error("found more than \(Self.deepest) brackets in one another; expected fewer")
+    guard depth < Self.maxDepth else {
+      throw error("found more than \(Self.maxDepth) nested brackets; expected fewer")
     }
-    try blank(depth: depth)
+    try skipWhitespace(depth: depth)
     if let integer = plainInteger() { return .integer(integer) }
-    if let letters = letters() { return .text(try text(letters)) }
+    if let plainToken = plainToken() { return .text(try text(plainToken)) }
     switch byte {
     case nil: throw error("found the end of the file; expected a value")
     case UInt8(ascii: "{"): return .map(try members(depth))
@@ -141,7 +143,7 @@ extension HistoryScanner {
     case UInt8(ascii: "#") where !isJSON:
       position += 1
       if byte == UInt8(ascii: "{") { return .set(try elements(until: "}", depth)) }
-      // `##NaN` and `##Inf` are whole values.
+      // `##NaN` and `##Inf` are values, not tags.
       if byte == UInt8(ascii: "#") { return try symbol() }
       skip { !Self.isDelimiter($0) }
       return try value(depth + 1)
@@ -151,7 +153,7 @@ extension HistoryScanner {
 
   private mutating func symbol() throws(HistoryError) -> Value {
     let start = position
-    // The character after a backslash is no delimiter.
+    // The character after a backslash is not a delimiter.
     if byte == UInt8(ascii: "\\"), position + 1 < bytes.count { position += 2 }
     skip { !Self.isDelimiter($0) }
     guard position > start else { throw error("found \(found); expected a value") }
@@ -163,7 +165,7 @@ extension HistoryScanner {
       let word = try text(start..<position)
       if let number = Self.number(word) { return number }
       guard isJSON else { return .text(word) }
-      throw error("found '\(word)'; expected a text, a number, a list, true, false or null", at: start)
+      throw error("found '\(word)'; expected a string, a number, a list, true, false or null", at: start)
     }
   }
 
@@ -180,9 +182,9 @@ extension HistoryScanner {
     position += 1
     var members: [String: Value] = [:]
     while try hasMore(before: "}", since: start, depth) {
-      let place = position
+      let offset = position
       let key = try value(depth + 1).description
-      try beginValue(ofKeyAt: place, depth)
+      try beginValue(ofKeyAt: offset, depth)
       let member = try value(depth + 1)
       if members[key] == nil { members[key] = member }
     }
@@ -193,9 +195,9 @@ extension HistoryScanner {
   @inline(__always)
   mutating func hasMore(before end: Unicode.Scalar, since start: Int, _ depth: Int = 0) throws(HistoryError) -> Bool
   {
-    try blank(depth: depth)
+    try skipWhitespace(depth: depth)
     guard let byte else {
-      throw error("this \(end == "}" ? "map" : "list") does not end; expected '\(end)'", at: start)
+      throw error("this \(end == "}" ? "map" : "list") is unterminated; expected '\(end)'", at: start)
     }
     guard byte == UInt8(ascii: end) else { return true }
     position += 1
@@ -205,18 +207,18 @@ extension HistoryScanner {
   /// Moves from the end of a key to its value.
   @inline(__always)
   mutating func beginValue(ofKeyAt key: Int, _ depth: Int = 0) throws(HistoryError) {
-    try blank(depth: depth)
+    try skipWhitespace(depth: depth)
     if isJSON {
       try take(UInt8(ascii: ":"))
-      try blank(depth: depth)
+      try skipWhitespace(depth: depth)
     }
     if byte == UInt8(ascii: "}") { throw error("found '}' after '\(description(at: key))'; expected its value") }
   }
 
-  /// Reads a value a second time, for error messages.
-  func description(at place: Int) -> String {
+  /// Parses the value at an offset again, to describe it in an error message.
+  func description(at offset: Int) -> String {
     var scanner = self
-    scanner.position = place
+    scanner.position = offset
     return (try? scanner.value().description) ?? ""
   }
 }

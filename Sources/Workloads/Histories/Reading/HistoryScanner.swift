@@ -10,28 +10,28 @@ package struct HistoryError: Error, Hashable, Sendable, CustomStringConvertible 
   package var description: String { "\(file):\(line):\(column): \(message)" }
 }
 
-/// The bytes of a history and the current position. All formats use it. Invalid bytes cause errors and never traps.
+/// A cursor over the bytes of a history file, used for all formats. Invalid input throws an error and never traps.
 struct HistoryScanner {
   let file: String
   let bytes: UnsafeBufferPointer<UInt8>
-  /// Whether values are JSON, and not EDN.
+  /// Whether values are parsed as JSON rather than EDN.
   var isJSON = false
   var position = 0
-  /// The line number at `place`, up to which newlines have been counted.
-  private var line = (number: 1, place: 0)
+  /// The offset up to which newlines have been counted, and the line number at that offset.
+  private var line = (number: 1, offset: 0)
 
-  /// Skips a byte order mark.
+  /// Creates a scanner at the start of `bytes`, skipping any byte order mark.
   init(file: String, bytes: UnsafeBufferPointer<UInt8>) {
     self.file = file
     self.bytes = bytes
     if bytes.starts(with: [0xEF, 0xBB, 0xBF]) { position = 3 }
   }
 
-  /// - Precondition: `place` is not smaller than in any earlier call.
-  mutating func line(at place: Int) -> Int {
+  /// Returns the line number at a byte offset. Offsets must not decrease between calls.
+  mutating func line(at offset: Int) -> Int {
     var (number, position) = line
     let raw = UnsafeRawBufferPointer(bytes)
-    while position + 8 <= place {
+    while position + 8 <= offset {
       // A byte of `word` is zero where the file has a newline. Each of these sets the highest bit of its byte in `zeros`.
       let word = raw.loadUnaligned(fromByteOffset: position, as: UInt64.self) ^ 0x0A0A_0A0A_0A0A_0A0A
       let low: UInt64 = 0x7F7F_7F7F_7F7F_7F7F
@@ -39,20 +39,20 @@ struct HistoryScanner {
       if zeros != 0 { number += zeros.nonzeroBitCount }
       position += 8
     }
-    number += bytes[position..<place].count { $0 == UInt8(ascii: "\n") }
-    line = (number, place)
+    number += bytes[position..<offset].count { $0 == UInt8(ascii: "\n") }
+    line = (number, offset)
     return number
   }
 
   /// The maximum nesting depth. Real histories do not reach it; it limits the recursion.
-  static let deepest = 32
+  static let maxDepth = 32
 
   var isAtEnd: Bool { position >= bytes.count }
 
   var byte: UInt8? { position < bytes.count ? bytes[position] : nil }
 
-  func error(_ message: String, at place: Int? = nil) -> HistoryError {
-    let end = min(place ?? position, bytes.count)
+  func error(_ message: String, at offset: Int? = nil) -> HistoryError {
+    let end = min(offset ?? position, bytes.count)
     var line = 1
     var start = 0
     for index in 0..<end where bytes[index] == UInt8(ascii: "\n") {
@@ -121,7 +121,7 @@ struct HistoryScanner {
       }
       scalars += Array(String(try escape()).utf8)
     }
-    guard !isAtEnd else { throw error("this string does not end; expected '\"'", at: start) }
+    guard !isAtEnd else { throw error("this string is unterminated; expected '\"'", at: start) }
     position += 1
     guard let text = String(validating: scalars, as: UTF8.self) else {
       throw error("found bytes that are not UTF-8; expected text", at: start)
@@ -131,7 +131,7 @@ struct HistoryScanner {
 
   private mutating func escape() throws(HistoryError) -> Character {
     let start = position - 1
-    guard let byte else { throw error("this string does not end; expected '\"'", at: start) }
+    guard let byte else { throw error("this string is unterminated; expected '\"'", at: start) }
     position += 1
     switch byte {
     case UInt8(ascii: "n"): return "\n"
@@ -174,7 +174,7 @@ struct HistoryScanner {
     return value
   }
 
-  /// Consumes a whole number of at most 18 digits; nil if something else follows.
+  /// Consumes a nonnegative integer of at most 18 digits. Returns nil for any other token.
   @inline(__always)
   mutating func plainInteger() -> Int64? {
     var end = position
@@ -190,7 +190,8 @@ struct HistoryScanner {
     return value
   }
 
-  /// The number that a word stands for. Whole numbers become integers, including those written as `1.0`; all others keep their digits.
+  /// Parses a numeric token. Integral values such as `1.0` become integers, and other numbers keep their original
+  /// digits.
   static func number(_ word: String) -> Value? {
     // EDN marks numbers of arbitrary precision with these letters.
     let digits = word.hasSuffix("N") || word.hasSuffix("M") ? word.dropLast() : word[...]

@@ -3,57 +3,58 @@
 /// `test.jepsen` consists of numbered blocks (jepsen-io/jepsen, `store/format.clj`). Their values are in Fressian, as is the whole of
 /// the older `test.fressian`.
 package struct JepsenStore {
-  package struct Damaged: Error {
+  package struct FormatError: Error {
     package let offset: Int
     package let expected: String
   }
 
   private let bytes: UnsafeBufferPointer<UInt8>
-  /// The offsets of the blocks that have not been read. Each is read once, so that references in a cycle end.
+  /// The offsets of the unread blocks, keyed by block number. Each block is read only once, which guards against
+  /// reference cycles.
   private var blocks: [Int64: Int] = [:]
   private var text: [UInt8] = []
 
-  /// nil if the bytes are not those of such a file.
-  package static func history(in bytes: UnsafeBufferPointer<UInt8>) throws(Damaged) -> [UInt8]? {
+  /// Returns the history as EDN, or nil if the bytes are not a binary Jepsen file.
+  package static func history(in bytes: UnsafeBufferPointer<UInt8>) throws(FormatError) -> [UInt8]? {
     var store = JepsenStore(bytes: bytes)
     var reader = Fressian(bytes, bytes.indices)
     if bytes.starts(with: "JEPSEN".utf8) {
       reader.position = 6
       let version = try reader.integer(4)
-      guard version <= 1 else { throw Damaged(offset: 6, expected: "version 0 or 1 of Jepsen's format") }
+      guard version <= 1 else { throw FormatError(offset: 6, expected: "version 0 or 1 of Jepsen's format") }
       var index = try store.block(at: Int(try reader.integer(8))).content
       let root = try index.integer(4)
       while !index.isAtEnd { store.blocks[try index.integer(4)] = Int(try index.integer(8)) }
       try store.write(block: root, depth: 0)
     } else {
-      // A map or a list. No text in UTF-8 begins with the code of a map.
+      // Expect a Fressian map or list. Valid UTF-8 never starts with the map code.
       guard let first = bytes.first, [0xC0, 0xEC, 0xED, 0xEE].contains(first) else { return nil }
       try store.write(try reader.value(), depth: 0)
     }
     return store.text
   }
 
-  private func block(at offset: Int) throws(Damaged) -> (type: Int64, content: Fressian) {
+  private func block(at offset: Int) throws(FormatError) -> (type: Int64, content: Fressian) {
     var header = Fressian(bytes, bytes.indices)
     header.position = offset
     let length = try header.integer(8)
     _ = try header.integer(4)
     let type = try header.integer(2)
     guard length >= 14, length <= bytes.count - offset else {
-      throw Damaged(offset: offset, expected: "a whole block")
+      throw FormatError(offset: offset, expected: "a complete block")
     }
     return (type, Fressian(bytes, header.position..<offset + Int(length)))
   }
 
-  private mutating func write(block number: Int64, depth: Int) throws(Damaged) {
+  private mutating func write(block number: Int64, depth: Int) throws(FormatError) {
     guard let offset = blocks.removeValue(forKey: number), depth < 20 else {
-      throw Damaged(offset: 0, expected: "a block with the number \(number)")
+      throw FormatError(offset: 0, expected: "a block with the number \(number)")
     }
     var (type, content) = try block(at: offset)
     switch type {
     case 2: try write(try content.value(), depth: depth)
     case 3:
-      // A part of a map, after the number of the block with the rest.
+      // A partial map, preceded by the number of the block that holds the rest.
       let rest = try content.integer(4)
       let part = try content.value()
       try part[":history"] == nil && rest != 0 ? write(block: rest, depth: depth + 1) : write(part, depth: depth)
@@ -66,23 +67,23 @@ package struct JepsenStore {
         _ = try content.integer(8)
         try write(block: try content.integer(4), depth: depth + 1)
       }
-    default: throw Damaged(offset: offset, expected: "a block of the types 2 to 5")
+    default: throw FormatError(offset: offset, expected: "a block of type 2 to 5")
     }
   }
 
   /// Writes the events of a test, a list or a reference.
-  private mutating func write(_ value: Fressian.Value, depth: Int) throws(Damaged) {
+  private mutating func write(_ value: Fressian.Value, depth: Int) throws(FormatError) {
     switch value[":history"] ?? value {
     case .reference(let number): try write(block: number, depth: depth + 1)
     case .collection("[", let events): for event in events { try write(event: event) }
-    default: throw Damaged(offset: 0, expected: "a test with a history")
+    default: throw FormatError(offset: 0, expected: "a test with a history")
     }
   }
 
-  private mutating func write(event: Fressian.Value) throws(Damaged) {
-    // Cached values can contain each other, so a small file can stand for any amount of text.
+  private mutating func write(event: Fressian.Value) throws(FormatError) {
+    // Cached values can nest, so a small file can expand to an arbitrary amount of text.
     guard event.write(to: &text, atMost: 1_000 * bytes.count, depth: 0) else {
-      throw Damaged(offset: 0, expected: "events of a usual size")
+      throw FormatError(offset: 0, expected: "events of a reasonable size")
     }
     text.append(UInt8(ascii: "\n"))
   }
@@ -90,16 +91,16 @@ package struct JepsenStore {
 
 /// Reads values in Fressian (https://github.com/Datomic/fressian/wiki), with the types that Clojure and Jepsen add.
 private struct Fressian {
-  typealias Damaged = JepsenStore.Damaged
+  typealias FormatError = JepsenStore.FormatError
 
   enum Value {
     case integer(Int64)
     case text([UInt8])
-    /// Anything else that is one word in EDN.
+    /// A value that is a single EDN token, other than an integer or a string.
     case word(String)
-    /// With its opening bracket. A map has its keys and values in turn.
+    /// A collection and its opening bracket. A map's elements alternate between keys and values.
     case collection(String, [Value])
-    /// The number of a block.
+    /// A reference to a block, by number.
     case reference(Int64)
 
     var elements: [Value] { if case .collection(_, let elements) = self { elements } else { [] } }
@@ -107,13 +108,13 @@ private struct Fressian {
 
     subscript(key: String) -> Value? {
       guard case .collection("{", let elements) = self else { return nil }
-      for place in stride(from: 1, to: elements.count, by: 2) {
-        if case .word(key) = elements[place - 1] { return elements[place] }
+      for index in stride(from: 1, to: elements.count, by: 2) {
+        if case .word(key) = elements[index - 1] { return elements[index] }
       }
       return nil
     }
 
-    /// Returns false if the text gets too long or too deep.
+    /// Appends the value as EDN. Returns false if the output exceeds `limit` or the nesting is too deep.
     func write(to text: inout [UInt8], atMost limit: Int, depth: Int) -> Bool {
       switch self {
       case .integer(let number), .reference(let number): text += String(number).utf8
@@ -151,39 +152,39 @@ private struct Fressian {
 
   var isAtEnd: Bool { position >= range.upperBound }
 
-  private mutating func take(_ count: Int64) throws(Damaged) -> Slice<UnsafeBufferPointer<UInt8>> {
+  private mutating func take(_ count: Int64) throws(FormatError) -> Slice<UnsafeBufferPointer<UInt8>> {
     guard count >= 0, position >= range.lowerBound, count <= range.upperBound - position else {
-      throw Damaged(offset: position, expected: "\(count) more bytes")
+      throw FormatError(offset: position, expected: "\(count) more bytes")
     }
     position += Int(count)
     return bytes[(position - Int(count))..<position]
   }
 
-  /// A big-endian number of this many bytes, after the bits in `high`.
-  mutating func integer(_ count: Int64, after high: Int64 = 0) throws(Damaged) -> Int64 {
+  /// Reads a big-endian integer of `count` bytes, with `high` supplying the more significant bits.
+  mutating func integer(_ count: Int64, after high: Int64 = 0) throws(FormatError) -> Int64 {
     try take(count).reduce(high) { $0 &<< 8 | Int64($1) }
   }
 
-  private mutating func count() throws(Damaged) -> Int64 {
-    guard case .integer(let count) = try value() else { throw Damaged(offset: position, expected: "a number") }
+  private mutating func count() throws(FormatError) -> Int64 {
+    guard case .integer(let count) = try value() else { throw FormatError(offset: position, expected: "a number") }
     return count
   }
 
-  private mutating func values(_ count: Int64) throws(Damaged) -> [Value] {
+  private mutating func values(_ count: Int64) throws(FormatError) -> [Value] {
     var values: [Value] = []
     while values.count < count { values.append(try value()) }
     return values
   }
 
-  private func cached<Entry>(_ number: Int64, in entries: [Entry]) throws(Damaged) -> Entry {
-    guard entries.indices.contains(Int(number)) else { throw Damaged(offset: position, expected: "a cached value") }
+  private func cached<Entry>(_ number: Int64, in entries: [Entry]) throws(FormatError) -> Entry {
+    guard entries.indices.contains(Int(number)) else { throw FormatError(offset: position, expected: "a cached value") }
     return entries[Int(number)]
   }
 
-  mutating func value() throws(Damaged) -> Value {
+  mutating func value() throws(FormatError) -> Value {
     depth += 1
     defer { depth -= 1 }
-    guard depth < 200 else { throw Damaged(offset: position, expected: "a value that is nested less deeply") }
+    guard depth < 200 else { throw FormatError(offset: position, expected: "a value that is nested less deeply") }
     let code = try integer(1)
     switch code {
     case 0..<0x40: return .integer(code)
@@ -194,11 +195,11 @@ private struct Fressian {
     case 0xF8: return .integer(try integer(8))
     case 0x80..<0xA0, 0xCC: return try cached(code == 0xCC ? count() : code - 0x80, in: cache)
     case 0xCD, 0xCE:
-      // The value has its number before those within it.
-      let place = cache.count
+      // A value gets its cache index before the values nested in it.
+      let index = cache.count
       cache.append(.word("nil"))
       let inner = try value()
-      if place < cache.count { cache[place] = inner }
+      if index < cache.count { cache[index] = inner }
       return code == 0xCD ? inner : try value()
     case 0xFE:
       cache = []
@@ -229,17 +230,17 @@ private struct Fressian {
         position += 1
         chunks += try take(count())
       }
-      guard case .text(let rest) = try value() else { throw Damaged(offset: position, expected: "more text") }
+      guard case .text(let rest) = try value() else { throw FormatError(offset: position, expected: "more text") }
       return .text(chunks + rest)
     case 0xF5...0xF7: return .word(["true", "false", "nil"][Int(code - 0xF5)])
     case 0xF9: return .word("\(Float(bitPattern: UInt32(try integer(4))))")
     case 0xFA: return .word("\(Double(bitPattern: UInt64(bitPattern: try integer(8))))")
     case 0xFB, 0xFC: return .word("\(code - 0xFB).0")
-    default: throw Damaged(offset: position - 1, expected: "a value in Fressian")
+    default: throw FormatError(offset: position - 1, expected: "a Fressian value")
     }
   }
 
-  private mutating func structure(_ type: (tag: String, fields: Int64)) throws(Damaged) -> Value {
+  private mutating func structure(_ type: (tag: String, fields: Int64)) throws(FormatError) -> Value {
     let fields = try values(type.fields)
     switch (type.tag, fields.count) {
     case ("key", 2), ("sym", 2): return .word(":" + fields.compactMap(\.text).joined(separator: "/"))
@@ -249,7 +250,7 @@ private struct Fressian {
       return .collection("{", zip(names, fields).flatMap { [.word($0), $1] } + fields[6].elements)
     case ("persistent-hash-set", 1), ("persistent-sorted-set", 1): return .collection("#{", fields[0].elements)
     case ("block-ref", 1):
-      guard case .integer(let number) = fields[0] else { throw Damaged(offset: position, expected: "a number") }
+      guard case .integer(let number) = fields[0] else { throw FormatError(offset: position, expected: "a number") }
       return .reference(number)
     default: return fields.count == 1 ? fields[0] : .collection("[", fields)
     }

@@ -1,16 +1,17 @@
-/// Finds a shortest cycle of each kind.
+/// Finds a shortest dependency cycle of each anomaly kind.
 ///
 /// Strongly connected components decide in linear time whether a cycle of some kind, or of a more elementary one, exists. One
 /// breadth-first search then finds it. Only the search for shorter ones, and for exactly one `rw` edge, needs the budget.
 ///
-/// A cycle never needs two edges of real time: if a precedes b and c precedes d, then a precedes d or c precedes b. So the search follows
-/// the other edges, until it is back or at a transaction that precedes its start.
+/// A cycle never needs two real-time edges: if a precedes b and c precedes d, then a precedes d or c precedes b.
+/// The search therefore follows the other edges until it returns to its start or reaches a transaction that
+/// precedes the start.
 struct CycleSearch {
   typealias Order = IsolationModel.Order
-  /// An edge of a cycle. It leads to the next hop.
+  /// An edge of a cycle, which ends at the source of the next hop.
   typealias Hop = (from: Int32, kind: Dependency.Kind, order: Order)
 
-  /// What the edges of a path make of it.
+  /// The anomaly class of a path, determined by its edge kinds.
   enum Shape: Int, CaseIterable, Comparable {
     case g0, g1c, single, nonadjacent, g2
 
@@ -28,30 +29,31 @@ struct CycleSearch {
     let vertex: Int
     let shape: Shape
     let depth: Int
-    /// The visit before this one, and the edge from there; -1 for the start.
+    /// The index of the previous visit, from which `edge` leads here. Both are -1 for the start vertex.
     let parent: Int
     let edge: Int
   }
 
   private let graph: DependencyGraph
   private let budget: Int
-  /// The hops name transactions.
+  /// The shortest cycle found for each anomaly. Hops refer to transaction indices rather than vertices.
   private(set) var cycles: [IsolationAnomaly: [Hop]] = [:]
-  /// The anomalies whose search has used up the budget.
+  /// The anomalies whose search exhausted the budget.
   private(set) var unfinished: Set<IsolationAnomaly> = []
-  /// For each vertex, one bit for each shape and last edge with which the current search has reached it.
+  /// A bitmap per vertex of the combinations of shape and last edge kind with which the current search reached it.
   private var reached: [UInt16]
   private var visits: [Visit] = []
   private var left = 0
 
-  /// - Parameter budget: the edges that the search for one anomaly may follow.
+  /// Creates a search that follows at most `budget` edges per anomaly.
   init(_ graph: DependencyGraph, budget: Int) {
     self.graph = graph
     self.budget = budget
     reached = Array(repeating: 0, count: graph.count)
   }
 
-  /// An anomaly of processes or real time is looked for only if it would rule out more than those without.
+  /// Searches for all cycle anomalies. Process and real-time variants are searched for only if they would rule out
+  /// additional models.
   mutating func findAll() {
     for order in Order.allCases where graph.count > 0 {
       for shape in Shape.allCases where !Order.allCases.contains(where: { $0 < order && has(upTo: shape, $0) }) {
@@ -70,32 +72,32 @@ struct CycleSearch {
     guard let first = starts.first else { return }
     if shape != .single, !has(upTo: shape, order) {
       left = .max
-      _ = search(from: first, scope, longest: .max, acceptsAny: true)
+      _ = search(from: first, scope, maxLength: .max, acceptsAny: true)
     }
     let anomaly = IsolationAnomaly(shape.anomaly, order)
-    let least = shape == .nonadjacent ? 4 : shape == .g2 && order != .none ? 3 : 2
+    let minLength = shape == .nonadjacent ? 4 : shape == .g2 && order != .none ? 3 : 2
     left = budget
-    var longest = least
+    var maxLength = minLength
     var isCut = true
     while isCut {
       isCut = false
       for start in starts {
         let known = cycles[anomaly]?.count ?? .max
-        guard known > least else { return }
+        guard known > minLength else { return }
         guard left > 0 else {
           unfinished.insert(anomaly)
           return
         }
-        if search(from: start, scope, longest: min(longest, known - 1), acceptsAny: false), longest < known - 1 {
+        if search(from: start, scope, maxLength: min(maxLength, known - 1), acceptsAny: false), maxLength < known - 1 {
           isCut = true
         }
       }
-      longest *= 2
+      maxLength *= 2
     }
     if left <= 0 { unfinished.insert(anomaly) }
   }
 
-  /// The edges that cycles of one shape and order can have, and their components.
+  /// The subgraph that can contain cycles of one shape and order, with its strongly connected components.
   private struct Scope {
     let shape: Shape
     let order: Order
@@ -119,21 +121,21 @@ struct CycleSearch {
     }
   }
 
-  /// Looks for a cycle through `start` of at most `longest` edges. Returns whether a longer one may exist.
+  /// Searches for a cycle through `start` with at most `maxLength` edges. Returns whether a longer one may exist.
   ///
-  /// - Parameter acceptsAny: whether a more elementary shape than that of the scope ends the search too.
-  private mutating func search(from start: Int, _ scope: Scope, longest: Int, acceptsAny: Bool) -> Bool {
+  /// - Parameter acceptsAny: whether a cycle with a more elementary shape than the scope's also ends the search.
+  private mutating func search(from start: Int, _ scope: Scope, maxLength: Int, acceptsAny: Bool) -> Bool {
     for visit in visits { reached[visit.vertex] = 0 }
     visits.removeAll(keepingCapacity: true)
     visits.append(Visit(vertex: start, shape: .g0, depth: 0, parent: -1, edge: -1))
-    var place = 0
+    var position = 0
     var isCut = false
-    while place < visits.count, left > 0 {
-      let visit = visits[place]
+    while position < visits.count, left > 0 {
+      let visit = visits[position]
       let isAfterRW = visit.edge >= 0 && graph.edges[visit.edge].kind == .rw
       if scope.order == .realtime, graph.end(visit.vertex) < graph.call(start),
         acceptsAny || visit.shape == scope.shape,
-        keep(path(to: place) + [(Int32(visit.vertex), .realtime, .realtime)], scope) || acceptsAny
+        keep(path(to: position) + [(Int32(visit.vertex), .realtime, .realtime)], scope) || acceptsAny
       {
         return false
       }
@@ -144,9 +146,9 @@ struct CycleSearch {
         let shape = visit.shape.followed(by: edge.kind, afterRW: isAfterRW)
         left -= 1
         guard edge.order <= scope.order, shape <= scope.shape else { continue }
-        // Each cycle but one of `rw` edges alone can be turned so that it ends with another kind.
+        // Any cycle that does not consist solely of `rw` edges can be rotated to end with another kind.
         if next == start, !isRW || scope.shape == .g2, acceptsAny || shape == scope.shape,
-          keep(path(to: place) + [(Int32(visit.vertex), edge.kind, edge.order)], scope) || acceptsAny
+          keep(path(to: position) + [(Int32(visit.vertex), edge.kind, edge.order)], scope) || acceptsAny
         {
           return false
         }
@@ -154,14 +156,14 @@ struct CycleSearch {
         guard next != start || acceptsAny, reached[next] & bit == 0,
           scope.mayClose(next, isAfterRW: isRW, to: start, graph)
         else { continue }
-        guard visit.depth + 1 < longest else {
+        guard visit.depth + 1 < maxLength else {
           isCut = true
           continue
         }
         reached[next] |= bit
-        visits.append(Visit(vertex: next, shape: shape, depth: visit.depth + 1, parent: place, edge: index))
+        visits.append(Visit(vertex: next, shape: shape, depth: visit.depth + 1, parent: position, edge: index))
       }
-      place += 1
+      position += 1
     }
     return isCut
   }
@@ -176,22 +178,22 @@ struct CycleSearch {
     return hops.reversed()
   }
 
-  /// Splits a closed walk into cycles, and keeps those that are the shortest so far. If the walk has no adjacent `rw` edges, neither
-  /// has one of its cycles.
+  /// Splits a closed walk into cycles and records those that are the shortest so far. If the walk has no adjacent
+  /// `rw` edges, at least one of its cycles has none either.
   ///
-  /// - Returns: whether one of them has the scope's shape.
+  /// - Returns: whether any of the cycles has the scope's shape.
   private mutating func keep(_ walk: [Hop], _ scope: Scope) -> Bool {
     left -= walk.count
     var open = [Hop]()
-    var places = [Int32: Int]()
+    var positions = [Int32: Int]()
     var hasShape = false
     for hop in walk + [walk[0]] {
-      if let place = places[hop.from] {
-        if keep(cycle: open[place...]) == scope.shape { hasShape = true }
-        for removed in open[place...] { places[removed.from] = nil }
-        open.removeSubrange(place...)
+      if let position = positions[hop.from] {
+        if keep(cycle: open[position...]) == scope.shape { hasShape = true }
+        for removed in open[position...] { positions[removed.from] = nil }
+        open.removeSubrange(position...)
       }
-      places[hop.from] = open.count
+      positions[hop.from] = open.count
       open.append(hop)
     }
     return hasShape
@@ -203,7 +205,7 @@ struct CycleSearch {
     var hops: [Hop] = []
     for hop in cycle {
       shape = shape.followed(by: hop.kind, afterRW: before == .rw)
-      // Successive edges of one process are one.
+      // Merge consecutive process edges.
       if hop.kind != .process || before != .process {
         hops.append((Int32(graph.transaction(Int(hop.from))), hop.kind, hop.order))
       }

@@ -1,22 +1,23 @@
 import FaultlinePrimitives
 
-/// Says that one committed transaction comes before another one, and why.
+/// An edge stating that one committed transaction precedes another, with the evidence for it.
 struct Dependency {
-  /// Of two edges between the same transactions, the first kind is the stronger evidence.
+  /// The edge type, listed from strongest to weakest evidence.
   enum Kind: UInt8 { case ww, wr, rw, process, realtime }
 
   let from, to: Int32
   let kind: Kind
-  /// The order without which it would not be known.
+  /// The ordering assumption (process or real-time) needed to infer the edge.
   var order = IsolationModel.Order.none
-  /// For `wr`, the version that was read. Otherwise, a version of a key and a later one; the first is -1 for the absence of the key.
+  /// For a `wr` edge, the version that was read. For other edges, two ordered versions of a key, where -1 means
+  /// that the key was absent.
   var versions: (earlier: Int32, later: Int32) = (-1, -1)
-  /// The transactions that show the order of the two versions, if the versions themselves do not.
+  /// The transactions that establish the order of the two versions, if the versions alone do not.
   var witnesses: (Int32, Int32) = (-1, -1)
 }
 
-/// The dependencies that a history proves (Adya, "Weak Consistency", 1999, section 3.1.3). They are computed each time, since the
-/// reasons of all edges would take more memory than the history.
+/// The dependencies that can be inferred from a history (Adya, "Weak Consistency", 1999, section 3.1.3). Edges are
+/// recomputed on each traversal, because storing their evidence would take more memory than the history.
 struct Dependencies {
   /// A version that follows some state of its key.
   private struct Successor {
@@ -31,10 +32,10 @@ struct Dependencies {
   private let duplicates: Set<Int32>
   private let budget: Int
   private var successors: [Successor] = []
-  /// The first successor of the absence of each key, and then that of each version of a register. The successors of a key that
-  /// holds a list are the appends that nobody has read.
+  /// The heads of the successor lists: one for each key's absent state, followed by one for each register version.
+  /// For a list key, the successors are the appends that were never read.
   private var heads: [Int32]
-  /// Whether the budget has kept edges out.
+  /// Whether edges were omitted because the budget ran out.
   private(set) var isTruncated = false
   /// Whether the order of all versions is known.
   private(set) var knowsVersionOrder = false
@@ -62,12 +63,12 @@ struct Dependencies {
     heads[state] = Int32(successors.count - 1)
   }
 
-  /// Whether the version is the last one of its key that a committed transaction has written.
+  /// Whether the version is a committed transaction's final write to its key.
   private func isInstalled(_ version: Int32) -> Bool {
     history.committedWriter(of: version) >= 0 && history.versions[Int(version)].isLast
   }
 
-  // MARK: The order of versions
+  // MARK: Version order
 
   private mutating func listUnread() {
     knowsVersionOrder = true
@@ -78,18 +79,18 @@ struct Dependencies {
     }
   }
 
-  /// A transaction that has read anything from another one writes after it.
+  /// Infers version order from reads: if a transaction read anything from another, its writes follow the other's.
   private mutating func orderByReads() {
     var written = [Int32](repeating: -1, count: history.keys.count)
     var hasPredecessor = [Bool](repeating: false, count: history.versions.count)
-    var left = budget
+    var remainingBudget = budget
     for writer in history.transactions.indices where history.transactions[writer].isCommitted {
       let steps = history.steps[history.steps(of: writer)]
       guard steps.contains(where: { $0.kind == .write }) else { continue }
       for step in steps where step.kind == .write { written[Int(step.key)] = step.target }
       let sources = Set(steps.filter { $0.kind == .read }.map { Int(history.committedWriter(of: $0.target)) })
-      for source in sources.sorted() where source >= 0 && source != writer && left > 0 {
-        left -= history.steps(of: source).count
+      for source in sources.sorted() where source >= 0 && source != writer && remainingBudget > 0 {
+        remainingBudget -= history.steps(of: source).count
         for step in history.steps[history.steps(of: source)] where step.kind == .write && isInstalled(step.target) {
           let own = written[Int(step.key)]
           guard history.committedWriter(of: own) == writer else { continue }
@@ -98,35 +99,36 @@ struct Dependencies {
         }
       }
     }
-    isTruncated = left <= 0
+    isTruncated = remainingBudget <= 0
     for version in 0..<Int32(history.versions.count) where isInstalled(version) && !hasPredecessor[Int(version)] {
       add(version, after: -1)
     }
   }
 
-  /// A process sees the versions of a key in their order.
+  /// Infers version order from process order: each process observes the versions of a key in order.
   private mutating func orderByProcesses() {
     let sessions = history.sessions()
     var pairs = Numbering()
     var last: [(version: Int32, transaction: Int32)] = []
-    for place in history.transactions.indices where history.transactions[place].isCommitted {
-      for step in history.steps[history.steps(of: place)]
+    for position in history.transactions.indices where history.transactions[position].isCommitted {
+      for step in history.steps[history.steps(of: position)]
       where step.kind != .unknownRead && isInstalled(step.target) {
-        let pair = Int(pairs.number(of: Int64(step.key), in: sessions[place].session))
-        if pair == last.count { last.append((step.target, Int32(place))) }
-        if last[pair].version != step.target, last[pair].transaction != place {
-          add(step.target, after: last[pair].version, .process, by: (last[pair].transaction, Int32(place)))
+        let pair = Int(pairs.number(of: Int64(step.key), in: sessions[position].session))
+        if pair == last.count { last.append((step.target, Int32(position))) }
+        if last[pair].version != step.target, last[pair].transaction != position {
+          add(step.target, after: last[pair].version, .process, by: (last[pair].transaction, Int32(position)))
         }
-        last[pair] = (step.target, Int32(place))
+        last[pair] = (step.target, Int32(position))
       }
     }
   }
 
-  /// A version comes before another one if a transaction that has written or read it had ended before one began that has the other
-  /// (Gibbons and Korach, "Testing Shared Memories", 1997, section 4.1).
+  /// Infers version order from real time: version A precedes version B if a transaction that accessed A completed
+  /// before one that accessed B began (Gibbons and Korach, "Testing Shared Memories", 1997, section 4.1).
   private mutating func orderByTime() {
     var users = history.versions.map { (firstToEnd: $0.writer, lastToBegin: $0.writer) }
-    let (transactions, history) = (history.transactions, history)
+    let history = self.history
+    let transactions = history.transactions
     func end(_ version: Int32) -> Int64 { transactions[Int(users[Int(version)].firstToEnd)].end }
     func call(_ version: Int32) -> Int64 { transactions[Int(users[Int(version)].lastToBegin)].call }
     history.forEachRead { reader, step in
@@ -142,7 +144,8 @@ struct Dependencies {
       let first = installed.indices.partitioningIndex {
         (history.key(of: installed[$0]), call(installed[$0])) > (key, end(version))
       }
-      // A version that follows one of these need not be listed. The limit keeps the edges linear if thousands of writes overlap.
+      // Skip successors implied by transitivity. The cap keeps the edge count linear if thousands of writes
+      // overlap.
       var limit = Int64.max
       for later in installed[first...].prefix(64) where later != version {
         guard history.key(of: later) == key, call(later) <= limit else { break }
@@ -154,11 +157,12 @@ struct Dependencies {
 
   // MARK: Edges
 
-  /// Calls `body` with each edge but those of real time. Returns false if the budget has kept edges out.
+  /// Calls `body` with every edge except real-time edges. Returns false if the budget ran out and edges were
+  /// omitted.
   @discardableResult
   @inline(__always)
   func forEach(_ body: (Dependency) -> Void) -> Bool {
-    var left = budget
+    var remainingBudget = budget
     @inline(__always)
     func edge(_ from: Int32, _ kind: Dependency.Kind, _ earlier: Int32, _ later: Int32, _ why: Successor? = nil) {
       let to = history.committedWriter(of: later)
@@ -170,10 +174,10 @@ struct Dependencies {
     }
     func edges(_ from: Int32, _ kind: Dependency.Kind, _ earlier: Int32, toSuccessorsOf state: Int) {
       var next = heads[state]
-      while next >= 0, left > 0 {
+      while next >= 0, remainingBudget > 0 {
         edge(from, kind, earlier, successors[Int(next)].version, successors[Int(next)])
         next = successors[Int(next)].next
-        left -= 1
+        remainingBudget -= 1
       }
     }
     for index in 0..<Int32(history.nodes.count) {
@@ -195,7 +199,7 @@ struct Dependencies {
         return edges(
           reader, .rw, version, toSuccessorsOf: version < 0 ? Int(step.key) : history.keys.count + Int(version))
       }
-      // Where the lists of a key disagree, the order of its versions is not known.
+      // Where the lists read from a key diverge, its version order is unknown.
       let next = history.child(of: step.target, key: step.key)
       if next < 0 {
         edges(reader, .rw, version, toSuccessorsOf: Int(step.key))
@@ -203,21 +207,21 @@ struct Dependencies {
         edge(reader, .rw, version, history.nodes[Int(next)].version)
       }
     }
-    for place in history.transactions.indices where history.transactions[place].isCommitted {
-      let previous = history.transactions[place].previous
-      if previous >= 0 { body(Dependency(from: previous, to: Int32(place), kind: .process, order: .process)) }
+    for position in history.transactions.indices where history.transactions[position].isCommitted {
+      let previous = history.transactions[position].previous
+      if previous >= 0 { body(Dependency(from: previous, to: Int32(position), kind: .process, order: .process)) }
     }
-    return left > 0 && !isTruncated
+    return remainingBudget > 0 && !isTruncated
   }
 
-  /// Whether a committed transaction has appended the node's element at this place.
+  /// Whether the node's element was appended by a committed transaction and is not a duplicate.
   @inline(__always)
   private func isValid(_ node: Int32) -> Bool {
     history.committedWriter(of: history.nodes[Int(node)].version) >= 0
       && (duplicates.isEmpty || !duplicates.contains(node))
   }
 
-  /// The last version of a list that is valid; -1 if it has none.
+  /// Returns the last valid version in the list that ends at `node`, or -1 if there is none.
   @inline(__always)
   private func lastValid(_ node: Int32) -> Int32 {
     var node = node
@@ -227,7 +231,7 @@ struct Dependencies {
 }
 
 extension Transactions {
-  /// For each transaction, the chain of `previous` that it belongs to, and its position there from 1 on.
+  /// Returns each transaction's session (a chain of `previous` links) and its one-based position in that session.
   func sessions() -> [(session: Int32, position: Int32)] {
     var sessions = [(session: Int32, position: Int32)]()
     var count = Int32(0)

@@ -1,4 +1,5 @@
-/// Transactions and the edges between them. Real time has no edges: a transaction precedes those whose `call` is after its `end`.
+/// The graph of transactions and their dependencies. Real-time edges are implicit: a transaction precedes those
+/// whose `call` is after its `end`.
 struct DependencyGraph {
   struct Edge {
     var target: Int32
@@ -9,23 +10,23 @@ struct DependencyGraph {
   /// The strongly connected components of the states of a graph. A vertex is one state, or two if it matters whether it was
   /// reached by an `rw` edge.
   struct Components {
-    /// The component of each state. An edge never leads to a greater one.
+    /// The component index of each state. Edges never lead to a higher index.
     var of: [Int32]
-    /// The states in the order of their components.
+    /// The states, sorted by component index.
     var states: [Int32] = []
     var isCyclic: [Bool] = []
     /// For each component, the earliest end of a transaction that can be reached from it.
     var earliestEnd: [Int64] = []
   }
 
-  /// For each vertex, the index of its transaction in the history; empty if the two are the same.
+  /// The transaction index of each vertex, or empty if vertex and transaction indices are identical.
   private var members: [Int32] = []
   private let transactions: ContiguousArray<Transactions.Transaction>
   /// The edges from vertex `v` are `edges[offsets[v]..<offsets[v + 1]]`.
   private var offsets: [Int]
   private(set) var edges: [Edge] = []
 
-  /// - Parameter forEach: calls its argument with each edge. It is called twice.
+  /// Builds the graph. `forEach` must call its argument with each edge, and is invoked twice.
   @inline(__always)
   init(_ history: Transactions, _ forEach: ((Dependency) -> Void) -> Void) {
     transactions = history.transactions
@@ -48,9 +49,11 @@ struct DependencyGraph {
   @inline(__always) func call(_ vertex: Int) -> Int64 { transactions[transaction(vertex)].call }
   @inline(__always) func end(_ vertex: Int) -> Int64 { transactions[transaction(vertex)].end }
 
-  /// Tarjan, "Depth-First Search and Linear Graph Algorithms", 1972, without recursion.
+  /// Computes the strongly connected components iteratively (Tarjan, "Depth-First Search and Linear Graph
+  /// Algorithms", 1972).
   ///
-  /// - Parameter separatesRW: whether an `rw` edge cannot follow another one. Vertex `v` is then the states `2v` and `2v + 1`.
+  /// - Parameter separatesRW: whether to forbid consecutive `rw` edges. Vertex `v` then has the states `2v` and `2v
+  ///   + 1`.
   @inline(__always)
   func components(separatesRW: Bool, allows: (Edge) -> Bool) -> Components {
     let shift = separatesRW ? 1 : 0
@@ -61,8 +64,8 @@ struct DependencyGraph {
     }
     var result = Components(of: Array(repeating: -1, count: count << shift))
     result.states.reserveCapacity(count << shift)
-    // For each state on the stack, the lowest position there that it reaches. Most edges lead to later transactions, so beginning
-    // with the last one keeps the stack short.
+    // The lowest stack position reachable from each state on the stack. Most edges lead to later transactions, so
+    // starting with the last one keeps the stack short.
     var lowest = [Int32](repeating: -1, count: count << shift)
     var stack: [Int32] = []
     var path: [(state: Int, position: Int32, edge: Int)] = []
@@ -89,8 +92,8 @@ struct DependencyGraph {
         let component = Int32(result.isCyclic.count)
         let size = stack.count - Int(position)
         var earliest = Int64.max
-        for place in Int(position)..<stack.count {
-          let member = Int(stack[place])
+        for index in Int(position)..<stack.count {
+          let member = Int(stack[index])
           earliest = min(earliest, end(member >> shift))
           for edge in edges(from: member >> shift) {
             guard let next = successor(of: member, edges[edge]), (0..<component).contains(result.of[next]) else {
@@ -109,8 +112,8 @@ struct DependencyGraph {
     return result
   }
 
-  /// The part that has all cycles, including those with edges of real time. It is empty for a history that is strictly serializable.
-  /// An edge is left out if a stronger one joins the same transactions.
+  /// Returns the subgraph that contains all cycles, including those with real-time edges. It is empty for a
+  /// strictly serializable history. An edge is omitted if a stronger one connects the same transactions.
   func cyclicPart() -> DependencyGraph {
     let components = components(separatesRW: false) { _ in true }
     // For each component, the latest call of a transaction from which it can be reached.
@@ -139,7 +142,7 @@ struct DependencyGraph {
       }
       var strongest: Edge?
       for edge in sorted {
-        // The models that forbid a cycle with an edge of a process need not forbid one with `wr` or `rw`.
+        // Keep process edges: a model that forbids a cycle with one may allow the same cycle with `wr` or `rw`.
         if let strongest, strongest.target == edge.target, strongest.kind == .ww || edge.kind != .process {
           continue
         }

@@ -1,8 +1,8 @@
-/// Finds the anomalies that need no graph, and an example of each.
+/// Finds the anomalies that can be detected without a dependency graph, with one example of each.
 struct DirectAnomalies {
   private let history: Transactions
   private(set) var proofs: [IsolationAnomaly: Proof] = [:]
-  /// The nodes whose element is already in the list before them.
+  /// The list nodes whose element already occurs earlier in the same list.
   private(set) var duplicates: Set<Int32> = []
   private var kinds: UInt32 = 0
 
@@ -12,7 +12,7 @@ struct DirectAnomalies {
     checkTransactions()
   }
 
-  /// Keeps the first example of each kind.
+  /// Records an anomaly, unless one of the same kind was already recorded.
   @inline(__always)
   private mutating func note(
     _ kind: IsolationAnomaly.Kind, _ make: (Transactions) -> (sentence: String, transactions: [Int32])
@@ -31,11 +31,11 @@ struct DirectAnomalies {
   private mutating func checkOrigin(of version: Int32, readBy reader: Int32) {
     let writer = history.versions[Int(version)].writer
     if writer < 0 {
-      note(.garbageRead) { ("\($0.label(reader)) read \($0.words(version)), which nobody has written", [reader]) }
+      note(.garbageRead) { ("\($0.label(reader)) read \($0.describe(version)), which was never written", [reader]) }
     } else if hasFailed(version) {
       note(.g1a) {
         (
-          "\($0.label(reader)) read \($0.words(version)), although \($0.label(writer)), which wrote it, has failed",
+          "\($0.label(reader)) read \($0.describe(version)), although \($0.label(writer)), which wrote it, failed",
           [writer, reader]
         )
       }
@@ -44,9 +44,10 @@ struct DirectAnomalies {
 
   // MARK: Lists
 
-  /// Visits each node once, so that the length of the reads does not matter.
+  /// Checks all lists that were read. Each tree node is visited once, so the cost does not depend on the length of
+  /// the reads.
   private mutating func checkLists() {
-    // How often each version is in the list of the current node.
+    // The number of occurrences of each version in the current node's list.
     var counts = [Int32](repeating: 0, count: history.versions.count)
     for root in history.roots {
       var node = root
@@ -73,7 +74,7 @@ struct DirectAnomalies {
       duplicates.insert(index)
       note(.duplicateElements) {
         (
-          "\($0.label(reader)) read a duplicate: \($0.words(node.version)) occurs twice, but was appended once",
+          "\($0.label(reader)) read a duplicate: \($0.describe(node.version)) occurs twice, but was appended once",
           [version.writer, reader]
         )
       }
@@ -82,7 +83,7 @@ struct DirectAnomalies {
       let other = history.nodes[Int(node.sibling)]
       note(.incompatibleOrder) {
         let lists =
-          "\($0.label(other.reader)) read \($0.words(other.version)) where \($0.label(reader)) read \($0.value(node.version))"
+          "\($0.label(other.reader)) read \($0.describe(other.version)) where \($0.label(reader)) read \($0.value(node.version))"
         return ("\(lists), although a list only grows at its end", [other.reader, reader])
       }
     }
@@ -90,7 +91,7 @@ struct DirectAnomalies {
     if version.earlier >= 0, counts[Int(version.earlier)] == 0 {
       note(.incompatibleOrder) {
         let both =
-          "\($0.label(reader)) read \($0.words(node.version)) without \($0.value(version.earlier)) before it"
+          "\($0.label(reader)) read \($0.describe(node.version)) without \($0.value(version.earlier)) before it"
         return (
           "\(both), although \($0.label(version.writer)) appended the two in that order", [version.writer, reader]
         )
@@ -100,9 +101,9 @@ struct DirectAnomalies {
     guard hasFailed(before) else { return }
     note(.dirtyUpdate) {
       let failed = $0.versions[Int(before)].writer
-      let append = "\($0.label(version.writer)) appended to a list that ended with \($0.words(before))"
+      let append = "\($0.label(version.writer)) appended to a list that ended with \($0.describe(before))"
       return (
-        "\(append), although \($0.label(failed)), which wrote that, has failed", [failed, version.writer, reader]
+        "\(append), although \($0.label(failed)), which wrote it, failed", [failed, version.writer, reader]
       )
     }
   }
@@ -113,12 +114,13 @@ struct DirectAnomalies {
     // For each key, its first step in the current transaction.
     var firstSteps = [Int](repeating: -1, count: history.keys.count)
     var isWritten = [Bool](repeating: false, count: history.versions.count)
-    // For the absence of each key, and then for each state, a transaction that has read it and then written the key.
+    // A transaction that read a state and then wrote its key: first for each key's absent state, then for every
+    // other state.
     var updaters = [Int32](
       repeating: -1, count: firstSteps.count + max(history.nodes.count, history.versions.count))
-    for place in history.transactions.indices where history.transactions[place].isCommitted {
-      let transaction = Int32(place)
-      for index in history.steps(of: place) {
+    for position in history.transactions.indices where history.transactions[position].isCommitted {
+      let transaction = Int32(position)
+      for index in history.steps(of: position) {
         let step = history.steps[index]
         let key = Int(step.key)
         if step.previous < 0 { firstSteps[key] = index }
@@ -132,7 +134,7 @@ struct DirectAnomalies {
         updaters[state] = transaction
         guard other >= 0, other != transaction else { continue }
         note(.lostUpdate) {
-          let both = "\($0.label(other)) and \($0.label(transaction)) both read \($0.words(read: first))"
+          let both = "\($0.label(other)) and \($0.label(transaction)) both read \($0.describe(read: first))"
           return (
             "\(both), and then both changed it, so one of them worked on an outdated value", [other, transaction]
           )
@@ -141,17 +143,18 @@ struct DirectAnomalies {
     }
   }
 
-  /// - Parameter isWritten: for each version of the reader, whether it has written it before this step.
+  /// Checks one read step for anomalies. `isWritten` indicates which of its own versions the reader wrote before
+  /// this step.
   private mutating func check(read: Transactions.Step, by reader: Int32, _ isWritten: [Bool]) {
     let version = history.version(read: read.target)
     let writer = history.committedWriter(of: version)
     if version >= 0, !history.hasLists { checkOrigin(of: version, readBy: reader) }
     if writer == reader, !isWritten[Int(version)] {
-      note(.futureRead) { ("\($0.label(reader)) read \($0.words(version)) before it wrote that itself", [reader]) }
+      note(.futureRead) { ("\($0.label(reader)) read \($0.describe(version)) before writing it itself", [reader]) }
     }
     if writer >= 0, writer != reader, !history.versions[Int(version)].isLast {
       note(.g1b) {
-        let state = "\($0.label(reader)) read \($0.words(read: read))"
+        let state = "\($0.label(reader)) read \($0.describe(read: read))"
         return (
           "\(state), an intermediate state: \($0.label(writer)) changed it again before it committed, "
             + "or that change was lost",
@@ -166,12 +169,12 @@ struct DirectAnomalies {
         node = $0.nodes[Int(node)].parent
       }
       let other = $0.committedWriter(of: $0.version(read: node))
-      let own = earlier.kind == .read ? "read \($0.words(read: earlier))" : "written \($0.words(earlier.target))"
-      return ("\($0.label(reader)) read \($0.words(read: read)), although it had \(own) before", [reader, other])
+      let own = earlier.kind == .read ? "read \($0.describe(read: earlier))" : "written \($0.describe(earlier.target))"
+      return ("\($0.label(reader)) read \($0.describe(read: read)), although it had \(own) before", [reader, other])
     }
   }
 
-  /// The earlier step of the same transaction with which a read does not agree.
+  /// Returns the earlier step of the same transaction that a read contradicts, if any.
   private func contradicted(by read: Transactions.Step) -> Transactions.Step? {
     var target = read.target
     var previous = read.previous

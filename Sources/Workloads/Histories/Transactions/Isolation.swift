@@ -1,18 +1,18 @@
 import FaultlinePrimitives
 
-/// The anomalies of a history of transactions, and what follows from them for each model.
+/// The anomalies in a transaction history, and the isolation models that they rule out.
 ///
 /// ```swift
 /// let verdict = Isolation(try Transactions(reader)).verdict(on: .model(.strictSerializable))
 /// ```
 package struct Isolation: Sendable {
-  /// What a history is checked for.
-  package enum Demand: Hashable, Sendable {
+  /// The property that a history is checked against.
+  package enum Criterion: Hashable, Sendable {
     case model(IsolationModel)
-    /// The history does not have this anomaly, whatever others it has.
+    /// The history must not contain this anomaly. Other anomalies are allowed.
     case without(IsolationAnomaly)
 
-    /// As scenarios have it: `snapshot_isolation`, or `without G2-item`.
+    /// The name used in scenarios, such as `snapshot_isolation` or `without G2-item`.
     package var name: String {
       switch self {
       case .model(let model): String(model.name.map { $0 == "-" ? "_" : $0 })
@@ -21,7 +21,7 @@ package struct Isolation: Sendable {
     }
   }
 
-  /// In the order of `IsolationAnomaly`.
+  /// The anomalies found and their proofs, sorted by anomaly.
   package private(set) var anomalies: [(anomaly: IsolationAnomaly, proof: Proof)] = []
   /// The anomalies that the history may have, although they were not found within the budget.
   private var undecided: Set<IsolationAnomaly> = []
@@ -30,13 +30,13 @@ package struct Isolation: Sendable {
   private let hasLists: Bool
   private let hasInvocations: Bool
   private let committed: Int
-  /// Whether something was read and something was written.
+  /// Whether the history has at least one read and one write, without which no anomaly is possible.
   private let canFail: Bool
 
-  /// It takes linear time, apart from searches that stop at the budget.
+  /// Analyzes a history in linear time, apart from searches that are bounded by the budget.
   ///
-  /// - Parameter budget: about the number of steps that these take together.
-  package init(_ history: Transactions, budget: Int = Linearizability.standardBudget) {
+  /// - Parameter budget: the approximate total number of search steps.
+  package init(_ history: Transactions, budget: Int = Linearizability.defaultBudget) {
     let budget = min(budget, 1 << 30)
     let direct = DirectAnomalies(history)
     let dependencies = Dependencies(history, duplicates: direct.duplicates, budget: budget)
@@ -57,7 +57,7 @@ package struct Isolation: Sendable {
     checkVisibility(dependencies, budget: budget)
   }
 
-  /// The levels that are defined by what a transaction sees. No level comes after a weaker one.
+  /// The models defined by write visibility, from strongest to weakest, each with the anomaly that it forbids.
   private static let visibilities: [(model: IsolationModel, anomaly: IsolationAnomaly)] = [
     (.init(.causal, .process), .init(.causalityViolation, .process)),
     (.init(.readAtomic, .process), .init(.fracturedRead, .process)),
@@ -78,7 +78,7 @@ package struct Isolation: Sendable {
       case .holds: holding.append(model)
       case .undecided: undecided.insert(anomaly)
       case .violated(let proof):
-        // The anomaly of a weaker level says more.
+        // An anomaly at a weaker level is more informative.
         found.removeAll { $0.model.includes(model) }
         found.append((model, anomaly, proof))
       }
@@ -88,35 +88,35 @@ package struct Isolation: Sendable {
 
   private func isRuledOut(_ model: IsolationModel) -> Bool { anomalies.contains { model.forbids($0.anomaly) } }
 
-  /// The weakest models that the history violates. It violates all that include one of them, too.
+  /// The weakest models that the history violates. Every stronger model is violated too.
   package var ruledOut: [IsolationModel] {
     let all = IsolationModel.all.filter(isRuledOut)
     return all.filter { model in !all.contains { $0 != model && model.includes($0) } }
   }
 
-  /// Whether a history in which no anomaly is found satisfies the model for certain.
+  /// Whether finding no anomaly proves that the history satisfies the model.
   package func isComplete(for model: IsolationModel) -> Bool {
     guard model.level.includes(.consistentView) else { return true }
     return knowsVersionOrder || hasLists && model.level.includes(.repeatableRead)
   }
 
-  /// The first proof of a violation is the most elementary one.
-  package func verdict(on demand: Demand) -> HistoryVerdict<[Proof]> {
+  /// Evaluates a requirement. For a violation, the most elementary proof comes first.
+  package func verdict(on criterion: Criterion) -> HistoryVerdict<[Proof]> {
     func isForbidden(_ anomaly: IsolationAnomaly) -> Bool {
-      switch demand {
+      switch criterion {
       case .model(let model): model.forbids(anomaly)
       case .without(let other): anomaly == other
       }
     }
     let proofs = anomalies.filter { isForbidden($0.anomaly) }.map(\.proof)
     guard proofs.isEmpty else { return .violated(proofs) }
-    guard canFail else { return .inconclusive("not checked: no transaction has read, or none has written") }
+    guard canFail else { return .inconclusive("not checked: the transactions contain no reads or no writes") }
     var isOpen = isTruncated
     var sentence = "\(HumanFormat.count(UInt64(committed), "committed transaction")) checked"
-    switch demand {
+    switch criterion {
     case .without(let anomaly): isOpen = isOpen || undecided.contains(anomaly)
     case .model(let model):
-      // The components have decided about cycles, unless the model forbids only those with one `rw` edge.
+      // The strongly connected components are conclusive, unless the model forbids only cycles with one `rw` edge.
       let own =
         Self.visibilities.filter { $0.model == model }.map(\.anomaly)
         + (model.level == .consistentView ? [.init(.gSingle)] : [])
@@ -131,10 +131,10 @@ package struct Isolation: Sendable {
         sentence += "; real time was not checked, because the history has no invocations"
       }
     }
-    return isOpen ? .inconclusive("the search for anomalies used up its budget") : .held(sentence)
+    return isOpen ? .inconclusive("the search for anomalies used up its budget") : .passed(sentence)
   }
 
-  /// Says what was found and what that rules out; nil if nothing was found.
+  /// A description of the anomalies found and the models they rule out, or nil if there are none.
   package var summary: String? {
     guard !anomalies.isEmpty else { return nil }
     let models = ruledOut.map(\.name).joined(separator: ", ")
@@ -147,11 +147,11 @@ package struct Isolation: Sendable {
   }
 }
 
-/// What a checker says about a history.
+/// The result of checking a history.
 package enum HistoryVerdict<Evidence: Sendable>: Sendable {
-  /// With words about what was checked.
-  case held(String)
+  /// The check passed. The string describes what was checked.
+  case passed(String)
   case violated(Evidence)
-  /// With the reason why the history could not have shown a violation, or why none was found.
+  /// The check was inconclusive. The string explains why a violation could have gone undetected.
   case inconclusive(String)
 }

@@ -1,5 +1,5 @@
-/// What a database promises about its transactions. The names are those of Elle (jepsen-io/elle, `consistency_model.clj`), and
-/// docs/how-to/transactions.md has the definitions.
+/// A transaction isolation guarantee. Names follow Elle (jepsen-io/elle, `consistency_model.clj`), and
+/// docs/how-to/transactions.md defines them.
 package struct IsolationModel: Hashable, Sendable {
   package enum Level: String, Sendable, CaseIterable {
     case readUncommitted = "read-uncommitted"
@@ -30,7 +30,7 @@ package struct IsolationModel: Hashable, Sendable {
     func includes(_ other: Level) -> Bool { self == other || weaker.contains { $0.includes(other) } }
   }
 
-  /// The order of transactions that a model respects, or that an anomaly needs, besides what they read and write.
+  /// The transaction order that a model respects or an anomaly depends on, in addition to data dependencies.
   package enum Order: UInt8, Sendable, CaseIterable, Comparable {
     case none, process, realtime
 
@@ -45,7 +45,7 @@ package struct IsolationModel: Hashable, Sendable {
     self.order = order
   }
 
-  /// No model comes after a stronger one.
+  /// All models, ordered so that weaker models precede stronger ones.
   package static let all: [IsolationModel] = {
     let strong: [Level] = [.readUncommitted, .readCommitted, .snapshotIsolation, .serializable]
     let sessions = Level.allCases.filter((strong + [.monotonicAtomicView, .readAtomic, .causal]).contains)
@@ -55,7 +55,7 @@ package struct IsolationModel: Hashable, Sendable {
 
   package static let strictSerializable = IsolationModel(.serializable, .realtime)
 
-  /// Underscores can stand for the hyphens.
+  /// Looks up a model by name, accepting underscores in place of hyphens.
   package init?(named name: String) {
     let name = String(name.map { $0 == "_" ? "-" : $0 })
     guard
@@ -81,13 +81,13 @@ package struct IsolationModel: Hashable, Sendable {
 
 /// A pattern in a history of transactions that some models forbid (Adya, "Weak Consistency", 1999; Kingsbury and Alvaro, "Elle", 2020).
 package struct IsolationAnomaly: Hashable, Sendable, Comparable {
-  /// The more elementary ones come first, since they cause others.
+  /// The anomaly type. More elementary anomalies come first, because they cause others.
   package enum Kind: Int, Sendable, CaseIterable {
     case duplicateElements, garbageRead, g1a, g1b, dirtyUpdate, incompatibleOrder, futureRead
     case g0, g1c, lostUpdate, `internal`, gSingle, gNonadjacent, g2
     case nonMonotonicRead, fracturedRead, causalityViolation
 
-    /// The weakest levels that forbid it.
+    /// The weakest isolation levels that forbid the anomaly.
     fileprivate var levels: [IsolationModel.Level] {
       switch self {
       case .duplicateElements, .garbageRead, .g0: [.readUncommitted]
@@ -134,7 +134,8 @@ package struct IsolationAnomaly: Hashable, Sendable, Comparable {
     self.order = order
   }
 
-  /// Those that are looked for in every history. The others are looked for only if they would rule out further models.
+  /// The anomalies that every history is searched for. Others are searched for only if they would rule out
+  /// additional models.
   package static let basic = Kind.allCases.filter { $0.rawValue <= Kind.g2.rawValue }.map { Self($0) }
 
   package var name: String { order == .none || kind == .causalityViolation ? kind.name : "\(kind.name)-\(order)" }

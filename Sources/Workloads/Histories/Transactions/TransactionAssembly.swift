@@ -3,15 +3,15 @@ import FaultlinePrimitives
 import FaultlineTelemetry
 
 extension Transactions {
-  /// The operations `txn` of a run.
+  /// Builds a transaction history from the `txn` operations of a run.
   ///
   /// - Parameter processes: the names of the run's processes.
-  /// - Throws: if clients have reported what no transaction is. The place is the index of the event.
-  package init(_ events: [HistoryEvent], processes: [String]) throws(Malformed) {
+  /// - Throws: if a client reported a malformed transaction. The error's position is the event index.
+  package init(_ events: [HistoryEvent], processes: [String]) throws(MalformedHistory) {
     var assembly = TransactionAssembly(.run)
-    for (place, event) in events.enumerated() where event.name == "txn" {
-      var record = HistoryRecord(event, by: processes[event.process], at: place)
-      // The threads of a client have no common order.
+    for (position, event) in events.enumerated() where event.name == "txn" {
+      var record = HistoryRecord(event, by: processes[event.process], at: position)
+      // A client's threads are not ordered relative to each other.
       if let thread = event.fields.first(where: { $0.name == "thread" }) {
         record.process = .text("process \(thread.value) of \(record.process)")
       }
@@ -20,57 +20,58 @@ extension Transactions {
     self = try assembly.finish()
   }
 
-  /// The transactions in a file.
+  /// Reads a transaction history from a file.
   ///
   /// - Parameter initial: the value of each register before the first write, which no transaction may write.
   package init(_ reader: HistoryReader, initial: Value = .null) throws(HistoryError) {
-    var (reader, assembly) = (reader, TransactionAssembly(reader.order, initial: initial))
-    // The last value that was read as steps, which can be that of an event of the nemesis.
-    var place = -1
-    while let record = try reader.next(takesValue: { scanner throws(HistoryError) in
+    var reader = reader
+    var assembly = TransactionAssembly(reader.order, initial: initial)
+    // The end offset of the last value parsed as steps, which may belong to a nemesis event.
+    var position = -1
+    while let record = try reader.next(parseValue: { scanner throws(HistoryError) in
       guard try assembly.readSteps(from: &scanner) else { return false }
-      place = scanner.position
+      position = scanner.position
       return true
     }) {
-      do { try assembly.add(record, hasSteps: place > record.place) } catch {
-        throw reader.scanner.error(error.message, at: error.place)
+      do { try assembly.add(record, hasSteps: position > record.position) } catch {
+        throw reader.scanner.error(error.message, at: error.position)
       }
     }
-    do { self = try assembly.finish() } catch { throw reader.scanner.error(error.message, at: error.place) }
+    do { self = try assembly.finish() } catch { throw reader.scanner.error(error.message, at: error.position) }
   }
 }
 
 /// Assembles transactions from their records.
 private struct TransactionAssembly {
   private struct Invocation {
-    var steps = WrittenSteps()
+    var steps = ParsedSteps()
     var call: Int64 = 0
     var process = 0
     var number: UInt64 = 0
     var ordinal = 0
-    var place = 0
+    var position = 0
     var line = 0
   }
 
   private var history = Transactions()
   private var pairing: Pairing
-  /// Those of the current record.
-  private var steps = WrittenSteps()
-  /// The open transactions, and free entries whose arrays are used again.
+  /// The steps of the current record.
+  private var steps = ParsedSteps()
+  /// The pending transactions, plus free slots whose storage is reused.
   private var invocations: [Invocation] = []
   private var free: [Int] = []
-  /// For each process, its last transaction that has not failed, and the ordinal of that one's outcome.
+  /// Each process's last transaction that did not fail, and the ordinal of its outcome.
   private var tails: [(transaction: Int32, ordinal: Int)] = []
-  /// For each key, the last step that has it, and the last version that was written.
+  /// The last step that accessed each key, and the last version written to it.
   private var last: ContiguousArray<(step: Int32, version: Int32)> = []
-  /// Transactions of unknown outcome that have reported reads. These count only if the transaction has committed.
-  private var uncertain: [(transaction: Int, steps: WrittenSteps)] = []
+  /// Transactions with unknown outcomes that reported reads. The reads count only if the transaction committed.
+  private var uncertain: [(transaction: Int, steps: ParsedSteps)] = []
   private var hasRegisters = false
-  private var recent = WrittenSteps.RecentLists()
+  private var recent = ParsedSteps.RecentLists()
 
   private let initial: Int64
 
-  init(_ order: Pairing.Order, initial: Value = .null) {
+  init(_ order: Pairing.EventOrdering, initial: Value = .null) {
     var codes = ValueCodes()
     self.initial = codes.code(of: initial)
     history.codes = codes
@@ -82,8 +83,8 @@ private struct TransactionAssembly {
     try steps.read(from: &scanner, &history.codes, recent)
   }
 
-  /// - Parameter hasSteps: whether `readSteps` has taken the record's value.
-  mutating func add(_ record: borrowing HistoryRecord, hasSteps: Bool) throws(Malformed) {
+  /// Adds a record to the history. `hasSteps` is true if `readSteps` already parsed the record's value.
+  mutating func add(_ record: borrowing HistoryRecord, hasSteps: Bool) throws(MalformedHistory) {
     let process = try pairing.advance(to: record)
     let wrong = hasSteps ? nil : steps.set(to: record.value ?? .null, &history.codes)
     if initial != ValueCodes.null { steps.erase(initial) }
@@ -101,18 +102,18 @@ private struct TransactionAssembly {
       try pairing.open(record, by: process, as: slot)
       history.hasInvocations = true
     }
-    // Without success, an outcome need not repeat the steps.
+    // An unsuccessful outcome need not repeat the steps.
     if let wrong, record.kind == .invoke || record.kind == .outcome(.ok) || isImplied {
-      throw Malformed(
+      throw MalformedHistory(
         "found \(wrong.brief) in a transaction; expected a list of steps such as [r, x, [1, 2]], [append, x, 3] or [w, x, 3]",
-        at: record.place)
+        at: record.position)
     }
     guard case .outcome(let outcome) = record.kind else { return swap(&steps, &invocations[slot].steps) }
     if outcome != .ok, !isImplied, wrong != nil || !steps.hasSameWrites(as: invocations[slot].steps) {
       swap(&steps, &invocations[slot].steps)
     }
     if record.number == nil { invocations[slot].number = UInt64(clamping: record.event ?? Int64(record.ordinal)) }
-    invocations[slot].place = record.place
+    invocations[slot].position = record.position
     try end(slot, outcome, ordinal: record.ordinal)
   }
 
@@ -126,17 +127,17 @@ private struct TransactionAssembly {
     invocations[slot].process = process
     invocations[slot].number = record.number ?? UInt64(clamping: record.event ?? Int64(record.ordinal))
     invocations[slot].ordinal = record.ordinal
-    invocations[slot].place = record.place
+    invocations[slot].position = record.position
     invocations[slot].line = record.line
     return slot
   }
 
-  /// Adds the transaction that has `steps`.
-  private mutating func end(_ slot: Int, _ outcome: OutcomeKind, ordinal: Int) throws(Malformed) {
+  /// Completes the transaction in `slot` and adds it to the history with the current `steps`.
+  private mutating func end(_ slot: Int, _ outcome: OutcomeKind, ordinal: Int) throws(MalformedHistory) {
     let process = invocations[slot].process
-    let place = invocations[slot].place
+    let position = invocations[slot].position
     guard history.steps.count + steps.steps.count < 1 << 30, history.count < 1 << 29 else {
-      throw Malformed("found more than 500 million transactions; expected fewer", at: place)
+      throw MalformedHistory("found more than 500 million transactions; expected fewer", at: position)
     }
     let index = Int32(history.count)
     var transaction = Transactions.Transaction(
@@ -150,9 +151,9 @@ private struct TransactionAssembly {
     }
     history.transactions.append(transaction)
     free.append(slot)
-    for step in steps.steps { try add(step, to: index, at: place) }
+    for step in steps.steps { try add(step, to: index, at: position) }
     if outcome == .ok {
-      Self.enterReads(steps, of: Int(index), in: &history)
+      Self.recordReads(steps, of: Int(index), in: &history)
       for (offset, step) in steps.steps.enumerated() where !step.text.isEmpty {
         recent[step.key] = (step.key, step.text, history.steps[Int(transaction.firstStep) + offset].target)
       }
@@ -162,15 +163,15 @@ private struct TransactionAssembly {
   }
 
   @inline(__always)
-  private mutating func add(_ step: WrittenSteps.Step, to transaction: Int32, at place: Int) throws(Malformed) {
+  private mutating func add(_ step: ParsedSteps.Step, to transaction: Int32, at position: Int) throws(MalformedHistory) {
     if step.kind == .append || step.list != nil {
       history.hasLists = true
     } else if step.kind == .write || step.value != ValueCodes.null {
       hasRegisters = true
     }
     guard !history.hasLists || !hasRegisters else {
-      throw Malformed(
-        "found both lists and single values; expected either appends and lists, or writes and values", at: place)
+      throw MalformedHistory(
+        "found both lists and single values; expected either appends and lists, or writes and values", at: position)
     }
     let key = history.keys.number(of: step.key)
     if key == last.count {
@@ -179,23 +180,23 @@ private struct TransactionAssembly {
     }
     let previous = exchange(&last[Int(key)].step, with: Int32(history.steps.count))
     let isOwn = previous >= history.transactions[Int(transaction)].firstStep
-    let version = step.kind == .read ? -1 : try write(step.value, to: key, by: transaction, at: place)
+    let version = step.kind == .read ? -1 : try write(step.value, to: key, by: transaction, at: position)
     history.steps.append(
       .init(
         key: key, target: version, previous: isOwn ? previous : -1, kind: step.kind == .read ? .unknownRead : .write
       ))
   }
 
-  private mutating func write(_ value: Int64, to key: Int32, by transaction: Int32, at place: Int) throws(Malformed)
+  private mutating func write(_ value: Int64, to key: Int32, by transaction: Int32, at position: Int) throws(MalformedHistory)
     -> Int32
   {
     let version = history.version(value, of: key)
     let other = Int(history.versions[Int(version)].writer)
-    // A client may try a failed transaction again.
+    // A client may retry a failed transaction.
     if other >= 0, history.transactions[Int(transaction)].outcome == .fail { return version }
     guard value != ValueCodes.null, other < 0 || history.transactions[other].outcome == .fail else {
       let what = "\(history.codes.value(of: value).brief) is written to \(history.name(ofKey: key))"
-      throw Malformed("\(what)\(other < 0 ? "" : " a second time"); expected a new value in each write", at: place)
+      throw MalformedHistory("\(what)\(other < 0 ? "" : " a second time"); expected a new value in each write", at: position)
     }
     var earlier = exchange(&last[Int(key)].version, with: version)
     if earlier >= 0, history.versions[Int(earlier)].writer != transaction { earlier = -1 }
@@ -206,7 +207,7 @@ private struct TransactionAssembly {
     return version
   }
 
-  private static func enterReads(_ written: borrowing WrittenSteps, of reader: Int, in history: inout Transactions)
+  private static func recordReads(_ written: borrowing ParsedSteps, of reader: Int, in history: inout Transactions)
   {
     let first = Int(history.transactions[reader].firstStep)
     let isComplete = history.transactions[reader].outcome == .ok
@@ -216,8 +217,8 @@ private struct TransactionAssembly {
       let key = history.steps[first + offset].key
       var target = step.known
       if let list = step.list {
-        for place in list {
-          target = history.node(written.elements[place], after: target, key: key, reader: reader)
+        for position in list {
+          target = history.node(written.elements[position], after: target, key: key, reader: reader)
         }
       } else if step.value != ValueCodes.null {
         target = history.version(step.value, of: key)
@@ -228,7 +229,7 @@ private struct TransactionAssembly {
     }
   }
 
-  mutating func finish() throws(Malformed) -> Transactions {
+  mutating func finish() throws(MalformedHistory) -> Transactions {
     for slot in Set(invocations.indices).subtracting(free).sorted(by: {
       invocations[$0].ordinal < invocations[$1].ordinal
     }) {
@@ -247,14 +248,14 @@ private struct TransactionAssembly {
       unknown.removeAll { history.transactions[$0].isCommitted }
       let committed = uncertain.filter { history.transactions[$0.transaction].isCommitted }
       uncertain.removeAll { history.transactions[$0.transaction].isCommitted }
-      for (transaction, steps) in committed { Self.enterReads(steps, of: transaction, in: &history) }
+      for (transaction, steps) in committed { Self.recordReads(steps, of: transaction, in: &history) }
       isGrowing = !committed.isEmpty
     }
     return history
   }
 }
 
-extension WrittenSteps.Step {
+extension ParsedSteps.Step {
   fileprivate var hasResult: Bool { kind == .read && (list != nil || value != ValueCodes.null) }
 }
 
@@ -266,7 +267,7 @@ extension Transactions {
     return version
   }
 
-  /// The node of the list that has one more element than that of `parent`.
+  /// Finds or creates the node for the list that extends `parent` by `element`.
   @inline(__always)
   fileprivate mutating func node(_ element: Int64, after parent: Int32, key: Int32, reader: Int) -> Int32 {
     let first = child(of: parent, key: key)

@@ -1,9 +1,9 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// The explanations of anomalies.
+/// Builds human-readable explanations of anomalies.
 extension Transactions {
-  /// `T12`, or `F1` for the first of the final reads.
+  /// Returns a transaction's label, such as `T12`, or `F1` for the first final read.
   func label(_ transaction: Int32) -> String {
     let number = transactions[Int(transaction)].number
     return number >= RequestID.firstFinal ? "F\(number - RequestID.firstFinal + 1)" : "T\(number)"
@@ -12,11 +12,11 @@ extension Transactions {
   func name(ofKey key: Int32) -> String { "key \(codes.value(of: keys.entries[Int(key)].value).brief)" }
   func value(_ version: Int32) -> String { codes.value(of: values.entries[Int(version)].value).brief }
 
-  /// `3 in key x`
-  func words(_ version: Int32) -> String { "\(value(version)) in \(name(ofKey: key(of: version)))" }
+  /// Describes a version, such as `3 in key x`.
+  func describe(_ version: Int32) -> String { "\(value(version)) in \(name(ofKey: key(of: version)))" }
 
-  /// `key x = […, 2, 3]`
-  func words(read step: Step) -> String {
+  /// Describes the result of a read, such as `key x = […, 2, 3]`.
+  func describe(read step: Step) -> String {
     let key = name(ofKey: step.key)
     guard step.kind == .read else { return key }
     guard hasLists else { return "\(key) = \(step.target < 0 ? "nothing" : value(step.target))" }
@@ -29,26 +29,26 @@ extension Transactions {
     return "\(key) = [" + ((node < 0 ? [] : ["…"]) + elements.reversed()).joined(separator: ", ") + "]"
   }
 
-  /// - Parameter keys: of a long transaction, only the steps with these keys are shown.
+  /// Formats a transaction for a proof. A long transaction shows only the steps that access `keys`.
   private func line(_ index: Int32, keys: Set<Int32>) -> Proof.Line {
     let transaction = transactions[Int(index)]
     let all = steps[steps(of: Int(index))]
     let shown = all.count <= 6 ? Array(all) : Array(all.filter { keys.isEmpty || keys.contains($0.key) }.prefix(12))
-    var words = shown.map { step in
-      if step.kind != .write { return "read \(self.words(read: step))" }
+    var phrases = shown.map { step in
+      if step.kind != .write { return "read \(self.describe(read: step))" }
       return "\(hasLists ? "append" : "write") \(value(step.target)) to \(name(ofKey: step.key))"
     }
-    if shown.count < all.count { words.append("and \(all.count - shown.count) other steps") }
+    if shown.count < all.count { phrases.append("and \(all.count - shown.count) other steps") }
     let end = transaction.outcome == .ok ? transaction.end : nil
-    var place =
+    var position =
       hasTimes
       ? "from \(HumanFormat.moment(transaction.call))" + (end.map { " to \(HumanFormat.moment($0))" } ?? " on")
       : "line \(transaction.line)"
-    if transaction.outcome != .ok { place += transaction.outcome == .fail ? ", failed" : ", outcome unknown" }
+    if transaction.outcome != .ok { position += transaction.outcome == .fail ? ", failed" : ", outcome unknown" }
     let client =
       transaction.process == 0 ? "a client" : History.client(named: processes[Int(transaction.process)].description)
     return Proof.Line(
-      label: label(index), text: "\(client): \(words.joined(separator: ", ")) (\(place))",
+      label: label(index), text: "\(client): \(phrases.joined(separator: ", ")) (\(position))",
       number: transaction.number,
       call: transaction.call, end: end)
   }
@@ -57,33 +57,35 @@ extension Transactions {
   {
     var seen: Set<Int32> = [-1]
     let distinct = involved.filter { seen.insert($0).inserted }
-    // The keys that the transactions share are those that matter.
+    // Only the keys that the transactions share are relevant.
     let used = distinct.map { Set(steps[steps(of: Int($0))].map(\.key)) }
     let keys = keys.isEmpty && used.count > 1 ? used.dropFirst().reduce(used[0]) { $0.intersection($1) } : keys
     return Proof(name: anomaly.name, sentence: sentence, operations: distinct.map { line($0, keys: keys) })
   }
 
-  /// - Parameter missed: from the visible writer of a key that its first witness has found absent.
+  /// Builds the proof of a missed write. `missed` starts at a visible writer of a key, and its first witness read
+  /// the key as absent.
   func proof(of anomaly: IsolationAnomaly, missed: Dependency) -> Proof {
     let writer = missed.from
     let reader = missed.witnesses.0
     let version = missed.versions.earlier
     let sentence =
-      "\(label(reader)) missed \(words(version)), which \(label(writer)) wrote, although \(Self.seen(label(writer), anomaly))"
+      "\(label(reader)) missed \(describe(version)), which \(label(writer)) wrote, although \(Self.seen(label(writer), anomaly))"
     return proof(of: anomaly, sentence, [writer, reader])
   }
 
   private static func seen(_ writer: String, _ anomaly: IsolationAnomaly) -> String {
     switch anomaly.kind {
     case .nonMonotonicRead: "it had already read from \(writer)"
-    case .causalityViolation: "it depends on \(writer), through reads and the order of processes"
+    case .causalityViolation: "it depends on \(writer), through reads and process order"
     default: "it read from \(writer)" + (anomaly.order == .none ? "" : " or followed it in its process")
     }
   }
 
   // MARK: Cycles
 
-  /// - Parameter forEach: calls its argument with each edge of the graph that has the cycles.
+  /// Builds a proof for each cycle. `forEach` must call its argument with each edge of the graph that contains the
+  /// cycles.
   func proofs(
     of cycles: [(anomaly: IsolationAnomaly, hops: [CycleSearch.Hop], isShortest: Bool)],
     _ forEach: ((Dependency) -> Void) -> Void
@@ -100,9 +102,9 @@ extension Transactions {
       let first =
         hops.indices.min { transactions[Int(hops[$0].from)].call < transactions[Int(hops[$1].from)].call } ?? 0
       let hops = Array(hops[first...] + hops[..<first])
-      let edges = hops.indices.map { place in
-        let hop = hops[place]
-        let to = hops[(place + 1) % hops.count].from
+      let edges = hops.indices.map { position in
+        let hop = hops[position]
+        let to = hops[(position + 1) % hops.count].from
         return known[[hop.from, to]]?.first { $0.kind == hop.kind && $0.order == hop.order }
           ?? Dependency(from: hop.from, to: to, kind: hop.kind)
       }
@@ -127,14 +129,14 @@ extension Transactions {
     switch edge.kind {
     case .process: return "the same client ran \(from), and later \(to)"
     case .realtime: return "\(from) had ended before \(to) began"
-    case .wr: return "\(to) read \(words(later)), which \(from) \(verb)"
+    case .wr: return "\(to) read \(describe(later)), which \(from) \(verb)"
     case .ww where edge.witnesses.0 >= 0:
-      return "\(label(edge.witnesses.0)) read \(words(later)) from \(to), and not \(value(earlier)) from \(from), "
+      return "\(label(edge.witnesses.0)) read \(describe(later)) from \(to), and not \(value(earlier)) from \(from), "
         + "although \(Self.seen(from, anomaly))"
-    case .ww: return "\(to) appended \(words(later)) after \(value(earlier)) of \(from)"
-    case .rw where hasLists || earlier < 0: return "\(from) missed \(words(later)), which \(to) \(verb)"
+    case .ww: return "\(to) appended \(describe(later)) after \(value(earlier)) of \(from)"
+    case .rw where hasLists || earlier < 0: return "\(from) missed \(describe(later)), which \(to) \(verb)"
     case .rw:
-      let read = "\(from) read \(words(earlier)), and missed \(value(later)), which \(to) wrote"
+      let read = "\(from) read \(describe(earlier)), and missed \(value(later)), which \(to) wrote"
       guard edge.order != .none else { return "\(read) after it had read from the writer of \(value(earlier))" }
       let first = label(edge.witnesses.0)
       let second = label(edge.witnesses.1)
@@ -162,7 +164,7 @@ extension Transactions {
     case .g2:
       return "\(count) transactions missed writes of one another in such a way that none can have been first"
     case .causalityViolation: return "a transaction saw an effect without its cause"
-    default: return "a transaction saw only a part of the writes that it had to see"
+    default: return "a transaction saw only some of the writes that it was required to see"
     }
   }
 }

@@ -1,25 +1,26 @@
 import FaultlineNode
 import FaultlineTelemetry
 
-/// A history of transactions that append to lists, or that write registers. Each value is written at most once to each key, so a read
-/// shows whose write it has seen.
+/// A history of transactions that append to lists or write registers. Each value is written at most once per key,
+/// so a read identifies the write that it observed.
 ///
-/// Everything refers to everything else by its index, and -1 stands for nothing. That keeps ten million transactions within 3 GB.
+/// All references are array indices, with -1 for none. This keeps ten million transactions within 3 GB.
 package struct Transactions: Sendable {
-  /// In the order of their ends.
+  /// One transaction. Transactions are stored in completion order.
   struct Transaction: Sendable {
-    /// As in `History.Entry`. Unless the transaction has succeeded, it has no end.
+    /// The invocation time, in the same units as `History.Entry.call`.
     var call: Int64
+    /// The completion time, or `Int64.max` unless the transaction succeeded.
     var end: Int64
-    /// The operation's number, or else the index of its last event.
+    /// The operation number or, if there is none, the index of the transaction's last event.
     var number: UInt64
     var line: Int32
     var firstStep: Int32
     var process: Int32
-    /// The transaction of the same process that had succeeded last when this one began.
+    /// The most recent successful transaction of the same process when this one began.
     var previous: Int32 = -1
     var outcome: OutcomeKind
-    /// Whether it has succeeded, or has an unknown outcome and a write that was read.
+    /// Whether the transaction succeeded, or has an unknown outcome and a write that was read.
     var isCommitted: Bool
   }
 
@@ -29,7 +30,7 @@ package struct Transactions: Sendable {
     let key: Int32
     /// The version that is written or read. For a read of a list, it is the node at which the list ends.
     var target: Int32
-    /// The transaction's last step before this one that has the same key.
+    /// The previous step of the same transaction that accesses the same key.
     let previous: Int32
     var kind: Kind
   }
@@ -37,24 +38,24 @@ package struct Transactions: Sendable {
   /// A value of a key, or an element of its list.
   struct Version: Sendable {
     var writer: Int32 = -1
-    /// The first node that has it. For a register, it is 0 if the version was read.
+    /// The first list node that contains the version. For a register, 0 if the version was read.
     var node: Int32 = -1
-    /// The writer's last version of the same key before this one.
+    /// The previous version that the same transaction wrote to the key.
     var earlier: Int32 = -1
-    /// Whether its writer has not written the key again.
+    /// Whether this is the writer's final write to the key.
     var isLast = true
   }
 
-  /// The lists that were read from a key form a tree, in which each node stands for the list that ends with it. In a correct history,
-  /// the tree is a path.
+  /// A node in the prefix tree of the lists read from a key, representing the list that ends with its element. In a
+  /// correct history, the tree is a single path.
   struct Node: Sendable {
-    /// The code of the element.
+    /// The element, encoded by `ValueCodes`.
     let element: Int64
     let version: Int32
     let parent: Int32
     var child: Int32 = -1
     let sibling: Int32
-    /// The first transaction that has read it.
+    /// The first transaction that read the node's element at this position.
     let reader: Int32
   }
 
@@ -62,18 +63,19 @@ package struct Transactions: Sendable {
   var steps: ContiguousArray<Step> = []
   var versions: ContiguousArray<Version> = []
   var nodes: ContiguousArray<Node> = []
-  /// For each key, the last of the nodes without a parent.
+  /// The most recently added root node of each key.
   var roots: ContiguousArray<Int32> = []
-  /// The codes of the keys, and those of the versions, grouped by key.
+  /// Maps key codes to key indices.
   var keys = Numbering()
+  /// Maps pairs of value code and key index to version indices.
   var values = Numbering()
   var codes = ValueCodes()
   var processes: [Value] = []
   /// Whether the keys hold lists.
   var hasLists = false
-  /// Whether the moments are nanoseconds.
+  /// Whether times are nanoseconds rather than event ranks.
   var hasTimes = false
-  /// Whether any transaction has an invocation, without which real time orders nothing.
+  /// Whether the history records any invocation. Without invocations, there is no real-time order.
   var hasInvocations = false
 
   package var count: Int { transactions.count }
@@ -84,11 +86,11 @@ package struct Transactions: Sendable {
     return Int(transactions[transaction].firstStep)..<end
   }
 
-  /// The version that a read has returned, or with which its list ends.
+  /// Returns the version that a read returned or, for a list, the version of its last element.
   @inline(__always)
   func version(read target: Int32) -> Int32 { hasLists && target >= 0 ? nodes[Int(target)].version : target }
 
-  /// -1 unless a committed transaction has written the version.
+  /// Returns the committed transaction that wrote the version, or -1 if there is none.
   @inline(__always)
   func committedWriter(of version: Int32) -> Int32 {
     let writer = version < 0 ? -1 : versions[Int(version)].writer
@@ -97,7 +99,8 @@ package struct Transactions: Sendable {
 
   func key(of version: Int32) -> Int32 { values.entries[Int(version)].group }
 
-  /// The first node after this one in the lists of a key. Its siblings are the others.
+  /// Returns the first child of a node, or the key's first root if `node` is -1. `sibling` links the remaining
+  /// children.
   @inline(__always)
   func child(of node: Int32, key: Int32) -> Int32 { node < 0 ? roots[Int(key)] : nodes[Int(node)].child }
 
@@ -109,12 +112,12 @@ package struct Transactions: Sendable {
     }
   }
 
-  /// Whether transactions of two clients have used a key at the same time, and one of them has written it.
+  /// Whether transactions of two clients accessed a key concurrently, and at least one of them wrote it.
   package var hasContention: Bool {
     typealias Use = (end: Int64, process: Int32)
     var last = [(use: Use, write: Use)](repeating: ((.min, -1), (.min, -1)), count: keys.count)
-    for (place, transaction) in transactions.enumerated() where transaction.outcome != .info {
-      for step in steps[steps(of: place)] {
+    for (position, transaction) in transactions.enumerated() where transaction.outcome != .info {
+      for step in steps[steps(of: position)] {
         let other = step.kind == .write ? last[Int(step.key)].use : last[Int(step.key)].write
         if other.end > transaction.call, other.process != transaction.process { return true }
         guard transaction.outcome == .ok else { continue }
@@ -126,19 +129,19 @@ package struct Transactions: Sendable {
   }
 }
 
-/// Keys and values as 64-bit codes. The code of a usual integer is the integer itself.
+/// Encodes keys and values as 64-bit integers. Integers encode as themselves unless they are extremely negative.
 struct ValueCodes: Sendable {
   static let null = Int64.min
-  private static let leastInteger = Int64.min / 2
+  private static let minInteger = Int64.min / 2
 
   private var others = ValueNumbers()
 
   mutating func code(of value: Value) -> Int64 {
-    if case .integer(let integer) = value, integer >= Self.leastInteger { return integer }
+    if case .integer(let integer) = value, integer >= Self.minInteger { return integer }
     return Self.null + Int64(others.number(of: value))
   }
 
   func value(of code: Int64) -> Value {
-    code >= Self.leastInteger ? .integer(code) : others.values[Int(code - Self.null)]
+    code >= Self.minInteger ? .integer(code) : others.values[Int(code - Self.null)]
   }
 }

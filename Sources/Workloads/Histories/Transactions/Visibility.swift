@@ -1,38 +1,40 @@
 import FaultlinePrimitives
 
-/// The complete checks of the three weak levels (Biswas and Enea, "On the Complexity of Checking Transactional Consistency", 2019,
-/// section 3).
+/// Complete checks for the monotonic atomic view, read atomic and causal levels (Biswas and Enea, "On the
+/// Complexity of Checking Transactional Consistency", 2019, section 3).
 ///
-/// If a transaction reads a key from W, and another writer V of that key is visible to it, then V comes before W. The level holds if
-/// these edges form no cycle with the order of versions, of reads and, if it counts, of processes. The levels differ in what is visible.
+/// If a transaction reads a key from W, and another writer V of that key is visible to it, then V precedes W. The
+/// level is satisfied if these edges form no cycle with version order, read dependencies and, where applicable,
+/// process order. The levels differ in which writers are visible.
 struct Visibility {
   typealias Read = (key: Int32, version: Int32, writer: Int32)
 
   private let dependencies: Dependencies
   private let anomaly: IsolationAnomaly
   private var history: Transactions { dependencies.history }
-  /// The edges from V to W, whose first witness is the reader.
+  /// The inferred edges from a visible writer to the writer that was read. Each edge's first witness is the reader.
   private var inferred: [Dependency] = []
-  /// A read of an absent key although V was visible. No order can explain it.
+  /// A read that found a key absent although one of its writers was visible, which no order can explain.
   private var missed: Dependency?
-  private var left: Int
+  private var remainingBudget: Int
 
   enum Verdict {
     case holds, undecided
     case violated(Proof)
   }
 
-  /// - Parameter anomaly: the one that the level forbids.
+  /// Checks the history for `anomaly`, the anomaly that the level forbids.
+  ///
   /// - Precondition: the history has no `G0` or `G1c` of the anomaly's order.
   static func check(_ anomaly: IsolationAnomaly, _ dependencies: Dependencies, budget: Int) -> Verdict {
-    var check = Visibility(dependencies: dependencies, anomaly: anomaly, left: budget)
+    var check = Visibility(dependencies: dependencies, anomaly: anomaly, remainingBudget: budget)
     if anomaly.kind == .causalityViolation { check.inferFromCauses() } else { check.inferFromReads() }
     if anomaly == IsolationAnomaly(.fracturedRead, .process) { check.inferFromProcesses() }
     if let missed = check.missed { return .violated(dependencies.history.proof(of: anomaly, missed: missed)) }
     var search = CycleSearch(DependencyGraph(dependencies.history, check.forEach).cyclicPart(), budget: budget / 10)
     search.find(.g1c, anomaly.order)
     guard let (_, hops) = search.cycles.min(by: { ($0.value.count, $0.key) < ($1.value.count, $1.key) }) else {
-      return check.left > 0 ? .holds : .undecided
+      return check.remainingBudget > 0 ? .holds : .undecided
     }
     return .violated(
       dependencies.history.proofs(of: [(anomaly, hops, search.unfinished.isEmpty)], check.forEach)[0])
@@ -43,7 +45,7 @@ struct Visibility {
     inferred.forEach(body)
   }
 
-  /// What a transaction has read from others, in its order. The writer of an absent key is -1.
+  /// Returns a transaction's external reads, in order. The writer of an absent key is -1.
   private func reads(of reader: Int) -> [Read] {
     history.steps[history.steps(of: reader)].compactMap { step in
       guard step.kind == .read else { return nil }
@@ -57,7 +59,7 @@ struct Visibility {
     }
   }
 
-  /// The last version of each key that a transaction has written.
+  /// Returns a transaction's final write to each key.
   private func writes(of writer: Int) -> some Sequence<Transactions.Step> {
     history.steps[history.steps(of: writer)].lazy.filter { [versions = history.versions] in
       $0.kind == .write && versions[Int($0.target)].isLast
@@ -74,26 +76,27 @@ struct Visibility {
 
   private var committed: [Int] { history.transactions.indices.filter { history.transactions[$0].isCommitted } }
 
-  /// A transaction sees those from which it reads: in all its steps, or for a monotonic view in the later ones.
+  /// Infers edges from reads. A writer that a transaction reads from is visible to all of its steps or, for a
+  /// monotonic view, to the later steps.
   private mutating func inferFromReads() {
-    for reader in committed where left > 0 && missed == nil {
+    for reader in committed where remainingBudget > 0 && missed == nil {
       let reads = reads(of: reader)
       guard reads.count > 1 else { continue }
       let byKey = Dictionary(grouping: reads.indices) { reads[$0].key }
       var seen: Set<Int32> = [-1]
-      for (place, source) in reads.enumerated() where seen.insert(source.writer).inserted {
-        left -= history.steps(of: Int(source.writer)).count
+      for (position, source) in reads.enumerated() where seen.insert(source.writer).inserted {
+        remainingBudget -= history.steps(of: Int(source.writer)).count
         for write in writes(of: Int(source.writer)) {
-          for other in byKey[write.key] ?? [] where other > place || anomaly.kind == .fracturedRead {
+          for other in byKey[write.key] ?? [] where other > position || anomaly.kind == .fracturedRead {
             infer(that: write.target, precedes: reads[other], by: reader)
-            left -= 1
+            remainingBudget -= 1
           }
         }
       }
     }
   }
 
-  /// A transaction sees the earlier ones of its process.
+  /// Infers edges from process order: earlier transactions of the same process are visible.
   private mutating func inferFromProcesses() {
     let sessions = history.sessions()
     var last: [SIMD2<Int32>: Int32] = [:]
@@ -106,13 +109,14 @@ struct Visibility {
     }
   }
 
-  /// A transaction sees all that reach it by reads and by the order of processes. A vector clock says which these are.
+  /// Infers edges from causality, tracked with vector clocks: all transitive predecessors through reads and process
+  /// order are visible.
   private mutating func inferFromCauses() {
     let sessions = history.sessions()
     let committed = committed
     let width = Int(sessions.map(\.session).max() ?? 0) + 1
-    left -= width * history.count
-    guard left > 0 else { return }
+    remainingBudget -= width * history.count
+    guard remainingBudget > 0 else { return }
     // For each key, its writes by session and position.
     var writers = [[(session: Int32, position: Int32, version: Int32)]](repeating: [], count: history.keys.count)
     for writer in committed.sorted(by: { sessions[$0] < sessions[$1] }) {
@@ -138,7 +142,7 @@ struct Visibility {
           let seen = rest.partitioningIndex {
             (all[$0].session, all[$0].position) > (session, clocks[reader * width + Int(session)])
           }
-          // What the writer has seen comes before it anyway.
+          // Writes already visible to the writer precede it anyway.
           let known = read.writer < 0 ? 0 : clocks[Int(read.writer) * width + Int(session)]
           if seen > first, all[seen - 1].position > known {
             infer(that: all[seen - 1].version, precedes: read, by: reader)

@@ -1,4 +1,4 @@
-// Which system calls stop a program, and how each of them reaches its handler and ends.
+// System call dispatch: selects the calls to intercept, invokes their handlers, and returns the results.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -12,15 +12,15 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 
-// MARK: The table
+// MARK: System call table
 
 #define HARMLESS(name, signature)
 #define EMULATED(name, signature) int64_t handle_##name(thread *);
 #define ISOLATED(name, signature) int64_t handle_##name(thread *);
 #define CONTAINER(name, signature) int64_t handle_##name(thread *);
 #define SHARED(name, signature) int64_t handle_##name(thread *);
-#define REFUSED(name, error)
-#define DECLINED(name, error)
+#define REJECTED(name, error)
+#define OPTIONAL(name, error)
 #define NEXT(number)
 #include "table.h"
 #undef HARMLESS
@@ -28,8 +28,8 @@
 #undef ISOLATED
 #undef CONTAINER
 #undef SHARED
-#undef REFUSED
-#undef DECLINED
+#undef REJECTED
+#undef OPTIONAL
 #undef NEXT
 
 #define HARMLESS(name, signature) {#name, signature, HARMLESS, NULL, 0},
@@ -37,8 +37,8 @@
 #define ISOLATED(name, signature) {#name, signature, EMULATED_IF_ISOLATED, handle_##name, 0},
 #define CONTAINER(name, signature) {#name, signature, EMULATED_IN_CONTAINER, handle_##name, 0},
 #define SHARED(name, signature) {#name, signature, EMULATED_IF_SHARED, handle_##name, 0},
-#define REFUSED(name, error) {#name, "", REFUSED, NULL, error},
-#define DECLINED(name, error) {#name, "", DECLINED, NULL, error},
+#define REJECTED(name, error) {#name, "", REJECTED, NULL, error},
+#define OPTIONAL(name, error) {#name, "", OPTIONAL, NULL, error},
 #define NEXT(number) [number] =
 static const call_entry calls[] = {
 #include "table.h"
@@ -51,7 +51,8 @@ const call_entry *find_call(long number) {
 
 const char *vt_call_name(int number) { return find_call(number)->name; }
 
-/// A call that is listed here is harmless unless one of its conditions holds: the masked argument has the value.
+/// Conditions for intercepting a system call. A listed call is intercepted only if a masked argument equals
+/// `value`.
 static const struct {
   long call;
   int argument;
@@ -83,24 +84,24 @@ static bool is_harmless(const call_entry *entry, bool is_isolated, bool is_conta
 
 static bool meets_conditions(const call *call) {
   bool has_conditions = false;
-  for (size_t place = 0; place < COUNT(conditions); place++) {
-    if (conditions[place].call != call->number) continue;
-    if ((call->arguments[conditions[place].argument] & conditions[place].mask) == conditions[place].value) return true;
+  for (size_t index = 0; index < COUNT(conditions); index++) {
+    if (conditions[index].call != call->number) continue;
+    if ((call->arguments[conditions[index].argument] & conditions[index].mask) == conditions[index].value) return true;
     has_conditions = true;
   }
   return !has_conditions;
 }
 
-// MARK: The filter
+// MARK: Seccomp filter
 
 #define LOAD(member) (struct sock_filter) BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, member))
 #define RETURN(action) (struct sock_filter) BPF_STMT(BPF_RET | BPF_K, action)
-/// Skips a number of instructions if the test holds, and another if not.
+/// A BPF jump that skips `if_true` instructions if the test succeeds, and `if_false` instructions otherwise.
 #define SKIP(test, value, if_true, if_false) (struct sock_filter) BPF_JUMP(BPF_JMP | test | BPF_K, value, if_true, if_false)
 
 unsigned short make_filter(struct sock_filter *code, const vt_settings *settings) {
   unsigned short length = 0;
-  // The calls of 32-bit code have other numbers. The host refuses them when it sees the signal.
+  // 32-bit system calls use different numbers. The tracer rejects them when it receives the resulting SIGSYS.
   code[length++] = LOAD(arch);
   code[length++] = SKIP(BPF_JEQ, AUDIT_ARCH_X86_64, 1, 0);
   code[length++] = RETURN(SECCOMP_RET_TRAP);
@@ -109,12 +110,12 @@ unsigned short make_filter(struct sock_filter *code, const vt_settings *settings
     if (settings->tracker.report && accesses_files(number)) continue;
     unsigned short test = length++;
     bool passes = is_harmless(find_call(number), settings->network, settings->is_container);
-    for (size_t place = 0; place < COUNT(conditions) && !passes; place++) {
-      if (conditions[place].call != number) continue;
+    for (size_t index = 0; index < COUNT(conditions) && !passes; index++) {
+      if (conditions[index].call != number) continue;
       code[length] = LOAD(args);
-      code[length++].k += 8 * conditions[place].argument;
-      code[length++] = (struct sock_filter)BPF_STMT(BPF_ALU | BPF_AND | BPF_K, conditions[place].mask);
-      code[length++] = SKIP(BPF_JEQ, conditions[place].value, 0, 1);
+      code[length++].k += 8 * conditions[index].argument;
+      code[length++] = (struct sock_filter)BPF_STMT(BPF_ALU | BPF_AND | BPF_K, conditions[index].mask);
+      code[length++] = SKIP(BPF_JEQ, conditions[index].value, 0, 1);
       code[length++] = RETURN(SECCOMP_RET_TRACE);
     }
     if (!passes && length == test + 1) {
@@ -128,7 +129,7 @@ unsigned short make_filter(struct sock_filter *code, const vt_settings *settings
   return length;
 }
 
-// MARK: The beginning and the end of a call
+// MARK: System call entry and exit
 
 bool begin_call(thread *self) {
   const struct user_regs_struct *registers = &self->registers;
@@ -142,31 +143,31 @@ bool begin_call(thread *self) {
   if (is_harmless(find_call(self->call.number), self->machine->network, self->machine->is_container)) return false;
   if (!meets_conditions(&self->call)) return false;
   vt_program *program = self->process->program;
-  program->status.calls_since_refusal++;
-  program->status.time_since_refusal = self->machine->monotonic - program->refused_at;
+  program->status.calls_since_rejection++;
+  program->status.time_since_rejection = self->machine->monotonic - program->rejected_at;
   self->call.is_pending = true;
   self->silent_stops = self->computing_stops = 0;
   return true;
 }
 
-int64_t refuse(thread *self, int error, const char *what) {
+int64_t reject_call(thread *self, int error, const char *what) {
   vt_program *program = self->process->program;
-  program->status.refused_call = (int)self->call.number;
-  program->status.calls_since_refusal = 0;
-  program->refused_at = self->machine->monotonic;
-  note_approximation(self, "%s fails with %s.", what, strerrorname_np(error));
+  program->status.rejected_call = (int)self->call.number;
+  program->status.calls_since_rejection = 0;
+  program->rejected_at = self->machine->monotonic;
+  record_approximation(self, "%s fails with %s.", what, strerrorname_np(error));
   return -error;
 }
 
-static int64_t reject(thread *self, const call_entry *entry) {
+static int64_t reject_unsupported(thread *self, const call_entry *entry) {
   char what[64];
   if (entry->name) {
     snprintf(what, sizeof what, "The system call %s", entry->name);
   } else {
     snprintf(what, sizeof what, "The unknown system call %ld", self->call.number);
   }
-  if (entry->kind != DECLINED) return refuse(self, entry->error, what);
-  note_approximation(self, "%s fails with %s.", what, strerrorname_np(entry->error));
+  if (entry->kind != OPTIONAL) return reject_call(self, entry->error, what);
+  record_approximation(self, "%s fails with %s.", what, strerrorname_np(entry->error));
   return -entry->error;
 }
 
@@ -174,7 +175,7 @@ void finish_call(thread *self, int64_t result) {
   call *call = &self->call;
   call->is_pending = false;
   self->previous_call = call->number;
-  forget_files(self);
+  free_poll_set(self);
   end_action(self);
   if (result == DONE) return;
   if (result == NATIVE) {
@@ -182,7 +183,7 @@ void finish_call(thread *self, int64_t result) {
     return;
   }
   log_result(self, result);
-  // The kernel only restarts a call at its end.
+  // The kernel restarts a system call only on its exit path.
   if (result == -ERESTARTSYS && !call->is_performed) perform_as(self, -1, 0);
   if (call->is_performed && !call->has_other_registers && result == call->kernel_result) return;
   struct user_regs_struct registers = self->registers;
@@ -201,10 +202,10 @@ int64_t finish_and_yield(thread *self, int64_t result) {
 bool handle_call(thread *self) {
   const call_entry *entry = find_call(self->call.number);
   bool has_waited = self->call.has_waited;
-  int64_t result = entry->handle ? entry->handle(self) : reject(self, entry);
+  int64_t result = entry->handle ? entry->handle(self) : reject_unsupported(self, entry);
   if (result == GONE) return false;
-  // The thread has ended in a call that the host has let it make, or is about to be ended.
-  if (self->missed_stop || self->finding > COMPUTING) return true;
+  // The thread exited during an injected system call, or is about to be killed.
+  if (self->missed_stop || self->watchdog_result > COMPUTING) return true;
   if (result != WAITS) {
     finish_call(self, result);
   } else if (self->call.has_waited && !has_waited) {

@@ -1,78 +1,78 @@
-// What the caller is told about programs: their system calls, the files from which they start, and the approximations that they
-// meet.
+// Logs that the simulator collects: system calls, files that processes start from, and approximations (deviations
+// from Linux).
 
 #include "../host.h"
 #if IS_SUPPORTED
 #include <search.h>
 #include <stdarg.h>
 
-/// A program could make up any number of calls or files.
-#define MOST_APPROXIMATIONS 500
-#define MOST_SHOWN_BYTES 48
+/// Limits the number of recorded approximations, because a program can use arbitrarily many call numbers and paths.
+#define MAX_APPROXIMATIONS 500
+#define MAX_LOGGED_BYTES 48
 
-size_t vt_take(vt_machine *machine, vt_list list, const char **texts) {
+size_t vt_take(vt_machine *machine, vt_list list, const char **strings) {
   size_t count = machine->lists[list].count;
-  *texts = machine->lists[list].bytes;
+  *strings = machine->lists[list].bytes;
   machine->lists[list].count = 0;
   return count;
 }
 
-static void end_text(buffer *list) { append(list, "", 1); }
+static void end_string(buffer *list) { append(list, "", 1); }
 
-/// The last part of the path of the thread's executable file, or the name that its process has chosen.
+/// Returns the process name: the base name of the executable, unless the process set another one.
 static char *process_name(const thread *self, char name[17]) {
   read_proc_file(self->process->pid, "comm", name, 17);
   name[strcspn(name, "\t\n")] = 0;
   return name;
 }
 
-static int compare_texts(const void *left, const void *right) { return strcmp(left, right); }
+static int compare_strings(const void *left, const void *right) { return strcmp(left, right); }
 
-/// Returns whether the text is new.
-static bool remember(vt_machine *machine, const char *text) {
-  if (tfind(text, &machine->approximations, compare_texts)) return false;
+/// Adds `text` to the set of recorded approximations. Returns false if it was already present.
+static bool add_approximation(vt_machine *machine, const char *text) {
+  if (tfind(text, &machine->approximations, compare_strings)) return false;
   char *copy = strcpy(allocate(strlen(text) + 1), text);
-  if (!tsearch(copy, &machine->approximations, compare_texts)) vt_fail("allocating memory");
+  if (!tsearch(copy, &machine->approximations, compare_strings)) vt_fail("allocating memory");
   return true;
 }
 
-void note_approximation(const thread *self, const char *format, ...) {
+void record_approximation(const thread *self, const char *format, ...) {
   vt_machine *machine = self->machine;
-  char sentence[400], name[17], text[sizeof sentence + sizeof name + 1];
+  char message[400], name[17], text[sizeof message + sizeof name + 1];
   va_list arguments;
   va_start(arguments, format);
-  vsnprintf(sentence, sizeof sentence, format, arguments);
+  vsnprintf(message, sizeof message, format, arguments);
   va_end(arguments);
-  if (machine->approximation_count >= MOST_APPROXIMATIONS) return;
-  snprintf(text, sizeof text, "%s\t%s", process_name(self, name), sentence);
-  if (!remember(machine, text)) return;
-  if (++machine->approximation_count == MOST_APPROXIMATIONS) {
-    snprintf(text, sizeof text, "%s\tFurther ones are not listed.", name);
+  if (machine->approximation_count >= MAX_APPROXIMATIONS) return;
+  snprintf(text, sizeof text, "%s\t%s", process_name(self, name), message);
+  if (!add_approximation(machine, text)) return;
+  if (++machine->approximation_count == MAX_APPROXIMATIONS) {
+    snprintf(text, sizeof text, "%s\tFurther approximations are omitted.", name);
   }
   append(&machine->lists[VT_APPROXIMATIONS], text, strlen(text) + 1);
 }
 
 void note_started_files(const thread *self) {
   buffer *paths = &self->machine->lists[VT_STARTED_FILES];
-  char link[48], executable[PATH_MAX] = "", directory[PATH_MAX] = "", words[4096];
+  char link[48], executable[PATH_MAX] = "", directory[PATH_MAX] = "", command_line[4096];
   snprintf(link, sizeof link, "/proc/%d/exe", self->tid);
   if (readlink(link, executable, sizeof executable - 1) > 0) append(paths, executable, strlen(executable) + 1);
   snprintf(link, sizeof link, "/proc/%d/cwd", self->tid);
   if (readlink(link, directory, sizeof directory - 2) > 0) strcat(directory, "/");
-  size_t count = read_proc_file(self->tid, "cmdline", words, sizeof words);
-  // An interpreter has its script among the arguments.
-  for (size_t start = strlen(words) + 1; start < count; start += strlen(words + start) + 1) {
-    print(paths, "%s%s", words[start] == '/' ? "" : directory, words + start);
-    end_text(paths);
+  size_t count = read_proc_file(self->tid, "cmdline", command_line, sizeof command_line);
+  // An interpreter receives the path of its script as an argument.
+  for (size_t start = strlen(command_line) + 1; start < count; start += strlen(command_line + start) + 1) {
+    print(paths, "%s%s", command_line[start] == '/' ? "" : directory, command_line + start);
+    end_string(paths);
   }
 }
 
 // MARK: System calls
 
-static void print_bytes(buffer *line, const char *bytes, size_t count, bool is_cut) {
+static void print_bytes(buffer *line, const char *bytes, size_t count, bool is_truncated) {
   print(line, "\"");
-  for (size_t place = 0; place < count; place++) {
-    unsigned char byte = bytes[place];
+  for (size_t index = 0; index < count; index++) {
+    unsigned char byte = bytes[index];
     const char *special = byte == '\n' ? "\\n" : byte == '\r' ? "\\r" : byte == '"' ? "\\\"" : byte == '\\' ? "\\\\" : NULL;
     if (special) {
       print(line, "%s", special);
@@ -80,18 +80,18 @@ static void print_bytes(buffer *line, const char *bytes, size_t count, bool is_c
       print(line, byte >= ' ' && byte <= '~' ? "%c" : "\\x%02x", byte);
     }
   }
-  print(line, is_cut ? "\"..." : "\"");
+  print(line, is_truncated ? "\"..." : "\"");
 }
 
 static void print_descriptor(const thread *self, buffer *line, int descriptor) {
   char path[PATH_MAX];
   if (descriptor == AT_FDCWD) return print(line, "AT_FDCWD");
   print(line, "%d", descriptor);
-  SCOPED_FILE file = borrow(self, descriptor);
+  SCOPED_FILE file = borrow_file(self, descriptor);
   if (file.error) return;
   const virtual_socket *socket = file.inode->socket;
   if (!socket) {
-    // The numbers of pipes and sockets are the real ones.
+    // Omit the inode numbers of pipes and sockets, which come from the host.
     path_of(file.copy, path);
     if (*path != '/' && !strstr(path, "anon_inode:")) *strchrnul(path, ':') = 0;
     return print(line, "<%s>", file.inode->timer ? "timerfd" : path);
@@ -102,7 +102,7 @@ static void print_descriptor(const thread *self, buffer *line, int descriptor) {
   print(line, "<%s", socket->type == SOCK_STREAM ? "TCP" : socket->type == SOCK_DGRAM ? "UDP" : "raw");
   for (int is_peer = 0; is_peer < 2; is_peer++) {
     vt_socket_call end = {0};
-    if (ask_network(self->machine, socket, is_peer ? VT_PEER_ADDRESS : VT_LOCAL_ADDRESS, &end) || !end.port) break;
+    if (call_network(self->machine, socket, is_peer ? VT_PEER_ADDRESS : VT_LOCAL_ADDRESS, &end) || !end.port) break;
     print(
       line, "%s%u.%u.%u.%u:%u", is_peer ? "->" : " ", end.ip >> 24, end.ip >> 16 & 255, end.ip >> 8 & 255, end.ip & 255,
       end.port);
@@ -110,15 +110,15 @@ static void print_descriptor(const thread *self, buffer *line, int descriptor) {
   print(line, ">");
 }
 
-/// Stands in `logged_call` for the bytes that a call reads, which are known at its end.
-#define LATER "\x01"
+/// Placeholder in `logged_call` for the data that a call reads, which is known only when the call returns.
+#define DATA_PLACEHOLDER "\x01"
 
 static bool reads_bytes(const call *call) {
   return call->number == SYS_read || call->number == SYS_pread64 || call->number == SYS_recvfrom;
 }
 
 static void print_memory(const thread *self, buffer *line, pointer address, size_t count) {
-  char bytes[MOST_SHOWN_BYTES];
+  char bytes[MAX_LOGGED_BYTES];
   if (!read_memory(self, address, bytes, MIN(count, sizeof bytes))) return print(line, "%#lx", address);
   print_bytes(line, bytes, MIN(count, sizeof bytes), count > sizeof bytes);
 }
@@ -127,23 +127,23 @@ void log_call(thread *self) {
   const call_entry *entry = find_call(self->call.number);
   buffer line = {0};
   char name[17], path[PATH_MAX];
-  print(&line, "[%d %s] ", self->shown_tid, process_name(self, name));
+  print(&line, "[%d %s] ", self->virtual_tid, process_name(self, name));
   if (entry->name) {
     print(&line, "%s(", entry->name);
   } else {
     print(&line, "syscall_%ld(", self->call.number);
   }
-  for (int place = 0; entry->signature[place]; place++) {
-    uint64_t argument = self->call.arguments[place];
-    if (place) print(&line, ", ");
-    switch (entry->signature[place]) {
+  for (int index = 0; entry->signature[index]; index++) {
+    uint64_t argument = self->call.arguments[index];
+    if (index) print(&line, ", ");
+    switch (entry->signature[index]) {
     case 'd': print(&line, "%d", (int)argument); break;
     case 'l': print(&line, "%ld", argument); break;
     case 'o': print(&line, "%#o", (unsigned)argument); break;
     case 'f': print_descriptor(self, &line, (int)argument); break;
     case 'b':
-      if (reads_bytes(&self->call)) print(&line, LATER);
-      if (!reads_bytes(&self->call)) print_memory(self, &line, argument, (unsigned)self->call.arguments[place + 1]);
+      if (reads_bytes(&self->call)) print(&line, DATA_PLACEHOLDER);
+      if (!reads_bytes(&self->call)) print_memory(self, &line, argument, (unsigned)self->call.arguments[index + 1]);
       break;
     case 'p':
       if (!read_path(self, argument, path)) {
@@ -162,7 +162,7 @@ void log_call(thread *self) {
 void log_result(thread *self, int64_t result) {
   if (!self->logged_call) return;
   buffer *log = &self->machine->lists[VT_CALLS];
-  const char *later = strchrnul(self->logged_call, *LATER);
+  const char *later = strchrnul(self->logged_call, *DATA_PLACEHOLDER);
   append(log, self->logged_call, later - self->logged_call);
   if (*later) {
     print_memory(self, log, self->call.arguments[1], MAX(result, 0));
@@ -176,7 +176,7 @@ void log_result(thread *self, int64_t result) {
   } else {
     print(log, result > 1L << 32 ? " = %#lx" : " = %ld", result);
   }
-  end_text(log);
+  end_string(log);
   if (result == WAITS) return;
   free(self->logged_call);
   self->logged_call = NULL;

@@ -1,4 +1,4 @@
-// The memory of the host and that of programs.
+// Memory allocation in the tracer, and access to the memory of traced programs.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -7,9 +7,9 @@
 #include <sys/sysmacros.h>
 
 /// Linux transfers at most this many bytes in one call.
-#define MOST_IN_ONE_CALL 0x7FFFF000
+#define MAX_TRANSFER_SIZE 0x7FFFF000
 
-// MARK: The host
+// MARK: Tracer memory
 
 void *allocate(size_t size) {
   void *memory = calloc(1, size ? size : 1);
@@ -42,24 +42,24 @@ void print(buffer *buffer, const char *format, ...) {
   int length = vsnprintf(NULL, 0, format, arguments);
   va_end(arguments);
   va_start(arguments, format);
-  // `extend` leaves room for one more byte.
+  // `extend` reserves one extra byte for the terminator.
   vsnprintf(extend(buffer, length), length + 1, format, arguments);
   va_end(arguments);
 }
 
-// MARK: Programs
+// MARK: Program memory
 
 bool read_memory(const thread *self, pointer address, void *bytes, size_t count) {
-  struct iovec here = {bytes, count}, there = {(void *)address, count};
-  return process_vm_readv(self->tid, &here, 1, &there, 1, 0) == (ssize_t)count;
+  struct iovec local = {bytes, count}, remote = {(void *)address, count};
+  return process_vm_readv(self->tid, &local, 1, &remote, 1, 0) == (ssize_t)count;
 }
 
 bool write_memory(const thread *self, pointer address, const void *bytes, size_t count) {
-  struct iovec here = {(void *)bytes, count}, there = {(void *)address, count};
-  return process_vm_writev(self->tid, &here, 1, &there, 1, 0) == (ssize_t)count;
+  struct iovec local = {(void *)bytes, count}, remote = {(void *)address, count};
+  return process_vm_writev(self->tid, &local, 1, &remote, 1, 0) == (ssize_t)count;
 }
 
-int64_t give(const thread *self, pointer address, const void *bytes, size_t count) {
+int64_t copy_out(const thread *self, pointer address, const void *bytes, size_t count) {
   return write_memory(self, address, bytes, count) ? 0 : -EFAULT;
 }
 
@@ -75,7 +75,7 @@ bool patch_memory(const thread *self, pointer address, const void *bytes, size_t
 }
 
 int64_t read_path(const thread *self, pointer address, char *path) {
-  // The page behind the string may not exist.
+  // The page after the string may be unmapped.
   for (size_t done = 0; done < PATH_MAX;) {
     size_t count = MIN(MIN(PAGE_SIZE - (address + done) % PAGE_SIZE, 256), PATH_MAX - done);
     if (!read_memory(self, address + done, path + done, count)) return -EFAULT;
@@ -87,7 +87,7 @@ int64_t read_path(const thread *self, pointer address, char *path) {
 
 void one_buffer(pointer address, size_t size, buffers *found) {
   found->count = 1;
-  found->size = MIN(size, MOST_IN_ONE_CALL);
+  found->size = MIN(size, MAX_TRANSFER_SIZE);
   found->parts[0] = (struct iovec){(void *)address, found->size};
 }
 
@@ -96,17 +96,17 @@ int64_t find_buffers(const thread *self, pointer address, uint64_t count, buffer
   found->size = 0;
   if (count > COUNT(found->parts)) return -EINVAL;
   if (!read_memory(self, address, found->parts, count * sizeof *found->parts)) return -EFAULT;
-  for (size_t place = 0; place < count; place++) {
-    if ((ssize_t)found->parts[place].iov_len < 0) return -EINVAL;
-    found->parts[place].iov_len = MIN(found->parts[place].iov_len, MOST_IN_ONE_CALL - found->size);
-    found->size += found->parts[place].iov_len;
+  for (size_t index = 0; index < count; index++) {
+    if ((ssize_t)found->parts[index].iov_len < 0) return -EINVAL;
+    found->parts[index].iov_len = MIN(found->parts[index].iov_len, MAX_TRANSFER_SIZE - found->size);
+    found->size += found->parts[index].iov_len;
   }
   return 0;
 }
 
 void skip_bytes(buffers *buffers, size_t count) {
-  for (size_t place = 0; count && place < buffers->count; place++) {
-    struct iovec *part = &buffers->parts[place];
+  for (size_t index = 0; count && index < buffers->count; index++) {
+    struct iovec *part = &buffers->parts[index];
     size_t skipped = count < part->iov_len ? count : part->iov_len;
     *part = (struct iovec){(void *)((pointer)part->iov_base + skipped), part->iov_len - skipped};
     buffers->size -= skipped;
@@ -114,32 +114,33 @@ void skip_bytes(buffers *buffers, size_t count) {
   }
 }
 
-/// Copies the first parts of the buffers that have `count` bytes together. The kernel would map all pages of longer ones.
+/// Copies the `iovec`s that cover the first `count` bytes to `parts`, and returns their number. Truncating them
+/// keeps the kernel from mapping unused pages.
 static size_t first_parts(const buffers *buffers, size_t count, struct iovec *parts) {
-  size_t place = 0;
-  for (; count && place < buffers->count; place++) {
-    parts[place] = buffers->parts[place];
-    if (parts[place].iov_len > count) parts[place].iov_len = count;
-    count -= parts[place].iov_len;
+  size_t index = 0;
+  for (; count && index < buffers->count; index++) {
+    parts[index] = buffers->parts[index];
+    if (parts[index].iov_len > count) parts[index].iov_len = count;
+    count -= parts[index].iov_len;
   }
-  return place;
+  return index;
 }
 
 bool read_buffers(const thread *self, const buffers *buffers, void *bytes, size_t count) {
-  struct iovec here = {bytes, count}, there[COUNT(buffers->parts)];
-  return process_vm_readv(self->tid, &here, 1, there, first_parts(buffers, count, there), 0) == (ssize_t)count;
+  struct iovec local = {bytes, count}, remote[COUNT(buffers->parts)];
+  return process_vm_readv(self->tid, &local, 1, remote, first_parts(buffers, count, remote), 0) == (ssize_t)count;
 }
 
 bool write_buffers(const thread *self, const buffers *buffers, const void *bytes, size_t count) {
-  struct iovec here = {(void *)bytes, count}, there[COUNT(buffers->parts)];
-  return process_vm_writev(self->tid, &here, 1, there, first_parts(buffers, count, there), 0) == (ssize_t)count;
+  struct iovec local = {(void *)bytes, count}, remote[COUNT(buffers->parts)];
+  return process_vm_writev(self->tid, &local, 1, remote, first_parts(buffers, count, remote), 0) == (ssize_t)count;
 }
 
-shared_place find_shared_place(const process *process, pointer address, char *file) {
+shared_location find_shared_location(const process *process, pointer address, char *file) {
   char path[32], access[5];
   snprintf(path, sizeof path, "/proc/%d/maps", process->pid);
   FILE *maps = fopen(path, "re");
-  shared_place found = {0};
+  shared_location found = {0};
   if (!maps) return found;
   uint64_t from, until, offset, inode;
   unsigned high, low;
@@ -148,7 +149,7 @@ shared_place find_shared_place(const process *process, pointer address, char *fi
     if (!fgets(rest, sizeof rest, maps)) break;
     *strchrnul(rest, '\n') = 0;
     if (address >= until) continue;
-    if (address >= from && access[3] == 's') found = (shared_place){makedev(high, low), inode, offset + address - from};
+    if (address >= from && access[3] == 's') found = (shared_location){makedev(high, low), inode, offset + address - from};
     if (file) strcpy(file, rest + strspn(rest, " "));
     break;
   }
@@ -158,7 +159,7 @@ shared_place find_shared_place(const process *process, pointer address, char *fi
 
 // MARK: Random numbers
 
-/// SplitMix64.
+/// Returns the program's next pseudorandom number (SplitMix64).
 uint64_t next_random(vt_program *program) {
   uint64_t value = program->random += 0x9E3779B97F4A7C15;
   value = (value ^ value >> 30) * 0xBF58476D1CE4E5B9;
@@ -166,14 +167,14 @@ uint64_t next_random(vt_program *program) {
   return value ^ value >> 31;
 }
 
-int64_t fill_randomly(thread *self, buffers *room) {
+int64_t fill_randomly(thread *self, buffers *destination) {
   size_t done = 0;
-  while (room->size) {
+  while (destination->size) {
     uint64_t random[512];
-    size_t count = MIN(room->size, sizeof random);
-    for (size_t place = 0; place * 8 < count; place++) random[place] = next_random(self->process->program);
-    if (!write_buffers(self, room, random, count)) return done ? (int64_t)done : -EFAULT;
-    skip_bytes(room, count);
+    size_t count = MIN(destination->size, sizeof random);
+    for (size_t index = 0; index * 8 < count; index++) random[index] = next_random(self->process->program);
+    if (!write_buffers(self, destination, random, count)) return done ? (int64_t)done : -EFAULT;
+    skip_bytes(destination, count);
     done += count;
   }
   return done;
@@ -182,8 +183,8 @@ int64_t fill_randomly(thread *self, buffers *room) {
 HANDLER(getrandom, pointer bytes, size_t count, unsigned flags) {
   const unsigned insecure = 4, exclusive = GRND_RANDOM | insecure;
   if (flags & ~(GRND_NONBLOCK | exclusive) || (flags & exclusive) == exclusive) return -EINVAL;
-  buffers room;
-  one_buffer(bytes, count, &room);
-  return fill_randomly(self, &room);
+  buffers destination;
+  one_buffer(bytes, count, &destination);
+  return fill_randomly(self, &destination);
 }
 #endif

@@ -1,14 +1,14 @@
-// The use of ptrace: how a thread goes on, and how the host lets it make a system call.
+// ptrace operations: resuming threads and injecting system calls into them.
 
 #include "../host.h"
 #if IS_SUPPORTED
 
-/// The length of the instruction `syscall`.
+/// The length of the `syscall` instruction in bytes.
 #define CALL_LENGTH 2
 
 void vt_fail(const char *step) {
   fprintf(
-    stderr, "faultline: error: %s has failed (%s). The cause is Faultline or this machine, and not the program under test.\n",
+    stderr, "faultline: error: %s failed (%s). The cause is Faultline or the host, not the program under test.\n",
     step, strerror(errno));
   _exit(70);
 }
@@ -28,14 +28,14 @@ int resume(thread *self, int request, int signal) {
   begin_watch(self);
   trace(request, self->tid, 0, (void *)(long)signal);
   int status = next_stop(self->tid);
-  finding found = end_watch(self);
-  self->finding = MAX(self->finding, found);
+  watchdog_result found = end_watch(self);
+  self->watchdog_result = MAX(self->watchdog_result, found);
   return status;
 }
 
-// MARK: Calls in the name of a thread
+// MARK: System call injection
 
-/// Runs a thread until it has entered or left system calls so often. Returns false if it ends instead.
+/// Runs a thread through `count` system call entry or exit stops. Returns false if the thread exits first.
 static bool pass_call_stops(thread *self, int count) {
   while (count) {
     int status = resume(self, PTRACE_SYSCALL, 0);
@@ -65,7 +65,7 @@ int64_t perform_call(thread *self, long number, const uint64_t arguments[6]) {
     if (call->has_other_registers) trace(PTRACE_SETREGS, self->tid, 0, &registers);
     is_alive = pass_call_stops(self, 1);
   } else {
-    // The thread has left the kernel, and has to enter it again. No signal may be delivered in between.
+    // The thread left the kernel and must reenter it. No signal may be delivered in between.
     uint64_t blocked, all = ~0ull;
     registers.rip -= CALL_LENGTH;
     registers.rax = number;
@@ -84,10 +84,10 @@ int64_t perform_call(thread *self, long number, const uint64_t arguments[6]) {
 
 int64_t perform(thread *self) { return perform_call(self, self->call.number, self->call.arguments); }
 
-int64_t perform_with(thread *self, int place, uint64_t argument) {
+int64_t perform_with(thread *self, int argument_index, uint64_t argument) {
   uint64_t arguments[6];
   memcpy(arguments, self->call.arguments, sizeof arguments);
-  arguments[place] = argument;
+  arguments[argument_index] = argument;
   return perform_call(self, self->call.number, arguments);
 }
 
@@ -101,14 +101,14 @@ void rewind_call(thread *self) {
   self->logged_call = NULL;
 }
 
-// MARK: What the real kernel knows about a thread
+// MARK: Thread state in the host's /proc
 
-size_t read_proc_file(pid_t tid, const char *name, char *text, size_t room) {
+size_t read_proc_file(pid_t tid, const char *name, char *text, size_t capacity) {
   char path[64];
   snprintf(path, sizeof path, "/proc/%d/%s", tid, name);
   SCOPED_DESCRIPTOR file = open(path, O_RDONLY | O_CLOEXEC);
   if (file < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM)) vt_fail("opening a file in /proc");
-  ssize_t count = file < 0 ? 0 : read(file, text, room - 1);
+  ssize_t count = file < 0 ? 0 : read(file, text, capacity - 1);
   text[MAX(count, 0)] = 0;
   return MAX(count, 0);
 }

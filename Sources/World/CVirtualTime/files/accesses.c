@@ -5,7 +5,7 @@
 
 typedef struct {
   long call;
-  /// The positions of the arguments, or NO_ARGUMENT.
+  /// The argument indices of the directory descriptor, the path and the flags, or NO_ARGUMENT.
   int directory, path, flags;
   vt_access access;
 } path_argument;

@@ -1,19 +1,21 @@
-// Linux AIO. The host reads and writes at once. A request that is also a sync ends when the library's caller says so.
+// Linux AIO emulation. The tracer reads and writes synchronously. The simulator completes requests that include a
+// sync.
 
 #include "../host.h"
 #if IS_SUPPORTED
 #include <sys/eventfd.h>
 #include <sys/mman.h>
 
-#define MOST_EVENTS 65536
+#define MAX_EVENTS 65536
 
 typedef struct aio_context {
   const process *owner;
-  /// The address of a page of zeros. libaio looks there for a ring of events, and makes the system call if it finds none.
+  /// The context ID: the address of a zeroed page. libaio looks for an event ring there, and falls back to the
+  /// system call.
   pointer id;
-  /// How many more requests may be in progress or unread.
-  size_t room;
-  /// Of `struct io_event`.
+  /// The remaining capacity for requests that are in progress or whose events are unread.
+  size_t free_slots;
+  /// Unread completion events, as an array of `struct io_event`.
   buffer events;
   struct aio_context *next;
 } aio_context;
@@ -46,13 +48,13 @@ HANDLER(io_setup, unsigned count, pointer to) {
   pointer id;
   if (!read_memory(self, to, &id, sizeof id)) return -EFAULT;
   if (id || !count) return -EINVAL;
-  if (count > MOST_EVENTS) return -EAGAIN;
+  if (count > MAX_EVENTS) return -EAGAIN;
   int64_t page = perform_as(self, SYS_mmap, 0, PAGE_SIZE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   if (page < 0) return page;
-  // Linux also has room for more requests than it was asked for.
-  aio_context new = {.owner = self->process, .id = page, .room = MAX(2 * count, 127), .next = machine->aio_contexts};
+  // Linux also allocates more slots than requested.
+  aio_context new = {.owner = self->process, .id = page, .free_slots = MAX(2 * count, 127), .next = machine->aio_contexts};
   machine->aio_contexts = memcpy(allocate(sizeof new), &new, sizeof new);
-  return give(self, to, &new.id, sizeof new.id);
+  return copy_out(self, to, &new.id, sizeof new.id);
 }
 
 HANDLER(io_destroy, pointer id) {
@@ -77,7 +79,7 @@ static int64_t read_or_write(thread *self, const open_file *file, buffers *data,
   char *bytes = self->machine->scratch;
   int64_t done = 0;
   while (data->size) {
-    size_t count = MIN(data->size, MOST_BYTES);
+    size_t count = MIN(data->size, SCRATCH_SIZE);
     if (writes && !read_buffers(self, data, bytes, count)) return done ?: -EFAULT;
     int64_t result = writes ? write_for(self, file, bytes, count, offset + done) : pread(file->copy, bytes, count, offset + done);
     if (result <= 0) return done ?: writes || !result ? result : -errno;
@@ -95,12 +97,12 @@ static int64_t submit(thread *self, aio_context *context, pointer address) {
   bool writes = command == IOCB_CMD_PWRITE || command == IOCB_CMD_PWRITEV;
   bool reads = command == IOCB_CMD_PREAD || command == IOCB_CMD_PREADV;
   bool syncs = command == IOCB_CMD_FSYNC || command == IOCB_CMD_FDSYNC, notifies = request.aio_flags & IOCB_FLAG_RESFD;
-  SCOPED_FILE file = borrow(self, request.aio_fildes);
+  SCOPED_FILE file = borrow_file(self, request.aio_fildes);
   if (file.error || (!syncs && (fcntl(file.copy, F_GETFL) & O_ACCMODE) == (writes ? O_RDONLY : O_WRONLY))) return -EBADF;
   bool is_file = S_ISREG(file.status.st_mode) && !(self->machine->network && file.status.st_dev == self->machine->proc_device);
-  if (!is_file || command == IOCB_CMD_POLL) return refuse(self, EINVAL, "Linux AIO on anything but a regular file");
+  if (!is_file || command == IOCB_CMD_POLL) return reject_call(self, EINVAL, "Linux AIO on anything but a regular file");
   if (!(writes || reads || syncs) || request.aio_offset < 0 || request.aio_offset > INT64_MAX / 2) return -EINVAL;
-  if (!context->room) return -EAGAIN;
+  if (!context->free_slots) return -EAGAIN;
   buffers data;
   one_buffer(request.aio_buf, syncs ? 0 : request.aio_nbytes, &data);
   bool is_vector = command == IOCB_CMD_PREADV || command == IOCB_CMD_PWRITEV;
@@ -112,7 +114,7 @@ static int64_t submit(thread *self, aio_context *context, pointer address) {
 
   int64_t fault = writes ? begin_file_action(self, VT_AT_WRITE, &file) : 0;
   if (fault == WAITS) return WAITS;
-  context->room--;
+  context->free_slots--;
   struct io_event event = {.data = request.aio_data, .obj = address};
   event.res = fault < 0 ? fault : read_or_write(self, &file, &data, request.aio_offset, writes);
   bool needs_sync = syncs || (writes && event.res >= 0 && syncs_writes(&file, request.aio_rw_flags));
@@ -139,18 +141,18 @@ HANDLER(io_submit, pointer id, long count, pointer requests) {
   return done;
 }
 
-HANDLER(io_getevents, pointer id, long least, long most, pointer to, pointer timeout) {
+HANDLER(io_getevents, pointer id, long min_events, long max_events, pointer to, pointer timeout) {
   aio_context *context = *find_context(self, id);
   int64_t duration = read_timespec(self, timeout);
-  if (!context || least < 0 || least > most) return -EINVAL;
+  if (!context || min_events < 0 || min_events > max_events) return -EINVAL;
   if (duration < 0) return duration;
-  long count = MIN((long)ELEMENT_COUNT(struct io_event, context->events), most);
+  long count = MIN((long)ELEMENT_COUNT(struct io_event, context->events), max_events);
   int64_t result =
-    count && count >= least ? 0 : wait_for(self, CHANGE, least ? deadline(self, duration) : AT_ONCE, 0, count ? 0 : -EINTR);
+    count && count >= min_events ? 0 : wait_for(self, CHANGE, min_events ? deadline(self, duration) : NO_WAIT, 0, count ? 0 : -EINTR);
   if (result || !count) return result;
   if (!write_memory(self, to, context->events.bytes, count * sizeof(struct io_event))) return -EFAULT;
   remove_bytes(&context->events, 0, count * sizeof(struct io_event));
-  context->room += count;
+  context->free_slots += count;
   return count;
 }
 

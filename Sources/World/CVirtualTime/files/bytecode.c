@@ -1,6 +1,6 @@
-// Python's bytecode (PEP 3147). It is valid only while its source has the recorded modification time, and is written to a directory
-// beside that source. A machine hides the times of the host's files and mounts them read-only, so Python would compile each module at
-// each start.
+// Python bytecode caching (PEP 3147). Bytecode is stored next to its source file, and is valid only while the
+// source has the recorded modification time. A machine hides the timestamps of host files and mounts them
+// read-only, so without this support Python would recompile every module on every start.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -22,7 +22,8 @@ bool is_compiled_source(const thread *self, int directory, const char *path) {
   return found >= 0;
 }
 
-/// Returns false unless the path names bytecode for a read-only directory.
+/// Writes the cache location for `path` to `cached`. Returns false unless `path` is bytecode in a read-only
+/// directory.
 static bool find_cache_path(const thread *self, int directory, const char *path, cache_path cached) {
   const char *name = basename(path);
   if (!self->machine->network || !strstr(name, ".pyc") || strlen(name) > NAME_MAX) return false;
@@ -34,7 +35,7 @@ static bool find_cache_path(const thread *self, int directory, const char *path,
   struct statvfs mount;
   SCOPED_DESCRIPTOR found = find_file(self, directory, sources, true, &status);
   if (found < 0 || fstatvfs(found, &mount) || !(mount.f_flag & ST_RDONLY)) return false;
-  sprintf(cached, VT_BYTECODE_CACHE "/%lu-%s", shown_inode(self->machine, status.st_dev, status.st_ino), name);
+  sprintf(cached, VT_BYTECODE_CACHE "/%lu-%s", virtual_inode(self->machine, status.st_dev, status.st_ino), name);
   return true;
 }
 
@@ -45,7 +46,7 @@ int64_t open_bytecode(thread *self, int directory, const char *path, int flags, 
   SCOPED_DESCRIPTOR found = find_file(self, AT_FDCWD, cached, false, &(struct stat){0});
   if (found < 0 && !(flags & O_CREAT)) return NATIVE;
   self->machine->has_cached_bytecode = true;
-  return perform_as(self, SYS_open, lend(self, cached, strlen(cached) + 1), (unsigned)flags | O_NOFOLLOW, mode);
+  return perform_as(self, SYS_open, stage_argument(self, cached, strlen(cached) + 1), (unsigned)flags | O_NOFOLLOW, mode);
 }
 
 int64_t rename_bytecode(thread *self, int old_directory, pointer old, int new_directory, pointer new) {
@@ -54,7 +55,7 @@ int64_t rename_bytecode(thread *self, int old_directory, pointer old, int new_di
   if (!self->machine->has_cached_bytecode) return NATIVE;
   if (read_path(self, old, path) || !find_cache_path(self, old_directory, path, cached[0])) return NATIVE;
   if (read_path(self, new, path) || !find_cache_path(self, new_directory, path, cached[1])) return NATIVE;
-  pointer both = lend(self, cached, sizeof cached);
+  pointer both = stage_argument(self, cached, sizeof cached);
   return perform_as(self, SYS_rename, both, both + sizeof *cached);
 }
 

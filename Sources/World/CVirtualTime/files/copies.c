@@ -1,14 +1,14 @@
-// The calls that copy from one descriptor to another. Either side may be a socket of the simulated network or a file on the
-// simulated disk, so the host copies the bytes itself: it looks at the source, writes what fits, and then takes that from the
-// source.
+// System calls that copy between file descriptors. Either side may be a simulated socket or a file on the simulated
+// disk, so the tracer copies the data itself: it peeks at the source, writes as much as fits, and then consumes
+// that amount.
 
 #include "../host.h"
 #if IS_SUPPORTED
 
-/// One side of a copy.
+/// The source or the target of a copy.
 typedef struct {
   const open_file *file;
-  /// Where the program has the offset; 0 for the position of the descriptor.
+  /// The address of the offset in the program's memory, or 0 to use the file position.
   pointer offset_at;
   int64_t offset;
 } side;
@@ -27,23 +27,23 @@ static int64_t peek_at_pipe(int pipe, char *bytes, size_t count) {
   return result;
 }
 
-/// Reads from the source. Unless it `takes` the bytes, they stay there.
-static int64_t read_side(thread *self, side source, size_t count, bool takes) {
+/// Reads from the source into the scratch buffer. Only peeks unless `consumes` is set.
+static int64_t read_side(thread *self, side source, size_t count, bool consumes) {
   vt_machine *machine = self->machine;
   int copy = source.file->copy;
   if (source.file->inode->socket) {
     vt_socket_call call = {.bytes = machine->scratch, .count = count};
-    int64_t result = ask_network(machine, source.file->inode->socket, takes ? VT_RECEIVE : VT_PEEK, &call);
-    show_events(machine, source.file);
+    int64_t result = call_network(machine, source.file->inode->socket, consumes ? VT_RECEIVE : VT_PEEK, &call);
+    update_events(machine, source.file);
     return MIN(result, (int64_t)count);
   }
   if (S_ISSOCK(source.file->status.st_mode)) {
-    return result_of(recv(copy, machine->scratch, count, MSG_DONTWAIT | (takes ? 0 : MSG_PEEK)));
+    return result_of(recv(copy, machine->scratch, count, MSG_DONTWAIT | (consumes ? 0 : MSG_PEEK)));
   }
   if (is_pipe(source)) {
-    return takes ? result_of(read(copy, machine->scratch, count)) : peek_at_pipe(copy, machine->scratch, count);
+    return consumes ? result_of(read(copy, machine->scratch, count)) : peek_at_pipe(copy, machine->scratch, count);
   }
-  if (!takes) return result_of(pread(copy, machine->scratch, count, source.offset_at ? source.offset : lseek(copy, 0, SEEK_CUR)));
+  if (!consumes) return result_of(pread(copy, machine->scratch, count, source.offset_at ? source.offset : lseek(copy, 0, SEEK_CUR)));
   note_access(machine, source.file->inode);
   return source.offset_at ? 0 : result_of(lseek(copy, count, SEEK_CUR));
 }
@@ -63,13 +63,13 @@ static int64_t write_side(thread *self, side target, size_t count) {
   }
   int64_t result;
   if (file->inode->socket) {
-    result = ask_network(
+    result = call_network(
       machine, file->inode->socket, VT_SEND, &(vt_socket_call){.bytes = machine->scratch, .count = count, .time_to_live = 64});
-    show_events(machine, file);
+    update_events(machine, file);
   } else {
     int flags = fcntl(file->copy, F_GETFL);
     fcntl(file->copy, F_SETFL, flags | O_NONBLOCK);
-    result = result_of(vt_write_quietly(file->copy, machine->scratch, count));
+    result = result_of(vt_write_no_sigpipe(file->copy, machine->scratch, count));
     fcntl(file->copy, F_SETFL, flags);
   }
   if (result == -EPIPE) syscall(SYS_tgkill, self->process->pid, self->tid, SIGPIPE);
@@ -80,8 +80,8 @@ static int64_t check_side(thread *self, side *side, int forbidden_access) {
   const open_file *file = side->file;
   if (file->error) return -EBADF;
   if ((fcntl(file->copy, F_GETFL) & O_ACCMODE) == forbidden_access) return -EBADF;
-  bool is_made_up = file->inode->timer || (self->machine->network && file->status.st_dev == self->machine->proc_device);
-  if (is_made_up || is_real_pipe(self->machine, &file->status)) return -EINVAL;
+  bool is_emulated = file->inode->timer || (self->machine->network && file->status.st_dev == self->machine->proc_device);
+  if (is_emulated || is_host_pipe(self->machine, &file->status)) return -EINVAL;
   if (!side->offset_at) return 0;
   if (!is_regular(*side)) return is_pipe(*side) ? -ESPIPE : -EINVAL;
   if (!read_memory(self, side->offset_at, &side->offset, sizeof side->offset)) return -EFAULT;
@@ -93,24 +93,24 @@ static void advance(thread *self, side *side, int64_t count) {
   if (side->offset_at) write_memory(self, side->offset_at, &side->offset, sizeof side->offset);
 }
 
-/// Copies what can be copied now, or lets the thread wait.
-static int64_t copy_part(thread *self, side *source, side *target, size_t count, bool may_wait, bool takes) {
-  int64_t result = count ? read_side(self, *source, MIN(count, MOST_BYTES), false) : 0;
+/// Copies as much as is possible without blocking, or blocks the thread.
+static int64_t copy_part(thread *self, side *source, side *target, size_t count, bool may_wait, bool consumes) {
+  int64_t result = count ? read_side(self, *source, MIN(count, SCRATCH_SIZE), false) : 0;
   bool writes = result > 0;
   if (writes) result = write_side(self, *target, result);
   if (result == -EAGAIN) {
     const open_file *awaited = writes ? target->file : source->file;
-    int64_t due = may_wait && !is_nonblocking(awaited) ? deadline(self, timeout_of(awaited, writes ? POLLOUT : POLLIN)) : AT_ONCE;
+    int64_t due = may_wait && !is_nonblocking(awaited) ? deadline(self, timeout_of(awaited, writes ? POLLOUT : POLLIN)) : NO_WAIT;
     return wait_for(self, CHANGE, due, -EAGAIN, -ERESTARTSYS);
   }
   if (result <= 0) return result;
-  if (takes) read_side(self, *source, result, true);
+  if (consumes) read_side(self, *source, result, true);
   advance(self, source, result);
   advance(self, target, result);
   return result;
 }
 
-static int64_t copy_bytes(thread *self, side source, side target, size_t count, bool may_wait, bool takes) {
+static int64_t copy_bytes(thread *self, side source, side target, size_t count, bool may_wait, bool consumes) {
   int64_t result = check_side(self, &source, O_WRONLY) ?: check_side(self, &target, O_RDONLY);
   if (result) return result;
   if (!is_regular(source) && !is_pipe(source) && !S_ISSOCK(source.file->status.st_mode)) return -EINVAL;
@@ -118,11 +118,11 @@ static int64_t copy_bytes(thread *self, side source, side target, size_t count, 
   bool is_send = target.file->inode->socket;
   result = is_send ? begin_action(self, VT_AT_SEND, NULL, NULL) : begin_file_action(self, VT_AT_WRITE, target.file);
   if (result < 0) return result;
-  // A copy from a file goes on to its end, unless it fills a pipe.
+  // A copy from a regular file continues to the end of the file, unless the target is a pipe.
   bool wants_all = is_regular(source) && !is_pipe(target);
   uint64_t *progress = &self->call.progress;
   do {
-    result = copy_part(self, &source, &target, MIN(count, INT32_MAX) - *progress, may_wait, takes);
+    result = copy_part(self, &source, &target, MIN(count, INT32_MAX) - *progress, may_wait, consumes);
     *progress += MAX(result, 0);
   } while (result > 0 && wants_all);
   if (result == WAITS || !*progress) return result;
@@ -130,23 +130,23 @@ static int64_t copy_bytes(thread *self, side source, side target, size_t count, 
 }
 
 HANDLER(sendfile, int to, int from, pointer offset, size_t count) {
-  SCOPED_FILE source = borrow(self, from), target = borrow(self, to);
+  SCOPED_FILE source = borrow_file(self, from), target = borrow_file(self, to);
   if (!source.error && !S_ISREG(source.status.st_mode)) return offset && S_ISFIFO(source.status.st_mode) ? -ESPIPE : -EINVAL;
   return copy_bytes(self, (side){&source, offset, 0}, (side){&target, 0, 0}, count, true, true);
 }
 
 HANDLER(copy_file_range, int from, pointer from_offset, int to, pointer to_offset, size_t count, unsigned flags) {
-  SCOPED_FILE source = borrow(self, from), target = borrow(self, to);
+  SCOPED_FILE source = borrow_file(self, from), target = borrow_file(self, to);
   if (source.error || target.error) return -EBADF;
   if (S_ISDIR(source.status.st_mode) || S_ISDIR(target.status.st_mode)) return -EISDIR;
   if (flags || !S_ISREG(source.status.st_mode) || !S_ISREG(target.status.st_mode)) return -EINVAL;
   if (fcntl(target.copy, F_GETFL) & O_APPEND) return -EBADF;
-  if (shown_device(machine, source.status.st_dev) != shown_device(machine, target.status.st_dev)) return -EXDEV;
+  if (virtual_device(machine, source.status.st_dev) != virtual_device(machine, target.status.st_dev)) return -EXDEV;
   return copy_bytes(self, (side){&source, from_offset, 0}, (side){&target, to_offset, 0}, count, true, true);
 }
 
 HANDLER(splice, int from, pointer from_offset, int to, pointer to_offset, size_t count, unsigned flags) {
-  SCOPED_FILE source = borrow(self, from), target = borrow(self, to);
+  SCOPED_FILE source = borrow_file(self, from), target = borrow_file(self, to);
   if (source.error || target.error) return -EBADF;
   if (flags > 15 || source.inode == target.inode || (!S_ISFIFO(source.status.st_mode) && !S_ISFIFO(target.status.st_mode))) {
     return -EINVAL;
@@ -156,7 +156,7 @@ HANDLER(splice, int from, pointer from_offset, int to, pointer to_offset, size_t
 }
 
 HANDLER(tee, int from, int to, size_t count, unsigned flags) {
-  SCOPED_FILE source = borrow(self, from), target = borrow(self, to);
+  SCOPED_FILE source = borrow_file(self, from), target = borrow_file(self, to);
   if (source.error || target.error) return -EBADF;
   if (flags > 15 || source.inode == target.inode || !S_ISFIFO(source.status.st_mode) || !S_ISFIFO(target.status.st_mode)) {
     return -EINVAL;

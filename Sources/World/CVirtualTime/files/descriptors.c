@@ -1,4 +1,4 @@
-// The host looks at a copy of a program's descriptor to find out what it is, and whether a call on it would block.
+// The tracer duplicates a program's file descriptor to determine its type and whether a call on it would block.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -6,7 +6,7 @@
 
 int copy_descriptor(const thread *self, int descriptor) {
   int copy = (int)syscall(SYS_pidfd_getfd, self->process->pidfd, descriptor, 0);
-  if (copy < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM)) vt_fail("copying the descriptor of a program");
+  if (copy < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM)) vt_fail("duplicating a program's file descriptor");
   return copy;
 }
 
@@ -24,9 +24,9 @@ inode *find_inode(vt_machine *machine, dev_t device, ino_t number) {
   return *found;
 }
 
-open_file borrow(const thread *self, int descriptor) {
+open_file borrow_file(const thread *self, int descriptor) {
   open_file file = {.copy = copy_descriptor(self, descriptor)};
-  // A process that is not isolated can deny the host its descriptors.
+  // A non-isolated process can deny the tracer access to its descriptors.
   if (file.copy < 0) return (open_file){.error = errno == EBADF ? -EBADF : NATIVE, .copy = -1};
   if (fstat(file.copy, &file.status)) vt_fail("fstat");
   file.inode = find_inode(self->machine, file.status.st_dev, file.status.st_ino);
@@ -44,7 +44,7 @@ char *path_of(int copy, char *path) {
 bool is_nonblocking(const open_file *file) { return fcntl(file->copy, F_GETFL) & O_NONBLOCK; }
 bool is_ready(const open_file *file, short events) { return poll(&(struct pollfd){file->copy, events, 0}, 1, 0) > 0; }
 
-int64_t perform_at_once(thread *self, const open_file *file, long number, const uint64_t arguments[6]) {
+int64_t perform_nonblocking(thread *self, const open_file *file, long number, const uint64_t arguments[6]) {
   int flags = fcntl(file->copy, F_GETFL);
   fcntl(file->copy, F_SETFL, flags | O_NONBLOCK);
   int64_t result = perform_call(self, number, arguments);

@@ -1,4 +1,5 @@
-// Writes to files. The kernel carries them out. The host reports them to the observer, whose caller decides what is durable.
+// File writes. The kernel executes them and the tracer reports them to the observer. The simulator decides what is
+// durable.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -15,7 +16,7 @@ bool is_on_disk(const vt_machine *machine, const open_file *file) {
 
 void report_change(vt_machine *machine, dev_t device, vt_change change) {
   change.is_shared = is_shared(machine, device);
-  if (machine->interest.changes) machine->observer.take_change(machine->observer.context, &change);
+  if (machine->interest.changes) machine->observer.on_change(machine->observer.context, &change);
 }
 
 static bool is_reported(const vt_machine *machine, const open_file *file) {
@@ -24,17 +25,17 @@ static bool is_reported(const vt_machine *machine, const open_file *file) {
 
 static bool is_writable(const open_file *file) { return (fcntl(file->copy, F_GETFL) & O_ACCMODE) != O_RDONLY; }
 
-/// Returns 0 if the file can have this size, and otherwise a negative `errno`.
-static int64_t find_room(thread *self, const open_file *file, int64_t size) {
+/// Checks that the file can grow to `size` bytes. Returns 0 or a negative `errno`.
+static int64_t check_space(thread *self, const open_file *file, int64_t size) {
   vt_machine *machine = self->machine;
   if (size > 1ll << 62 && is_on_disk(machine, file)) return -EFBIG;
   if (machine->is_disk_full && size > file->status.st_size && is_on_disk(machine, file)) {
     machine->state.lacks_space = true;
     return -ENOSPC;
   }
-  // A file from `memfd_create` is memory that can grow too fast for the measurements of processes.
-  if ((size_t)file->status.st_blocks * 512 > machine->most_memory && !file->status.st_nlink && !is_on_disk(machine, file)) {
-    self->finding = TOO_LARGE;
+  // A `memfd_create` file uses memory, and can grow too fast for the periodic memory measurement.
+  if ((size_t)file->status.st_blocks * 512 > machine->max_memory && !file->status.st_nlink && !is_on_disk(machine, file)) {
+    self->watchdog_result = TOO_LARGE;
     return -ENOMEM;
   }
   return 0;
@@ -42,7 +43,7 @@ static int64_t find_room(thread *self, const open_file *file, int64_t size) {
 
 // MARK: Writes
 
-/// Where a write begins; -1 if the kernel will reject it, or if it changes nothing.
+/// Returns the start offset of a write, or -1 if the write is empty or the kernel will reject it.
 static int64_t start_of_write(const open_file *file, int64_t offset, size_t count, int flags) {
   if (offset < 0) offset = lseek(file->copy, 0, SEEK_CUR);
   if (flags & O_APPEND) offset = file->status.st_size;
@@ -54,10 +55,10 @@ static void report_write(vt_machine *machine, const open_file *file, int64_t sta
   report_change(machine, file->status.st_dev, change);
 }
 
-/// Reports the first bytes of the thread's buffers.
+/// Reports the first `count` bytes of the thread's buffers as written.
 static void report_buffers(thread *self, const open_file *file, int64_t start, buffers *data, size_t count) {
-  for (size_t part; (part = MIN(count, MOST_BYTES)); count -= part, start += part) {
-    // Only the end of the thread can make this fail, because the kernel has just read the same bytes.
+  for (size_t part; (part = MIN(count, SCRATCH_SIZE)); count -= part, start += part) {
+    // This fails only if the thread exited, because the kernel just read the same bytes.
     if (!read_buffers(self, data, self->machine->scratch, part)) return;
     report_write(self->machine, file, start, self->machine->scratch, part);
     skip_bytes(data, part);
@@ -82,22 +83,22 @@ int64_t write_to_file(thread *self, const open_file *file, const transfer *trans
   int64_t start = start_of_write(file, transfer->offset, transfer->data->size, flags);
   if (start < 0) return NATIVE;
   int64_t fault = begin_file_action(self, VT_AT_WRITE, file);
-  int64_t error = fault < 0 ? fault : find_room(self, file, start + transfer->data->size);
+  int64_t error = fault < 0 ? fault : check_space(self, file, start + transfer->data->size);
   if (error) return error;
   touch(machine, file->inode, MODIFIED | CHANGED);
   bool syncs = flags & O_DSYNC || transfer->file_flags & (RWF_DSYNC | RWF_SYNC), reports = is_reported(machine, file);
-  if (!syncs && !reports && !self->call.has_place) return NATIVE;
+  if (!syncs && !reports && !self->call.has_trigger_point) return NATIVE;
   int64_t result = fault == SHORT ? write_half(self, transfer) : perform(self);
   if (result > 0 && reports) report_buffers(self, file, start, transfer->data, result);
   return result > 0 && syncs ? wait_for_sync(self, file, result) : result;
 }
 
 int64_t write_for(thread *self, const open_file *file, const void *bytes, size_t count, int64_t offset) {
-  // An earlier part of the same call may have made the file longer.
-  open_file present = *file;
-  if (fstat(file->copy, &present.status)) vt_fail("fstat");
-  int64_t start = start_of_write(&present, offset, count, fcntl(file->copy, F_GETFL));
-  int64_t error = start < 0 ? 0 : find_room(self, &present, start + count);
+  // An earlier part of the same call may have extended the file.
+  open_file current = *file;
+  if (fstat(file->copy, &current.status)) vt_fail("fstat");
+  int64_t start = start_of_write(&current, offset, count, fcntl(file->copy, F_GETFL));
+  int64_t error = start < 0 ? 0 : check_space(self, &current, start + count);
   if (error) return error;
   int64_t result = offset < 0 ? write(file->copy, bytes, count) : pwrite(file->copy, bytes, count, offset);
   if (result <= 0) return result ? -errno : 0;
@@ -115,13 +116,13 @@ void note_size(vt_machine *machine, const open_file *file, int64_t size) {
 }
 
 static int64_t resize(thread *self, const open_file *file, int64_t size) {
-  int64_t result = begin_file_action(self, VT_AT_TRUNCATE, file) ?: find_room(self, file, size) ?: perform(self);
+  int64_t result = begin_file_action(self, VT_AT_TRUNCATE, file) ?: check_space(self, file, size) ?: perform(self);
   if (!result) note_size(self->machine, file, size);
   return result;
 }
 
 HANDLER(ftruncate, int descriptor, off_t size) {
-  SCOPED_FILE file = borrow(self, descriptor);
+  SCOPED_FILE file = borrow_file(self, descriptor);
   return file.error || size < 0 || !S_ISREG(file.status.st_mode) || !is_writable(&file) ? NATIVE : resize(self, &file, size);
 }
 
@@ -135,19 +136,19 @@ HANDLER(truncate, pointer path, off_t size) {
 }
 
 HANDLER(fallocate, int descriptor, int mode, off_t offset, off_t size) {
-  SCOPED_FILE file = borrow(self, descriptor);
+  SCOPED_FILE file = borrow_file(self, descriptor);
   if (file.error || offset < 0 || size <= 0 || offset > INT64_MAX - size) return NATIVE;
   if (!S_ISREG(file.status.st_mode) || !is_writable(&file)) return NATIVE;
   bool punches = mode == (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE);
-  if (mode & ~FALLOC_FL_KEEP_SIZE && !punches) return refuse(self, EOPNOTSUPP, "fallocate that zeroes, moves or unshares a range");
-  int64_t result = begin_file_action(self, VT_AT_TRUNCATE, &file) ?: punches ? perform(self) : find_room(self, &file, offset + size);
+  if (mode & ~FALLOC_FL_KEEP_SIZE && !punches) return reject_call(self, EOPNOTSUPP, "fallocate that zeroes, moves or unshares a range");
+  int64_t result = begin_file_action(self, VT_AT_TRUNCATE, &file) ?: punches ? perform(self) : check_space(self, &file, offset + size);
   if (result) return result;
   touch(machine, file.inode, MODIFIED | CHANGED);
   if (punches && is_reported(machine, &file)) {
     report_change(machine, file.status.st_dev, (vt_change){VT_ZEROED, file.status.st_ino, .offset = offset, .count = size});
   }
   if (mode || offset + size <= file.status.st_size) return 0;
-  // Servers reserve hundreds of megabytes for their logs. A hole reads the same, and needs no memory.
+  // Servers preallocate hundreds of megabytes for their logs. A hole also reads as zeros, and uses no memory.
   result = perform_as(self, SYS_ftruncate, descriptor, offset + size);
   if (!result) note_size(machine, &file, offset + size);
   return result;
@@ -159,13 +160,13 @@ static void note_shared_mapping(thread *self, const open_file *file, int protect
   // The mapping can be made writable later.
   if ((fcntl(file->copy, F_GETFL) & O_ACCMODE) != O_RDWR || !is_on_disk(self->machine, file)) return;
   report_change(self->machine, file->status.st_dev, (vt_change){VT_MAPPED, file->status.st_ino, .descriptor = file->copy});
-  if (protection & PROT_WRITE) note_approximation(self, "Writes to a mapped file do not change its times before msync.");
+  if (protection & PROT_WRITE) record_approximation(self, "Writes to a mapped file do not update its timestamps until msync.");
 }
 
 HANDLER(mmap, pointer address, size_t size, int protection, int flags, int descriptor, off_t offset) {
   if (protection & PROT_EXEC && flags & (MAP_ANONYMOUS | MAP_SHARED)) note_generated_code(self);
   if (flags & MAP_ANONYMOUS) return NATIVE;
-  SCOPED_FILE file = borrow(self, descriptor);
+  SCOPED_FILE file = borrow_file(self, descriptor);
   if (file.error) return NATIVE;
   if (flags & MAP_SHARED) {
     note_shared_mapping(self, &file, protection);
@@ -185,13 +186,13 @@ static vt_change sync_of(const vt_machine *machine, const open_file *file) {
   return (vt_change){.inode = file->status.st_ino, .is_shared = is_shared(machine, file->status.st_dev)};
 }
 
-/// The change says what is to be durable.
+/// Queues a sync and reports it to the observer. `change` identifies the data to make durable.
 static pending_sync *add_sync(vt_machine *machine, vt_change change, void *owner, void (*finish)(pending_sync *)) {
   pending_sync **link = &machine->syncs, *new = allocate(sizeof *new);
   *new = (pending_sync){.number = ++machine->sync_count, .may_fail = true, .owner = owner, .finish = finish, .notified = -1};
   change.kind = VT_SYNC_BEGUN;
   change.sync = new->number;
-  machine->observer.take_change(machine->observer.context, &change);
+  machine->observer.on_change(machine->observer.context, &change);
   while (*link) link = &(*link)->next;
   return *link = new;
 }
@@ -222,7 +223,7 @@ static void end_wait(pending_sync *sync) {
   make_ready(sync->owner);
 }
 
-/// `fault` is the result of `begin_action`.
+/// Starts a sync and blocks the thread until it completes. `fault` is the result of `begin_action`.
 static int64_t await(thread *self, vt_change change, inode *directory, int64_t fault, int64_t result) {
   if (fault == WAITS) return WAITS;
   change.error = (int)-fault;
@@ -235,33 +236,34 @@ static int64_t await(thread *self, vt_change change, inode *directory, int64_t f
   return WAITS;
 }
 
-/// A program that syncs a file has data in it, and its user expects that faults of the disk reach that.
+/// Returns whether the file is on the simulated disk. Records an approximation for a file in an image overlay,
+/// because users expect disk faults to affect any data that a program syncs.
 static bool can_sync(thread *self, const open_file *file) {
   const vt_machine *machine = self->machine;
   if (S_ISREG(file->status.st_mode) && has_device(&machine->overlay_devices, file->status.st_dev)) {
     char path[PATH_MAX];
     *(strrchr(path_of(file->copy, path), '/') ?: path) = 0;
-    note_approximation(self, VT_SYNC_BESIDE_DISK "%.100s, which is in no volume.", path);
+    record_approximation(self, VT_SYNC_OUTSIDE_DISK "%.100s, which is not in a volume.", path);
   }
   return is_on_disk(machine, file);
 }
 
 int64_t wait_for_sync(thread *self, const open_file *file, int64_t result) {
   if (!can_sync(self, file)) return result;
-  // The thread cannot be halted before this sync without writing again. The place after the write stands for that one.
+  // Halting before this sync would repeat the write, so the trigger point after the write replaces that one.
   end_action(self);
   self->call.is_announced = true;
   return await(self, sync_of(self->machine, file), NULL, begin_file_action(self, VT_AT_SYNC, file), result);
 }
 
 static int64_t sync_file(thread *self, int descriptor, bool is_data_only) {
-  SCOPED_FILE file = borrow(self, descriptor);
+  SCOPED_FILE file = borrow_file(self, descriptor);
   if (file.error || (!S_ISREG(file.status.st_mode) && !S_ISDIR(file.status.st_mode))) return file.error ?: -EINVAL;
   if (!can_sync(self, &file)) return 0;
   inode *directory = S_ISDIR(file.status.st_mode) ? file.inode : NULL;
   vt_change change = sync_of(self->machine, &file);
   change.is_data_only = is_data_only;
-  // The disk has nothing to do, unless another machine has changed the directory.
+  // An unchanged directory needs no sync, unless another machine may have changed it.
   if (directory && directory->changes == directory->synced_changes && !change.is_shared) return 0;
   return await(self, change, directory, begin_file_action(self, VT_AT_SYNC, &file), 0);
 }
@@ -271,17 +273,17 @@ HANDLER(fdatasync, int descriptor) { return sync_file(self, descriptor, true); }
 HANDLER(sync) { return await(self, (vt_change){0}, NULL, begin_action(self, VT_AT_SYNC, "/", NULL), 0); }
 
 HANDLER(syncfs, int descriptor) {
-  SCOPED_FILE file = borrow(self, descriptor);
+  SCOPED_FILE file = borrow_file(self, descriptor);
   return file.error ?: is_on_disk(machine, &file) ? typed_sync(machine, self) : 0;
 }
 
 HANDLER(msync, pointer address, size_t size, int flags) {
   if (!(flags & MS_SYNC) || flags & ~(MS_SYNC | MS_INVALIDATE) || address % PAGE_SIZE) return NATIVE;
   char path[PATH_MAX];
-  shared_place place = find_shared_place(self->process, address, path);
-  if (!place.device || (machine->network && !is_disk_device(machine, place.device))) return NATIVE;
-  touch(machine, find_inode(machine, place.device, place.inode), MODIFIED | CHANGED);
-  vt_change change = {.inode = place.inode, .is_data_only = true, .is_shared = is_shared(machine, place.device)};
+  shared_location location = find_shared_location(self->process, address, path);
+  if (!location.device || (machine->network && !is_disk_device(machine, location.device))) return NATIVE;
+  touch(machine, find_inode(machine, location.device, location.inode), MODIFIED | CHANGED);
+  vt_change change = {.inode = location.inode, .is_data_only = true, .is_shared = is_shared(machine, location.device)};
   return await(self, change, NULL, begin_action(self, VT_AT_SYNC, path, NULL), 0);
 }
 

@@ -1,5 +1,5 @@
-// The calls that open, create, rename and remove files, and that change their attributes. The kernel carries them out, and the
-// host sets the times that they change, and reports them to the observer.
+// System calls that open, create, rename and remove files, or change their attributes. The kernel executes them.
+// The tracer updates the virtual timestamps and reports the changes to the observer.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -9,7 +9,7 @@
 
 int descriptor_prefix(const char *name, int *directory) {
   int length = 0;
-  // Of the links in `/proc` that lead to open files, only one at the beginning is followed. Programs shorten long paths with it.
+  // A magic link in `/proc` is followed only at the start of a path, where programs use it to shorten long paths.
   if (!strncmp(name, "/proc/self/fd/", 14)) sscanf(name, "/proc/self/fd/%9d%n", directory, &length);
   if (!strncmp(name, "/dev/fd/", 8)) sscanf(name, "/dev/fd/%9d%n", directory, &length);
   if (!strncmp(name, "/proc/self/cwd/", 15)) {
@@ -19,7 +19,7 @@ int descriptor_prefix(const char *name, int *directory) {
   return length;
 }
 
-int find_file(const thread *self, int directory, const char *name, bool follows_links, struct stat *status) {
+int find_file(const thread *self, int directory, const char *name, bool follows_symlinks, struct stat *status) {
   char link[48], path[2 * PATH_MAX + 2];
   int length = descriptor_prefix(name, &directory);
   *path = 0;
@@ -27,16 +27,16 @@ int find_file(const thread *self, int directory, const char *name, bool follows_
     snprintf(link, sizeof link, directory == AT_FDCWD ? "/proc/%d/cwd" : "/proc/%d/fd/%d", self->tid, directory);
     if (stat(link, status)) return -errno;
     if (!name[length]) return open(link, O_PATH | O_CLOEXEC);
-    // The name of a deleted directory may belong to another one now.
+    // The path of a deleted directory may have been reused.
     ssize_t size = status->st_nlink ? readlink(link, path, PATH_MAX) : -1;
     if (size < 0) return -ENOENT;
     strcpy(path + size, "/");
   }
   strcat(path, name + length);
   struct open_how how = {
-    .flags = O_PATH | O_CLOEXEC | (follows_links ? 0 : O_NOFOLLOW), .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
+    .flags = O_PATH | O_CLOEXEC | (follows_symlinks ? 0 : O_NOFOLLOW), .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
   int file;
-  // The kernel gives up on a path with `..` if any file of the real machine is renamed meanwhile.
+  // Resolving a path with `..` fails with EAGAIN if any file on the host is renamed concurrently.
   do { file = (int)syscall(SYS_openat2, self->machine->root, path, &how, sizeof how); } while (file < 0 && errno == EAGAIN);
   if (file < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM)) vt_fail("looking up a file");
   if (file >= 0 && fstat(file, status)) vt_fail("fstat");
@@ -45,11 +45,11 @@ int find_file(const thread *self, int directory, const char *name, bool follows_
 
 // MARK: Names
 
-/// How a call names a file. Without a path, it means the descriptor `directory`.
+/// The arguments that identify a file in a system call. If `path` is 0, the file is the descriptor `directory`.
 typedef struct {
   int directory;
   pointer path;
-  bool follows_links;
+  bool follows_symlinks;
 } file_name;
 
 static file_name named(pointer path) { return (file_name){AT_FDCWD, path, false}; }
@@ -59,20 +59,20 @@ static file_name with_flags(int directory, pointer path, int flags) {
   return (file_name){directory, path, !(flags & AT_SYMLINK_NOFOLLOW)};
 }
 
-/// Returns a null pointer if there is no such file.
+/// Returns the inode of a file and fills in `status`. Returns NULL if the file does not exist.
 static inode *look_up(thread *self, file_name file, struct stat *status) {
   char name[PATH_MAX] = "";
   if (file.path && read_path(self, file.path, name)) return NULL;
-  SCOPED_DESCRIPTOR found = find_file(self, file.directory, name, file.follows_links, status);
+  SCOPED_DESCRIPTOR found = find_file(self, file.directory, name, file.follows_symlinks, status);
   return found < 0 ? NULL : find_inode(self->machine, status->st_dev, status->st_ino);
 }
 
-/// A name in a directory.
+/// A directory entry.
 typedef struct {
-  /// Null pointers if they do not exist.
+  /// The inodes of the parent directory and of the file. Each is NULL if it does not exist.
   inode *directory, *file;
   bool is_on_disk;
-  /// The absolute path, and where its last part begins.
+  /// The absolute path. `name` points to its last component.
   char path[2 * PATH_MAX];
   const char *name;
 } entry;
@@ -88,7 +88,7 @@ static void find_entry_at(thread *self, int start, char *path, entry *found) {
   SCOPED_DESCRIPTOR copy = directory.copy = find_file(self, start, path, true, &directory.status);
   *found = (entry){.name = ""};
   if (copy == -ELOOP || (copy < 0 && !strncmp(path, "/proc/", 6))) {
-    note_approximation(self, "A loss of power may undo a change of a name whose path has a link of /proc in it, even after a sync.");
+    record_approximation(self, "A power loss may undo a directory change made through a /proc symlink, even after a sync.");
   }
   if (copy < 0) return;
   found->directory = find_inode(self->machine, directory.status.st_dev, directory.status.st_ino);
@@ -112,7 +112,7 @@ static void touch_entry(vt_machine *machine, const entry *entry) {
   touch(machine, entry->directory, MODIFIED | CHANGED);
 }
 
-/// The entry has just been created.
+/// Sets the timestamps of a newly created entry and reports it to the observer.
 static void note_new_file(thread *self, const entry *new) {
   char target[PATH_MAX];
   struct stat status;
@@ -125,7 +125,7 @@ static void note_new_file(thread *self, const entry *new) {
   if (new->is_on_disk) report_change(self->machine, status.st_dev, change);
 }
 
-/// Carries out a call that creates an entry. It is a place unless it is going to fail.
+/// Executes a call that creates a directory entry. The call is a trigger point unless the entry already exists.
 static int64_t perform_creation(thread *self, const entry *new) {
   return (new->is_on_disk && !new->file ? begin_action(self, VT_AT_CREATE, new->path, NULL) : 0) ?: perform(self);
 }
@@ -135,7 +135,7 @@ static int64_t create(thread *self, file_name file) {
   find_entry(self, file, &new);
   int64_t result = perform_creation(self, &new);
   if (!result) note_new_file(self, &new);
-  // Python then goes on to write its bytecode, which `open_bytecode` redirects.
+  // Report success so that Python writes its bytecode, which `open_bytecode` redirects.
   return result == -EROFS && is_bytecode_directory(new.name) ? 0 : result;
 }
 
@@ -198,23 +198,23 @@ static int64_t change_attributes(thread *self, file_name file) {
 }
 
 static int64_t change_owner(thread *self, file_name file) {
-  // The kernel calls any other user invalid, because the machine's namespace has only one.
+  // The kernel rejects any other user with EINVAL, because the machine's user namespace maps only one.
   int64_t result = change_attributes(self, file);
   return result != -EINVAL ? result : self->machine->is_container ? 0 : -EPERM;
 }
 
-/// `times` are those of access and of modification, or a null pointer for the present.
+/// Sets the access and modification times of a file to `times`, or to the current time if `times` is NULL.
 static int64_t set_times(thread *self, file_name file, const struct timespec times[2]) {
   int64_t result = perform(self);
   inode *inode = result ? NULL : look_up(self, file, &(struct stat){0});
   if (!inode || (times && times[0].tv_nsec == UTIME_OMIT && times[1].tv_nsec == UTIME_OMIT)) return result;
   touch(self->machine, inode, CHANGED);
-  for (int place = 0; place < 2; place++) {
-    int64_t *time = place ? &inode->modified : &inode->accessed, most = INT64_MAX / SECOND - 1;
-    if (!times || times[place].tv_nsec == UTIME_NOW) {
+  for (int index = 0; index < 2; index++) {
+    int64_t *time = index ? &inode->modified : &inode->accessed, max_seconds = INT64_MAX / SECOND - 1;
+    if (!times || times[index].tv_nsec == UTIME_NOW) {
       *time = self->machine->wall;
-    } else if (times[place].tv_nsec != UTIME_OMIT) {
-      *time = MAX(MIN(times[place].tv_sec, most), -most) * SECOND + times[place].tv_nsec;
+    } else if (times[index].tv_nsec != UTIME_OMIT) {
+      *time = MAX(MIN(times[index].tv_sec, max_seconds), -max_seconds) * SECOND + times[index].tv_nsec;
     }
   }
   return 0;
@@ -302,7 +302,8 @@ static int reopen(int found, int access) {
   return open(link, access | O_NONBLOCK | O_CLOEXEC);
 }
 
-/// Opens one end of a named pipe, which waits for the other one. While a reader waits, the host has the pipe open for it.
+/// Opens one end of a named pipe, waiting for the other end. The tracer keeps the pipe open on behalf of a waiting
+/// reader.
 static int64_t open_pipe(thread *self, file_name file, int flags, int found) {
   bool reads = (flags & O_ACCMODE) == O_RDONLY;
   if (reads && !self->files) {
@@ -315,16 +316,17 @@ static int64_t open_pipe(thread *self, file_name file, int flags, int found) {
   if (result == -ENXIO) return wait_for(self, CHANGE, NEVER, 0, -ERESTARTSYS);
   SCOPED_DESCRIPTOR copy = result < 0 ? -1 : copy_descriptor(self, (int)result);
   if (copy >= 0) fcntl(copy, F_SETFL, flags);
-  // The writer may be gone already. `poll` reports the end only to a reader that has seen one.
+  // The writer may have closed already. `poll` reports a hangup only to a reader that has seen a writer.
   if (copy >= 0 && reads) close(reopen(found, O_WRONLY));
   return result;
 }
 
-/// A writer that waits for this reader opens its end before the reader goes on, which would otherwise find no writer.
-static int64_t open_pipe_at_once(thread *self) {
+/// Opens a named pipe without blocking, then yields so that a waiting writer opens its end before the reader
+/// continues.
+static int64_t open_pipe_nonblocking(thread *self) {
   int64_t result = perform(self);
-  for (size_t place = 0; place < self->machine->thread_count; place++) {
-    if (self->machine->threads[place]->waits == CHANGE) make_ready(self->machine->threads[place]);
+  for (size_t index = 0; index < self->machine->thread_count; index++) {
+    if (self->machine->threads[index]->waits == CHANGE) make_ready(self->machine->threads[index]);
   }
   return finish_and_yield(self, result);
 }
@@ -333,7 +335,7 @@ static bool is_installed(const char *name) {
   return (!strncmp(name, "/usr/", 5) || !strncmp(name, "/lib/", 5)) && !strstr(name, "..");
 }
 
-/// Tells the observer of the place before a file is created.
+/// Notifies the observer of the trigger point before a file is created.
 static int64_t begin_creation(thread *self, file_name file) {
   if (!(self->machine->interest.actions >> VT_AT_CREATE & 1)) return 0;
   entry new;
@@ -341,7 +343,8 @@ static int64_t begin_creation(thread *self, file_name file) {
   return new.is_on_disk ? begin_action(self, VT_AT_CREATE, new.path, NULL) : 0;
 }
 
-/// The name that the program has given may have been that of a link.
+/// Records a file that `open` created. Takes the path from the descriptor, because the program may have named a
+/// symlink.
 static void note_opened_file(thread *self, const open_file *opened, bool is_unnamed) {
   char path[PATH_MAX];
   entry new;
@@ -368,28 +371,28 @@ static int64_t open_file_for(thread *self, file_name file, int flags, mode_t mod
   }
   if (error || flags & O_PATH || (!machine->is_container && is_installed(name))) return error ?: NATIVE;
   struct stat status;
-  file.follows_links = !(flags & O_NOFOLLOW);
-  SCOPED_DESCRIPTOR found = find_file(self, file.directory, name, file.follows_links, &status);
+  file.follows_symlinks = !(flags & O_NOFOLLOW);
+  SCOPED_DESCRIPTOR found = find_file(self, file.directory, name, file.follows_symlinks, &status);
   if (found >= 0 && (flags & (O_CREAT | O_EXCL)) == (O_CREAT | O_EXCL)) return NATIVE;
   if (found >= 0 && S_ISFIFO(status.st_mode) && status.st_dev != machine->pipe_device) {
-    if (is_real_pipe(machine, &status)) return -EACCES;
-    return flags & O_NONBLOCK || (flags & O_ACCMODE) == O_RDWR ? open_pipe_at_once(self) : open_pipe(self, file, flags, found);
+    if (is_host_pipe(machine, &status)) return -EACCES;
+    return flags & O_NONBLOCK || (flags & O_ACCMODE) == O_RDWR ? open_pipe_nonblocking(self) : open_pipe(self, file, flags, found);
   }
-  // A terminal sends signals.
+  // A terminal can generate signals.
   if (found >= 0 && status.st_dev == machine->terminal_device) machine->has_hidden_signals = true;
   bool creates = found < 0 && flags & O_CREAT, is_unnamed = (flags & O_TMPFILE) == O_TMPFILE;
   bool truncates = found >= 0 && flags & O_TRUNC && S_ISREG(status.st_mode);
-  // The host does not follow the links in `/proc`, and may have missed a file that is there.
+  // The tracer does not follow magic links in `/proc`, so it may have missed an existing file.
   bool may_truncate = found == -ELOOP && flags & O_TRUNC;
   if (!creates && !is_unnamed && !truncates && !may_truncate && !(flags & O_DIRECT)) return NATIVE;
   const open_file old = {.copy = found, .status = status};
   error = creates ? begin_creation(self, file) : truncates ? begin_file_action(self, VT_AT_TRUNCATE, &old) : 0;
   if (error) return error;
-  // Older kernels do not have it for files in memory.
-  if (flags & O_DIRECT) note_approximation(self, "O_DIRECT has no effect.");
+  // Older kernels do not support O_DIRECT on tmpfs.
+  if (flags & O_DIRECT) record_approximation(self, "O_DIRECT has no effect.");
   int64_t result = flags & O_DIRECT ? perform_open(self, file, flags & ~O_DIRECT, mode) : perform(self);
   if (result < 0) return result;
-  SCOPED_FILE opened = borrow(self, (int)result);
+  SCOPED_FILE opened = borrow_file(self, (int)result);
   if (opened.error) return result;
   if (creates || is_unnamed) note_opened_file(self, &opened, is_unnamed);
   if ((truncates || may_truncate) && S_ISREG(opened.status.st_mode)) note_size(machine, &opened, 0);
@@ -405,8 +408,8 @@ HANDLER(creat, pointer path, mode_t mode) { return open_file_for(self, named(pat
 HANDLER(openat2, int directory, pointer path, pointer how_at, size_t size) {
   struct open_how how;
   if (size < sizeof how || !read_memory(self, how_at, &how, sizeof how)) return size < sizeof how ? -EINVAL : -EFAULT;
-  // The host would look for another file than the kernel.
-  if (how.resolve & RESOLVE_IN_ROOT) return refuse(self, ENOSYS, "openat2 with RESOLVE_IN_ROOT");
+  // With this flag, the tracer and the kernel would resolve the path to different files.
+  if (how.resolve & RESOLVE_IN_ROOT) return reject_call(self, ENOSYS, "openat2 with RESOLVE_IN_ROOT");
   return open_file_for(self, named_in(directory, path), (int)how.flags, (mode_t)how.mode);
 }
 #endif

@@ -1,31 +1,31 @@
-// Waiting for files, pipes and sockets. The host looks at copies of the program's descriptors, and lets the kernel carry out a
-// call only if it cannot block.
+// Waiting for files, pipes and sockets. The tracer polls duplicates of the program's file descriptors, and passes a
+// call to the kernel only if it cannot block.
 
 #include "../host.h"
 #if IS_SUPPORTED
 
-void forget_files(thread *self) {
-  for (nfds_t place = 0; place < self->file_count; place++) close_descriptor(&self->copies[place].fd);
+void free_poll_set(thread *self) {
+  for (nfds_t index = 0; index < self->file_count; index++) close_descriptor(&self->copies[index].fd);
   free(self->files);
   self->files = self->copies = NULL;
   self->file_count = 0;
 }
 
-/// Makes room for the descriptors of the thread's call, which the caller then fills in.
+/// Allocates the poll set for the thread's current call. The caller fills it in.
 static struct pollfd *new_files(thread *self, nfds_t count) {
-  forget_files(self);
+  free_poll_set(self);
   self->files = allocate(2 * count * sizeof *self->files);
   self->copies = self->files + count;
   return self->files;
 }
 
-/// Returns false if a descriptor is not open.
+/// Duplicates the descriptors of the poll set into the tracer. Returns false if any of them is not open.
 static bool copy_files(thread *self, nfds_t count) {
   bool are_open = true;
-  for (nfds_t place = 0; place < count; place++) {
-    struct pollfd each = self->files[place];
-    self->copies[place] = (struct pollfd){.fd = each.fd < 0 ? -1 : copy_descriptor(self, each.fd), .events = each.events};
-    if (each.fd >= 0 && self->copies[place].fd < 0) are_open = false;
+  for (nfds_t index = 0; index < count; index++) {
+    struct pollfd each = self->files[index];
+    self->copies[index] = (struct pollfd){.fd = each.fd < 0 ? -1 : copy_descriptor(self, each.fd), .events = each.events};
+    if (each.fd >= 0 && self->copies[index].fd < 0) are_open = false;
   }
   self->file_count = count;
   return are_open;
@@ -36,7 +36,7 @@ static bool is_select(const thread *self) { return self->call.number == SYS_sele
 bool has_ready_file(thread *self) {
   if (!self->file_count || poll(self->copies, self->file_count, 0) <= 0) return false;
   if (!is_select(self)) return true;
-  // `poll` reports a hangup for every descriptor, but `select` only for those that it is to read.
+  // `poll` reports a hangup for every descriptor, but `select` only for descriptors in the read set.
   for (const struct pollfd *each = self->copies; each < self->copies + self->file_count; each++) {
     int accepted = each->events | (each->events & POLLIN ? POLLHUP | POLLERR : 0) | (each->events & POLLOUT ? POLLERR : 0);
     if (each->revents & accepted) return true;
@@ -54,7 +54,7 @@ int64_t timeout_of(const open_file *file, short events) {
 
 int64_t wait_for_file(thread *self, const open_file *file, short events) {
   int64_t due = deadline(self, timeout_of(file, events)), at_signal = due == NEVER ? -ERESTARTSYS : -EINTR;
-  // A socket without a peer is ready even if the receiver that the call names is full.
+  // An unconnected socket is ready even if the destination's receive queue is full.
   if (self->call.is_performed && is_ready(file, events)) return wait_for(self, CHANGE, due, -EAGAIN, at_signal);
   *new_files(self, 1) = (struct pollfd){.fd = (int)self->call.arguments[0], .events = events};
   copy_files(self, 1);
@@ -62,32 +62,33 @@ int64_t wait_for_file(thread *self, const open_file *file, short events) {
   return wait_for(self, FILES, due, -EAGAIN, at_signal);
 }
 
-// MARK: Several descriptors
+// MARK: poll, select and epoll
 
-/// How a call has its timeout and its signals.
+/// Describes the timeout and signal mask arguments of a polling call.
 typedef struct {
-  /// A negative `errno` if it is invalid.
+  /// The timeout in nanoseconds, or a negative `errno` if it is invalid.
   int64_t duration;
-  /// Which argument it is, whether it is in memory, and whether the call writes back what is left of it.
-  int timeout_place;
+  /// The index of the timeout argument. `form` gives its type, and whether the call writes back the remaining time.
+  int timeout_index;
   enum { MILLISECONDS, TIMESPEC, REMAINING_TIMESPEC, REMAINING_TIMEVAL } form;
-  /// Which argument has the signals that the call blocks; 0 if there is none.
-  int mask_place;
+  /// The index of the signal mask argument, or 0 if the call has none.
+  int mask_index;
 } timing;
 
-static timing in_milliseconds(int place, int timeout, int mask_place) {
-  return (timing){timeout < 0 ? NEVER : timeout * MILLISECOND, place, MILLISECONDS, mask_place};
+static timing in_milliseconds(int index, int timeout, int mask_index) {
+  return (timing){timeout < 0 ? NEVER : timeout * MILLISECOND, index, MILLISECONDS, mask_index};
 }
 
 static void write_time_left(thread *self, timing timing) {
-  pointer to = self->call.arguments[timing.timeout_place];
+  pointer to = self->call.arguments[timing.timeout_index];
   if (timing.form < REMAINING_TIMESPEC || !to || self->call.deadline == NEVER) return;
-  struct timespec left = to_timespec(MIN(MAX(self->call.deadline - present(self->machine), 0), timing.duration));
+  struct timespec left = to_timespec(MIN(MAX(self->call.deadline - current_time(self->machine), 0), timing.duration));
   if (timing.form == REMAINING_TIMEVAL) left.tv_nsec /= 1000;
   write_memory(self, to, &left, sizeof left);
 }
 
-/// Lets the kernel carry out a call that ends at once, because a descriptor is ready or a signal is pending.
+/// Passes a polling call to the kernel. The call returns immediately, because a descriptor is ready or a signal is
+/// pending.
 static int64_t let_kernel_poll(thread *self, timing timing) {
   if (timing.form < REMAINING_TIMESPEC || timing.duration == NEVER || self->call.is_performed) {
     write_time_left(self, timing);
@@ -99,17 +100,17 @@ static int64_t let_kernel_poll(thread *self, timing timing) {
   return result;
 }
 
-/// Lets the thread make its call without a timeout. A `signalfd` is only ready for the process whose signals are pending, so the
-/// host cannot see this in its copy.
+/// Executes the polling call in the thread with a zero timeout. A `signalfd` is ready only in the process that has
+/// the pending signals, so the tracer cannot poll its own duplicate.
 static int64_t poll_in_thread(thread *self, timing timing) {
   uint64_t arguments[6];
   memcpy(arguments, self->call.arguments, sizeof arguments);
-  arguments[timing.timeout_place] = timing.form == MILLISECONDS ? 0 : lend(self, &(struct timespec){0}, sizeof(struct timespec));
-  if (timing.mask_place) arguments[timing.mask_place] = 0;
+  arguments[timing.timeout_index] = timing.form == MILLISECONDS ? 0 : stage_argument(self, &(struct timespec){0}, sizeof(struct timespec));
+  if (timing.mask_index) arguments[timing.mask_index] = 0;
   return perform_call(self, self->call.number, arguments);
 }
 
-/// Returns 0 if the time is over, and no descriptor is ready.
+/// Waits for events on the thread's poll set. Returns 0 if the timeout expired and no descriptor is ready.
 static int64_t wait_for_events(thread *self, timing timing, bool are_open) {
   int64_t due = deadline(self, timing.duration);
   self->polled_signals = signals_to_read(self);
@@ -134,8 +135,8 @@ static int64_t poll_files(thread *self, pointer files, unsigned count, timing ti
     are_open = copy_files(self, count);
   }
   int64_t result = wait_for_events(self, timing, are_open);
-  for (unsigned place = 0; place < count; place++) self->files[place].revents = 0;
-  return result ?: give(self, files, self->files, count * sizeof *self->files);
+  for (unsigned index = 0; index < count; index++) self->files[index].revents = 0;
+  return result ?: copy_out(self, files, self->files, count * sizeof *self->files);
 }
 
 HANDLER(poll, pointer files, unsigned count, int timeout) {
@@ -151,7 +152,7 @@ HANDLER(ppoll, pointer files, unsigned count, pointer timeout, pointer mask, siz
 static int64_t select_files(thread *self, int limit, const pointer sets[3], timing timing) {
   const short events[] = {POLLIN, POLLOUT, POLLPRI};
   if (timing.duration < 0 || limit < 0) return limit < 0 ? -EINVAL : timing.duration;
-  // The kernel reads no more than its table of descriptors has, so the sets may be shorter than the limit says.
+  // The kernel reads only up to the size of the descriptor table, so the sets may be shorter than `limit` implies.
   if (limit > FD_SETSIZE) limit = MIN(limit, (int)status_field(self->tid, "FDSize:", 10));
   size_t size = howmany(limit, 64) * 8;
   SCOPED_BUFFER bits = {0};
@@ -174,7 +175,7 @@ static int64_t select_files(thread *self, int limit, const pointer sets[3], timi
   }
   int64_t result = wait_for_events(self, timing, are_open);
   if (!result) memset(bits.bytes, 0, bits.count);
-  // An attempt without a timeout has cleared the sets.
+  // Restore the sets if an attempt with a zero timeout cleared them.
   for (int kind = 0; kind < 3 && (!result || (result < 0 && self->polled_signals)); kind++) {
     if (sets[kind]) write_memory(self, sets[kind], bits.bytes + kind * size, size);
   }
@@ -201,8 +202,8 @@ HANDLER(pselect6, int limit, pointer readable, pointer writable, pointer excepti
     self, limit, (pointer[]){readable, writable, exceptional}, (timing){read_timespec(self, timeout), 4, REMAINING_TIMESPEC, 5});
 }
 
-static int64_t wait_for_epoll(thread *self, int descriptor, int most_events, pointer mask, timing timing) {
-  if (timing.duration < 0 || most_events <= 0) return most_events <= 0 ? -EINVAL : timing.duration;
+static int64_t wait_for_epoll(thread *self, int descriptor, int max_events, pointer mask, timing timing) {
+  if (timing.duration < 0 || max_events <= 0) return max_events <= 0 ? -EINVAL : timing.duration;
   self->call.blocked_signals = mask;
   if (!self->files) {
     *new_files(self, 1) = (struct pollfd){.fd = descriptor, .events = POLLIN};
@@ -211,15 +212,15 @@ static int64_t wait_for_epoll(thread *self, int descriptor, int most_events, poi
   return wait_for_events(self, timing, true);
 }
 
-HANDLER(epoll_wait, int descriptor, pointer events, int most, int timeout) {
-  return wait_for_epoll(self, descriptor, most, 0, in_milliseconds(3, timeout, 0));
+HANDLER(epoll_wait, int descriptor, pointer events, int max_events, int timeout) {
+  return wait_for_epoll(self, descriptor, max_events, 0, in_milliseconds(3, timeout, 0));
 }
 
-HANDLER(epoll_pwait, int descriptor, pointer events, int most, int timeout, pointer mask) {
-  return wait_for_epoll(self, descriptor, most, mask, in_milliseconds(3, timeout_of_poll(self, timeout), 4));
+HANDLER(epoll_pwait, int descriptor, pointer events, int max_events, int timeout, pointer mask) {
+  return wait_for_epoll(self, descriptor, max_events, mask, in_milliseconds(3, adjust_poll_timeout(self, timeout), 4));
 }
 
-HANDLER(epoll_pwait2, int descriptor, pointer events, int most, pointer timeout, pointer mask) {
-  return wait_for_epoll(self, descriptor, most, mask, (timing){read_timespec(self, timeout), 3, TIMESPEC, 4});
+HANDLER(epoll_pwait2, int descriptor, pointer events, int max_events, pointer timeout, pointer mask) {
+  return wait_for_epoll(self, descriptor, max_events, mask, (timing){read_timespec(self, timeout), 3, TIMESPEC, 4});
 }
 #endif

@@ -1,5 +1,5 @@
-// The files in `/proc`. The real file system is mounted, so that it has the right processes and links. The host answers the
-// reads, and takes from the real text only what is the same on every real machine.
+// `/proc` emulation. The real procfs is mounted to provide the correct processes and symlinks. The tracer serves
+// the reads, and uses only the parts of the real content that are identical on every host.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -7,14 +7,15 @@
 #include <sys/sysmacros.h>
 
 #define TICK (SECOND / 100)
-/// The memory that every process seems to have, in kB. The real figures depend on the real machine's page cache.
-#define ADDRESSES 262144
-#define RESIDENT 65536
+/// The virtual and resident memory sizes reported for every process, in kB. The real sizes depend on the host's
+/// page cache.
+#define VIRTUAL_SIZE 262144
+#define RESIDENT_SIZE 65536
 
-/// What a file is about.
+/// A read of a `/proc` file: the reader, the process or thread that the file describes, and the real content.
 typedef struct {
   thread *reader;
-  /// The thread or the first one of the process; a null pointer for the init process and for zombies.
+  /// The described thread, or the main thread of the described process. NULL for the init process and for zombies.
   const thread *subject;
   bool is_thread, is_init;
   const char *real;
@@ -26,11 +27,11 @@ static char state_of(const query *query) {
   const thread *subject = query->subject;
   if (!subject) return query->is_init ? 'S' : 'Z';
   if (subject->process->is_stopped) return 'T';
-  return subject->waits == READY || subject->waits == NAP || subject->waits == SPIN ? 'R' : subject->waits == SYNC ? 'D' : 'S';
+  return subject->waits == READY || subject->waits == DELAY || subject->waits == SPIN ? 'R' : subject->waits == SYNC ? 'D' : 'S';
 }
 
 static void note_memory(const query *query) {
-  note_approximation(query->reader, "Each process seems to have 64 MiB of memory, and the machine 8 GiB.");
+  record_approximation(query->reader, "Memory is reported as 64 MiB for each process and 8 GiB for the machine.");
 }
 
 static void describe_stat(const query *query, buffer *text) {
@@ -41,12 +42,12 @@ static void describe_stat(const query *query, buffer *text) {
     name_end, ") %*c %d %d %d %d %d %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %d", &parent, &group, &session, &terminal,
     &foreground, &threads);
   const process *process = query->subject ? query->subject->process : &(struct process){0};
-  int64_t time = query->subject && query->is_thread ? query->subject->processor_time : process->processor_time;
+  int64_t time = query->subject && query->is_thread ? query->subject->cpu_time : process->cpu_time;
   append(text, query->real, name_end - query->real);
   print(text, ") %c %d %d %d %d %d 4194304 0 0 0 0", state_of(query), parent, group, session, terminal, foreground);
   print(
     text, " %lld 0 %lld 0 %d %d %d 0", time / TICK, process->children_time / TICK, 20 + process->nice, process->nice, threads);
-  print(text, " %lld %d %d %lu", process->started / TICK, ADDRESSES << 10, RESIDENT / 4, RLIM_INFINITY);
+  print(text, " %lld %d %d %lu", process->started / TICK, VIRTUAL_SIZE << 10, RESIDENT_SIZE / 4, RLIM_INFINITY);
   print(text, " 0 0 0 0 0 0 0 0 0 0 0 0 17 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n");
   note_memory(query);
 }
@@ -75,8 +76,8 @@ static void describe_status(const query *query, buffer *text) {
   print(text, "FDSize:\t%lu\nGroups:\t \n", query->is_init ? 64 : find_field(query->real, "FDSize:", 10));
   copy_lines(query, text, (const char *[]){"NStgid", "NSpid", "NSpgid", "NSsid", NULL});
   if (state != 'Z') {
-    print(text, "VmPeak:\t%8d kB\nVmSize:\t%8d kB\nVmLck:\t%8d kB\n", ADDRESSES, ADDRESSES, 0);
-    print(text, "VmHWM:\t%8d kB\nVmRSS:\t%8d kB\nRssAnon:\t%8d kB\nVmSwap:\t%8d kB\n", RESIDENT, RESIDENT, RESIDENT, 0);
+    print(text, "VmPeak:\t%8d kB\nVmSize:\t%8d kB\nVmLck:\t%8d kB\n", VIRTUAL_SIZE, VIRTUAL_SIZE, 0);
+    print(text, "VmHWM:\t%8d kB\nVmRSS:\t%8d kB\nRssAnon:\t%8d kB\nVmSwap:\t%8d kB\n", RESIDENT_SIZE, RESIDENT_SIZE, RESIDENT_SIZE, 0);
     note_memory(query);
   }
   copy_lines(query, text, (const char *[]){"Threads", NULL});
@@ -88,7 +89,7 @@ static void describe_status(const query *query, buffer *text) {
 }
 
 static void describe_statm(const query *query, buffer *text) {
-  print(text, "%d %d 1024 1024 0 %d 0\n", ADDRESSES / 4, RESIDENT / 4, RESIDENT / 4);
+  print(text, "%d %d 1024 1024 0 %d 0\n", VIRTUAL_SIZE / 4, RESIDENT_SIZE / 4, RESIDENT_SIZE / 4);
   note_memory(query);
 }
 
@@ -117,14 +118,14 @@ static void describe_maps(const query *query, buffer *text) {
     unsigned high, low;
     char access[5], fields[128] = "";
     int length = 0;
-    // `sscanf` would measure the whole text for each line.
+    // Copy the line, because `sscanf` would call `strlen` on the entire remaining text.
     memcpy(fields, line, MIN((size_t)(end - line), sizeof fields - 1));
     if (sscanf(fields, "%lx-%lx %4s %lx %x:%x %lu %n", &from, &until, access, &offset, &high, &low, &number, &length) < 7) {
       continue;
     }
     if (is_in_clock_page(from)) continue;
-    dev_t device = number ? shown_device(machine, makedev(high, low)) : 0;
-    number = number ? shown_inode(machine, makedev(high, low), number) : 0;
+    dev_t device = number ? virtual_device(machine, makedev(high, low)) : 0;
+    number = number ? virtual_inode(machine, makedev(high, low), number) : 0;
     snprintf(
       fields, sizeof fields, "%08lx-%08lx %s %08lx %02x:%02x %lu ", from, until, access, offset, major(device), minor(device),
       number);
@@ -132,35 +133,35 @@ static void describe_maps(const query *query, buffer *text) {
   }
 }
 
-// MARK: The machine
+// MARK: System-wide files
 
 static void describe_processor_time(const query *query, buffer *text) {
   const vt_machine *machine = query->reader->machine;
-  int64_t up = uptime(machine), busy = MIN(machine->processor_time, up);
+  int64_t up = uptime(machine), busy = MIN(machine->cpu_time, up);
   for (int line = 0; line < 2; line++) {
     print(text, "%s %lld 0 0 %lld 0 0 0 0 0 0\n", line ? "cpu0" : "cpu ", busy / TICK, (up - busy) / TICK);
   }
   print(
     text, "intr 0\nctxt 0\nbtime %lld\nprocesses %d\nprocs_running 1\nprocs_blocked 0\n", (machine->wall - up) / SECOND,
-    machine->last_shown_tid);
+    machine->last_virtual_tid);
 }
 
 static void describe_uptime(const query *query, buffer *text) {
   const vt_machine *machine = query->reader->machine;
-  int64_t up = uptime(machine) / TICK, idle = MAX(up - machine->processor_time / TICK, 0);
+  int64_t up = uptime(machine) / TICK, idle = MAX(up - machine->cpu_time / TICK, 0);
   print(text, "%ld.%02ld %ld.%02ld\n", up / 100, up % 100, idle / 100, idle % 100);
 }
 
 static void describe_load(const query *query, buffer *text) {
-  print(text, "0.00 0.00 0.00 1/%zu %d\n", query->reader->machine->thread_count + 1, query->reader->machine->last_shown_tid);
+  print(text, "0.00 0.00 0.00 1/%zu %d\n", query->reader->machine->thread_count + 1, query->reader->machine->last_virtual_tid);
 }
 
 static void describe_memory(const query *query, buffer *text) {
   print(text, "MemTotal:        8388608 kB\nMemFree:         4194304 kB\nMemAvailable:    4194304 kB\n");
   const char *const unused[] = {"Buffers",  "Cached", "SwapCached", "Active", "Inactive",    "SwapTotal",
                                 "SwapFree", "Dirty",  "Shmem",      "Slab",   "SReclaimable"};
-  for (size_t place = 0; place < COUNT(unused); place++) {
-    print(text, "%s:%*d kB\n", unused[place], 23 - (int)strlen(unused[place]), 0);
+  for (size_t index = 0; index < COUNT(unused); index++) {
+    print(text, "%s:%*d kB\n", unused[index], 23 - (int)strlen(unused[index]), 0);
   }
   print(text, "HugePages_Total:       0\nHugePages_Free:        0\nHugepagesize:       2048 kB\n");
   note_memory(query);
@@ -180,9 +181,10 @@ static void describe_boot(const query *query, buffer *text) {
   print_identifier(text, (uint64_t)query->reader->machine->ip << 32, query->reader->machine->boots);
 }
 
-// MARK: All files
+// MARK: File table
 
-/// With `*` for the directory of any process or thread. A file with neither a text nor a function has its real content.
+/// The supported `/proc` files. `*` matches any process or thread directory. An entry with neither `text` nor
+/// `describe` keeps its real content.
 static const struct {
   const char *name, *text;
   void (*describe)(const query *, buffer *);
@@ -258,7 +260,7 @@ static void read_real_text(const open_file *file, buffer *text) {
   text->bytes[text->count] = 0;
 }
 
-/// Returns false if the file has its real content.
+/// Generates the content of a `/proc` file. Returns false if the kernel should serve the real content instead.
 static bool describe(thread *self, const open_file *file, buffer *text) {
   char path[PATH_MAX], *name = path + strlen("/proc/");
   query query = {.reader = self};
@@ -274,22 +276,22 @@ static bool describe(thread *self, const open_file *file, buffer *text) {
     append(text, "/sbin/init", sizeof "/sbin/init");
     return true;
   }
-  size_t place = 0;
-  while (place < COUNT(files) && strcmp(name, files[place].name)) place++;
-  if (place < COUNT(files) && !files[place].describe) {
-    if (files[place].text) print(text, "%s", files[place].text);
-    return files[place].text;
+  size_t index = 0;
+  while (index < COUNT(files) && strcmp(name, files[index].name)) index++;
+  if (index < COUNT(files) && !files[index].describe) {
+    if (files[index].text) print(text, "%s", files[index].text);
+    return files[index].text;
   }
   SCOPED_BUFFER real = {0};
-  bool needs_real = *name == '*' && (place < COUNT(files) || !strcmp(name, "*/net/unix"));
+  bool needs_real = *name == '*' && (index < COUNT(files) || !strcmp(name, "*/net/unix"));
   if (needs_real) read_real_text(file, &real);
   query.real = real.bytes;
-  // The process has ended, which the kernel reports.
+  // The process exited. Let the kernel report the error.
   if (needs_real && !real.count) return false;
-  if (place < COUNT(files)) {
-    files[place].describe(&query, text);
+  if (index < COUNT(files)) {
+    files[index].describe(&query, text);
   } else if (strncmp(name, "*/net/", 6) || !describe_network(self, name + 6, real.bytes, text)) {
-    note_approximation(self, "/proc/%.100s is empty.", name);
+    record_approximation(self, "/proc/%.100s is empty.", name);
   }
   return true;
 }

@@ -1,11 +1,11 @@
-// The calls that read and write. The kernel carries them out unless they would block, or the file is one of the host's.
+// Read and write system calls. The kernel executes them unless they would block or the tracer emulates the file.
 
 #include "../host.h"
 #if IS_SUPPORTED
 #include <sys/inotify.h>
 #include <sys/sysmacros.h>
 
-/// A pipe or a Unix socket with any room takes a write of this size at once.
+/// The largest write that a writable pipe or Unix socket always accepts without blocking, in bytes.
 #define ATOMIC_WRITE 4096
 
 // MARK: Pipes, Unix sockets and terminals
@@ -20,33 +20,34 @@ static bool is_stream_socket(const open_file *file) {
   return type == SOCK_STREAM;
 }
 
-/// Whether the thread's call is one of several, or is made with another system call than its own.
+/// Whether the thread's call must be executed as one or more different system calls.
 static bool is_indirect(const thread *self) {
   return self->call.number == SYS_vmsplice || self->call.number == SYS_sendmmsg || self->call.number == SYS_recvmmsg;
 }
 
-/// Lets the kernel transfer what it can without blocking. After the first part, the others follow buffer by buffer.
+/// Transfers as much data as possible without blocking. After a partial transfer, continues with one buffer at a
+/// time.
 static int64_t transfer_part(thread *self, const open_file *file, const transfer *transfer) {
   const call *call = &self->call;
-  if (!call->progress && !is_indirect(self)) return perform_at_once(self, file, call->number, call->arguments);
+  if (!call->progress && !is_indirect(self)) return perform_nonblocking(self, file, call->number, call->arguments);
   uint64_t descriptor = call->arguments[0], flags = transfer->flags & ~MSG_WAITFORONE;
   if (!call->progress && transfer->header) {
-    return perform_at_once(
+    return perform_nonblocking(
       self, file, transfer->writes ? SYS_sendmsg : SYS_recvmsg, (uint64_t[6]){descriptor, transfer->header, flags});
   }
   const struct iovec *part = transfer->data->parts;
   while (!part->iov_len) part++;
   long number = transfer->is_message ? (transfer->writes ? SYS_sendto : SYS_recvfrom) : transfer->writes ? SYS_write : SYS_read;
-  return perform_at_once(self, file, number, (uint64_t[6]){descriptor, (pointer)part->iov_base, part->iov_len, flags});
+  return perform_nonblocking(self, file, number, (uint64_t[6]){descriptor, (pointer)part->iov_base, part->iov_len, flags});
 }
 
-/// A terminal passes on its bytes, and sends its signals, in a thread of the kernel.
+/// Sleeps briefly in real time, because a kernel thread delivers a terminal's data and signals asynchronously.
 static void settle_terminal(thread *self) {
   usleep(2000);
-  note_approximation(self, "The real kernel decides when the echo and the signals of a pseudo-terminal appear.");
+  record_approximation(self, "The timing of pseudo-terminal echo and signals depends on the host kernel.");
 }
 
-/// Transfers as much as the call has to before it returns, and lets the thread wait in between.
+/// Repeats partial transfers until the call can return, blocking the thread between them.
 static int64_t transfer_in_parts(thread *self, const open_file *file, const transfer *transfer, bool may_wait) {
   uint64_t *progress = &self->call.progress;
   bool is_stream = !S_ISSOCK(file->status.st_mode) || is_stream_socket(file);
@@ -74,35 +75,35 @@ static bool is_random_device(const struct stat *status) {
   return S_ISCHR(status->st_mode) && (status->st_rdev == makedev(1, 8) || status->st_rdev == makedev(1, 9));
 }
 
-/// The watchdog's signal would cut a long read from `/dev/zero` short.
-static int64_t fill_with_zeros(thread *self, buffers *room) {
+/// Emulates a read from `/dev/zero`, because the watchdog's signal would truncate a long read in the kernel.
+static int64_t fill_with_zeros(thread *self, buffers *destination) {
   int64_t done = 0;
-  memset(self->machine->scratch, 0, MIN(room->size, MOST_BYTES));
-  for (size_t count; (count = MIN(room->size, MOST_BYTES)); done += count) {
-    if (!write_buffers(self, room, self->machine->scratch, count)) return done ?: -EFAULT;
-    skip_bytes(room, count);
+  memset(self->machine->scratch, 0, MIN(destination->size, SCRATCH_SIZE));
+  for (size_t count; (count = MIN(destination->size, SCRATCH_SIZE)); done += count) {
+    if (!write_buffers(self, destination, self->machine->scratch, count)) return done ?: -EFAULT;
+    skip_bytes(destination, count);
   }
   return done;
 }
 
-/// Whether the file has no name, and is of this kind.
+/// Whether the file is an anonymous inode whose name contains `kind`.
 static bool is_anonymous(const open_file *file, const char *kind) {
   char path[PATH_MAX];
   return !strncmp(path_of(file->copy, path), "anon_inode:", 11) && strstr(path, kind);
 }
 
-/// Replaces the cookies of renamed files, which count the renamings of the whole real machine.
+/// Reads inotify events and renumbers their rename cookies, which come from a host-wide counter.
 static int64_t read_notifications(thread *self, const transfer *transfer) {
   buffer *cookies = &self->machine->cookies;
   int64_t size = perform(self);
   char *bytes = self->machine->scratch;
-  if (size <= 0 || size > MOST_BYTES || !read_buffers(self, transfer->data, bytes, size)) return size;
+  if (size <= 0 || size > SCRATCH_SIZE || !read_buffers(self, transfer->data, bytes, size)) return size;
   for (struct inotify_event *event = (void *)bytes; (char *)event < bytes + size; event = (void *)(event->name + event->len)) {
     if (!event->cookie) continue;
-    size_t place = ELEMENT_COUNT(uint32_t, *cookies);
-    while (place && ELEMENTS(uint32_t, *cookies)[place - 1] != event->cookie) place--;
-    if (!place) append(cookies, &event->cookie, sizeof event->cookie);
-    event->cookie = (uint32_t)(place ?: ELEMENT_COUNT(uint32_t, *cookies));
+    size_t index = ELEMENT_COUNT(uint32_t, *cookies);
+    while (index && ELEMENTS(uint32_t, *cookies)[index - 1] != event->cookie) index--;
+    if (!index) append(cookies, &event->cookie, sizeof event->cookie);
+    event->cookie = (uint32_t)(index ?: ELEMENT_COUNT(uint32_t, *cookies));
   }
   write_buffers(self, transfer->data, bytes, size);
   return size;
@@ -124,23 +125,23 @@ static int64_t read_file(thread *self, const open_file *file, const transfer *tr
   }
   if (is_random_device(&file->status)) return fill_randomly(self, transfer->data);
   if (S_ISCHR(mode) && file->status.st_rdev == makedev(1, 5)) return fill_with_zeros(self, transfer->data);
-  // Newer kernels call files without a name regular.
+  // Newer kernels report anonymous inodes as regular files.
   if (S_ISDIR(mode) || (S_ISREG(mode) && (file->status.st_size || !is_anonymous(file, "")))) {
     if (is_own_device(machine, file->status.st_dev)) note_access(machine, file->inode);
-    return begin_file_action(self, VT_AT_READ, file) ?: self->call.has_place ? perform(self) : NATIVE;
+    return begin_file_action(self, VT_AT_READ, file) ?: self->call.has_trigger_point ? perform(self) : NATIVE;
   }
   if (transfer->offset >= 0) return NATIVE;
-  bool is_plain = !is_indirect(self) && !(transfer->flags & (MSG_WAITALL | MSG_OOB)) && !is_terminal(&file->status);
-  if (!is_plain) return transfer_in_parts(self, file, transfer, may_wait_for(file, transfer));
+  bool is_simple = !is_indirect(self) && !(transfer->flags & (MSG_WAITALL | MSG_OOB)) && !is_terminal(&file->status);
+  if (!is_simple) return transfer_in_parts(self, file, transfer, may_wait_for(file, transfer));
   if (is_ready(file, POLLIN)) {
     bool may_be_inotify = machine->uses_inotify && !S_ISFIFO(mode) && !S_ISSOCK(mode);
     return may_be_inotify && is_anonymous(file, "inotify") ? read_notifications(self, transfer) : NATIVE;
   }
   int flags = fcntl(file->copy, F_GETFL);
   if ((flags & O_ACCMODE) == O_WRONLY || (!transfer->data->size && !transfer->is_message)) return NATIVE;
-  if (flags & O_NONBLOCK || transfer->flags & (MSG_DONTWAIT | MSG_ERRQUEUE)) return wait_for(self, CHANGE, AT_ONCE, NATIVE, 0);
+  if (flags & O_NONBLOCK || transfer->flags & (MSG_DONTWAIT | MSG_ERRQUEUE)) return wait_for(self, CHANGE, NO_WAIT, NATIVE, 0);
   if (signals_to_read(self) && is_anonymous(file, "signalfd")) return NATIVE;
-  // A named pipe that has never had a writer is at its end, although `poll` does not say so.
+  // A named pipe that never had a writer is at end of file, although `poll` does not report that.
   if (S_ISFIFO(mode) && file->status.st_dev != machine->pipe_device) return transfer_in_parts(self, file, transfer, true);
   return wait_for_file(self, file, POLLIN);
 }
@@ -150,21 +151,21 @@ static int64_t read_file(thread *self, const open_file *file, const transfer *tr
 void pass_input(vt_program *program) {
   buffer *unread = &program->streams[0].pending;
   while (unread->count) {
-    int64_t count = vt_write_quietly(program->streams[0].pipe, unread->bytes, unread->count);
+    int64_t count = vt_write_no_sigpipe(program->streams[0].pipe, unread->bytes, unread->count);
     if (count <= 0) return;
     remove_bytes(unread, 0, count);
   }
 }
 
-/// Copies what the thread writes to standard output or error, so that no pipe can be full.
+/// Captures a write to standard output or error directly, so that it cannot block on a full pipe.
 static int64_t write_to_output(thread *self, const buffers *data, buffer *output) {
-  const size_t most = 16 << 20;
-  // The caller has to take what is there first.
-  if (output->count > most) {
-    block(self, NAP, self->machine->monotonic + MILLISECOND);
+  const size_t max_buffered = 16 << 20;
+  // Wait for the simulator to drain the buffer.
+  if (output->count > max_buffered) {
+    block(self, DELAY, self->machine->monotonic + MILLISECOND);
     return WAITS;
   }
-  size_t size = MIN(data->size, 8 * most);
+  size_t size = MIN(data->size, 8 * max_buffered);
   char *bytes = extend(output, size);
   if (!read_buffers(self, data, bytes, size)) {
     output->count -= size;
@@ -175,28 +176,28 @@ static int64_t write_to_output(thread *self, const buffers *data, buffer *output
 }
 
 static int64_t write_file(thread *self, const open_file *file, const transfer *transfer) {
-  if (is_assertion_file(self->machine, file)) return take_assertions(self, transfer->data, false);
+  if (is_assertion_file(self->machine, file)) return capture_assertions(self, transfer->data, false);
   if (S_ISREG(file->status.st_mode)) return write_to_file(self, file, transfer);
   if (transfer->offset >= 0) return NATIVE;
   if (file->inode->output) return write_to_output(self, transfer->data, file->inode->output);
   int64_t error = check_destination(self, transfer->name, transfer->name_size);
   if (error) return error;
-  bool may_wait = may_wait_for(file, transfer), is_plain = !is_indirect(self) && !is_terminal(&file->status);
+  bool may_wait = may_wait_for(file, transfer), is_simple = !is_indirect(self) && !is_terminal(&file->status);
   bool is_short = transfer->data->size <= ATOMIC_WRITE && !transfer->name && !self->call.is_performed;
-  return is_plain && (!may_wait || (is_short && is_ready(file, POLLOUT))) ? NATIVE
+  return is_simple && (!may_wait || (is_short && is_ready(file, POLLOUT))) ? NATIVE
                                                                           : transfer_in_parts(self, file, transfer, may_wait);
 }
 
-// MARK: All calls
+// MARK: Handlers
 
 int64_t transfer_bytes(thread *self, int descriptor, transfer *transfer) {
-  if (descriptor == ASSERTION_DESCRIPTOR && transfer->writes) return take_assertions(self, transfer->data, true);
-  SCOPED_FILE file = borrow(self, descriptor);
+  if (descriptor == ASSERTION_DESCRIPTOR && transfer->writes) return capture_assertions(self, transfer->data, true);
+  SCOPED_FILE file = borrow_file(self, descriptor);
   if (file.error) return file.error;
   if (file.inode->socket) return transfer->offset >= 0 ? -ESPIPE : transfer_on_socket(self, &file, transfer);
   if (transfer->is_message && !S_ISSOCK(file.status.st_mode)) return -ENOTSOCK;
   if (file.inode->timer) return read_timer(self, &file, transfer);
-  if (is_real_pipe(self->machine, &file.status)) return -EACCES;
+  if (is_host_pipe(self->machine, &file.status)) return -EACCES;
   if (transfer->writes) return write_file(self, &file, transfer);
   int64_t result = read_file(self, &file, transfer);
   if (!file.inode->has_timestamps || !transfer->control) return result;
@@ -249,7 +250,7 @@ HANDLER(pwritev, int descriptor, pointer vector, uint64_t count, off_t offset) {
   return offset < 0 ? -EINVAL : transfer_several(self, descriptor, vector, count, WRITE(.offset = offset));
 }
 
-// Whether the kernel could do without waiting would depend on its version and on its cache, so RWF_NOWAIT is not supported.
+// RWF_NOWAIT is not supported, because its result would depend on the kernel version and the page cache.
 
 HANDLER(preadv2, int descriptor, pointer vector, uint64_t count, off_t offset, long unused, int flags) {
   if (flags & RWF_NOWAIT) return -EOPNOTSUPP;
@@ -262,7 +263,7 @@ HANDLER(pwritev2, int descriptor, pointer vector, uint64_t count, off_t offset, 
 }
 
 HANDLER(vmsplice, int descriptor, pointer vector, uint64_t count, unsigned flags) {
-  SCOPED_FILE pipe = borrow(self, descriptor);
+  SCOPED_FILE pipe = borrow_file(self, descriptor);
   if (pipe.error || !S_ISFIFO(pipe.status.st_mode)) return -EBADF;
   bool writes = (fcntl(pipe.copy, F_GETFL) & O_ACCMODE) != O_RDONLY;
   transfer transfer = {.writes = writes, .offset = -1, .flags = flags & SPLICE_F_NONBLOCK ? MSG_DONTWAIT : 0};
@@ -294,19 +295,19 @@ static int64_t transfer_message(thread *self, int descriptor, bool writes, point
 HANDLER(sendmsg, int descriptor, pointer header, int flags) { return transfer_message(self, descriptor, true, header, flags); }
 HANDLER(recvmsg, int descriptor, pointer header, int flags) { return transfer_message(self, descriptor, false, header, flags); }
 
-/// The call waits for the first message only.
+/// Emulates `sendmmsg` and `recvmmsg`. Blocks only for the first message.
 static int64_t transfer_messages(thread *self, int descriptor, bool writes, pointer headers, unsigned count, int flags) {
   unsigned done = 0;
   for (pointer at = headers; done < MIN(count, UIO_MAXIOV); done++, at += sizeof(struct mmsghdr)) {
     int64_t result = transfer_message(self, descriptor, writes, at, flags | (done ? MSG_DONTWAIT : 0));
     if (result < 0 && !done) return result;
     if (result == -EAGAIN && !writes && !(flags & (MSG_WAITFORONE | MSG_DONTWAIT))) {
-      note_approximation(self, "recvmmsg waits for its first message only.");
+      record_approximation(self, "recvmmsg waits for its first message only.");
     }
     if (result < 0) break;
     write_memory(self, at + offsetof(struct mmsghdr, msg_len), &result, sizeof(unsigned));
-    // No later attempt may pause the thread, or go on where this one has ended.
-    self->call.has_napped = true;
+    // Later messages must not throttle the thread or inherit this message's progress.
+    self->call.was_throttled = true;
     self->call.progress = 0;
   }
   return done;

@@ -1,11 +1,11 @@
-// Runs unmodified Linux programs on virtual time: their clocks, random numbers, threads and child processes follow from
-// the caller's time and seeds alone.
+// Runs unmodified Linux programs deterministically on virtual time. Their clocks, random numbers, and thread and
+// process scheduling depend only on the times and seeds that the caller provides.
 //
-// A machine has two clocks, a working directory, and any number of programs. The host stops their threads at the system calls
-// that could tell them about time, chance or other threads (ptrace and seccomp), and answers or delays these calls. One
-// thread runs at a time, until it waits for something.
+// A machine has two clocks, a working directory, and any number of programs. The tracer (this library) uses ptrace
+// and seccomp to intercept system calls that involve time, randomness or other threads, and emulates or delays
+// them. One thread runs at a time, until it blocks.
 //
-// All functions for one machine must be called by the thread that has created it.
+// All functions for a machine must be called from the thread that created it.
 
 #ifndef C_VIRTUAL_TIME_H
 #define C_VIRTUAL_TIME_H
@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 typedef struct vt_machine vt_machine;
-/// A process, with all processes that it starts. They end when the first one does.
+/// A main process and all of its descendants. The descendants are killed when the main process exits.
 typedef struct vt_program vt_program;
 
 // MARK: Sockets
@@ -24,234 +24,241 @@ typedef enum {
   VT_OPEN_STREAM, VT_OPEN_DATAGRAM, VT_BIND, VT_LISTEN, VT_CONNECT, VT_ACCEPT, VT_SEND, VT_RECEIVE, VT_PEEK, VT_SHUTDOWN,
   VT_CLOSE, VT_LOCAL_ADDRESS, VT_PEER_ADDRESS, VT_CONFIGURE, VT_TAKE_ERROR, VT_COUNT_UNREAD, VT_COUNT_UNSENT, VT_JOIN_GROUP,
   VT_LEAVE_GROUP,
-  /// Opens a socket for the IP protocol in `port`. Its datagrams have no IP header.
+  /// Opens a raw socket for the IP protocol in `port`. Its datagrams have no IP header.
   VT_OPEN_RAW,
-  /// Returns the events of `poll` that the socket has now.
+  /// Returns the socket's current `poll` events.
   VT_POLL,
-  /// Lets a socket for datagrams receive the bytes, as if they had arrived.
+  /// Queues the bytes on a datagram socket as if they had arrived from the network.
   VT_DELIVER,
-  // The following are about the machine, and about no socket.
+  // The remaining operations apply to the machine rather than to a socket.
   VT_ADD_ADDRESS, VT_REMOVE_ADDRESS,
-  /// Tells the other machines that this one has the address (gratuitous ARP).
+  /// Announces to the other machines that this machine owns the address (gratuitous ARP).
   VT_ANNOUNCE_ADDRESS,
   /// Writes up to `count` `vt_socket_row`s to `bytes`, and returns their number.
   VT_LIST_SOCKETS,
 } vt_operation;
 
-/// A socket that has a port.
+/// An entry in the list of bound sockets.
 typedef struct {
   int socket, protocol;
-  /// As in `netinet/tcp.h`.
+  /// The TCP state, as defined in `netinet/tcp.h`.
   int state;
   bool is_ipv6;
   uint32_t ip, peer_ip;
   uint16_t port, peer_port;
-  /// For a listener: the connections that wait, and its backlog.
+  /// The receive and send queue sizes. For a listener, the number of pending connections and the backlog.
   uint32_t unread, unsent;
 } vt_socket_row;
 
-/// The options of a socket that change what the network does. The units are those of socket(7) and tcp(7).
+/// The socket options that affect the simulated network. Units are as in socket(7) and tcp(7).
 typedef struct {
   bool reuses_address, reuses_port, is_ipv6, is_ipv6_only, resets_on_close, keeps_alive;
   bool may_broadcast, loops_multicast, binds_any_address;
   int keep_idle, keep_interval, keep_count, user_timeout;
 } vt_socket_options;
 
-/// The IPv4 addresses that stand for `::1`, and for all IPv6 addresses of other hosts.
+/// Placeholder IPv4 addresses that represent `::1` and any remote IPv6 address.
 enum { VT_IPV6_LOOPBACK = 1, VT_IPV6_OTHER = 2 };
 
-/// What a program does with a TCP or UDP socket.
+/// The arguments and results of an operation on a simulated socket.
 typedef struct {
   vt_operation operation;
-  /// The number that opening or accepting the socket has returned. Numbers are small, and are not used twice.
+  /// The socket number returned by the open or accept operation. Numbers are small and never reused.
   int socket;
-  /// The address that the program names or asks for, in the byte order of the processor.
+  /// Whether `ip` and `port` hold an address argument or result, in host byte order.
   bool has_address;
   uint32_t ip;
   uint16_t port;
-  /// Of a datagram: the address on this machine, where 0 leaves the choice to the network, and two fields of its IP header.
+  /// The local address of a datagram, or 0 to let the network choose.
   uint32_t local_ip;
   uint8_t time_to_live, type_of_service;
-  /// What is sent, or room for what is received. `count` is also the backlog of `listen`, and the `how` of `shutdown`.
+  /// The send or receive buffer. `count` is its size, the backlog for `listen`, or the `how` argument for
+  /// `shutdown`.
   void *bytes;
   size_t count;
   vt_socket_options options;
 } vt_socket_call;
 
-/// Carries out a call as a socket that does not block. Returns its result, or a negative `errno`.
+/// A callback that executes a socket operation without blocking. Returns the result or a negative `errno`.
 typedef int64_t (*vt_network)(void *context, vt_socket_call *call);
 
-/// Wakes the threads that wait for a socket, because something has arrived there.
+/// Wakes the threads that wait on a socket. Call this when the socket has a new event.
 void vt_wake_socket(vt_machine *machine, int socket);
 
-// MARK: Changes of the disk
+// MARK: Disk changes
 
 typedef enum {
-  /// A new file has got its first name. Its `directory` is 0 if it has none. The bytes are the target of a symbolic link.
+  /// A file was created. `name.directory` is 0 for an unnamed file. For a symlink, `bytes` is the target.
   VT_CREATED,
   VT_LINKED, VT_REMOVED, VT_RENAMED, VT_EXCHANGED,
   VT_WRITTEN,
-  /// The new size is in `offset`.
+  /// A file was resized to `offset` bytes.
   VT_RESIZED,
-  /// `count` bytes have become zeros.
+  /// `count` bytes at `offset` were zeroed.
   VT_ZEROED,
   VT_MODE_CHANGED,
-  /// Programs may now write to the file without a system call. The caller can read it through `descriptor` during the call.
+  /// A file was mapped, so programs can modify it without system calls. `descriptor` is readable during the
+  /// callback.
   VT_MAPPED,
-  /// A program wants the file to be durable, or all files if the inode is 0. It waits until `vt_finish_sync`.
+  /// A program requested a sync of the file, or of all files if `inode` is 0. The sync is pending until
+  /// `vt_finish_sync`.
   VT_SYNC_BEGUN,
 } vt_change_kind;
 
-/// A name in the directory with this inode.
+/// A directory entry, identified by the directory's inode number and a name.
 typedef struct {
   uint64_t directory;
   const char *name;
 } vt_name;
 
-/// Something that a program has just done to a file on the disk.
+/// A change that a program just made to a file on the simulated disk.
 typedef struct {
   vt_change_kind kind;
   uint64_t inode;
-  /// The second one is the new name of a file that is renamed.
+  /// The affected directory entry and, for a rename, the destination entry.
   vt_name name, other_name;
   uint32_t mode;
   int64_t offset;
   const void *bytes;
   size_t count;
   int descriptor;
-  /// Of a sync: its number, whether it is `fdatasync`, and the `errno` with which it has to fail, or 0.
+  /// The ID of a sync. `is_data_only` is set for `fdatasync`, and `error` is the `errno` to inject, or 0.
   uint64_t sync;
   bool is_data_only;
   int error;
-  /// Whether the inodes are those of a VT_SHARED.
+  /// Whether the inode numbers refer to a VT_SHARED volume.
   bool is_shared;
 } vt_change;
 
-// MARK: Places
+// MARK: Trigger points
 
-/// What a thread does at a place. All but the last three are about a file on the disk.
+/// The action that a thread performs at a trigger point. All except the last three operate on a file on the
+/// simulated disk.
 typedef enum {
   VT_AT_WRITE, VT_AT_TRUNCATE, VT_AT_SYNC, VT_AT_CREATE, VT_AT_RENAME, VT_AT_REMOVE, VT_AT_READ,
   VT_AT_SEND, VT_AT_OUTPUT, VT_AT_FUNCTION,
 } vt_action;
 
-/// A moment at which the caller can halt a machine.
+/// A point in a program's execution at which the caller can halt the machine to inject a fault.
 typedef struct {
   vt_action action;
-  /// Output has only the place after it, and a function only the one before it.
+  /// Whether the trigger point is after the action. Always true for output, and false for a function call.
   bool is_after;
-  /// Relative to the working directory if the file is below it. The second path is the new one of a file that is renamed.
+  /// The file path and, for a rename, the destination path. Paths inside the working directory are relative to it.
   const char *path, *other_path;
-  /// Of output.
+  /// The data written, for VT_AT_OUTPUT.
   const char *bytes;
   size_t count;
-  /// The number that the caller has given the function.
+  /// The caller-assigned function index, for VT_AT_FUNCTION.
   int function;
-  /// The real number of the thread, and the registers from which its stack can be unwound.
+  /// The thread ID on the host. The registers below allow unwinding the thread's stack.
   int tid;
   uint64_t instruction, stack, frame;
-} vt_place;
+} vt_trigger_point;
 
-/// Where an executable file has the first instruction of a function, and at which address it wants to have it.
+/// The file offset and link-time address of a function's first instruction.
 typedef struct {
   uint64_t offset, address;
-  /// From 0 to 63.
+  /// The caller-assigned function index, from 0 to 63.
   int function;
 } vt_function;
 
-/// The first byte of a function whose first call is reported. The two numbers are the caller's.
+/// A coverage probe, which reports the first call of a function. The caller assigns the `file` and `function` IDs.
 typedef struct {
   uint64_t address;
   int file, function;
   unsigned char original;
 } vt_probe;
 
-/// A thread that stands still.
+/// A snapshot of a stopped thread.
 typedef struct {
-  /// The real numbers of its process and of itself, and those that programs see.
-  int pid, tid, shown_pid, shown_tid;
-  /// The number of the system call in which it waits; -1 if there is none.
+  /// The process and thread IDs on the host, and the IDs that programs see.
+  int pid, tid, virtual_pid, virtual_tid;
+  /// The number of the system call in which the thread is blocked, or -1 if there is none.
   int call;
-  /// As in `struct user_regs_struct`.
+  /// The registers, in the layout of `struct user_regs_struct`.
   uint64_t registers[27];
 } vt_thread;
 
-/// Writes up to `count` threads, and returns the number of all.
-size_t vt_list_threads(const vt_machine *machine, vt_thread *room, size_t count);
+/// Writes snapshots of up to `count` threads, and returns the total number of threads.
+size_t vt_list_threads(const vt_machine *machine, vt_thread *threads, size_t count);
 
-/// A write that transfers only a part of its bytes.
+/// The result of `fails_at` that requests a short write.
 enum { VT_SHORT = -1 };
 
-/// Is called while programs run, and must not call this library.
+/// Callbacks that are invoked while programs run. They must not call back into this library.
 typedef struct {
   void *context;
-  void (*take_change)(void *context, const vt_change *);
-  /// Returns true to let `vt_run` return before any thread does anything else.
-  bool (*halts_at)(void *context, const vt_place *);
-  /// Returns the `errno` with which an action on a file fails, VT_SHORT, or 0.
-  int (*fails_at)(void *context, const vt_place *);
-  /// Finds the functions of the file at this path whose calls are places. Returns their number.
-  size_t (*find_functions)(void *context, const char *path, vt_function *room, size_t count);
-  /// A signal such as SIGSEGV ends the process of this thread. Its memory can still be read.
-  void (*take_crash)(void *context, const vt_thread *, int signal);
-  /// Returns the number of probes for an executable file. They are sorted by address, and must last as long as the machine.
+  void (*on_change)(void *context, const vt_change *);
+  /// Returns true to halt at the trigger point, so that `vt_run` returns before any thread continues.
+  bool (*halts_at)(void *context, const vt_trigger_point *);
+  /// Returns the fault to inject into a file operation: an `errno`, VT_SHORT, or 0 for none.
+  int (*fails_at)(void *context, const vt_trigger_point *);
+  /// Writes up to `count` functions in the file at `path` whose calls are trigger points. Returns the number
+  /// written.
+  size_t (*find_functions)(void *context, const char *path, vt_function *functions, size_t count);
+  /// Called when a signal such as SIGSEGV terminates the thread's process, while its memory is still readable.
+  void (*on_crash)(void *context, const vt_thread *, int signal);
+  /// Provides the coverage probes for an executable and returns their count. They must be sorted by address and
+  /// outlive the machine.
   size_t (*find_probes)(void *context, const char *path, const vt_probe **);
-  void (*take_probe)(void *context, const vt_probe *);
+  void (*on_probe)(void *context, const vt_probe *);
 } vt_observer;
 
-/// What the observer is told besides syncs. It changes nothing for the programs, unless the observer halts or fails them.
+/// Selects the events reported to the observer, in addition to syncs. Observing alone does not affect the programs.
 typedef struct {
   bool changes, coverage;
-  /// One bit for each `vt_action`, and one for each function.
+  /// A bit mask of the observed `vt_action` values. `functions` has one bit per function index.
   unsigned actions;
   uint64_t functions;
 } vt_interest;
 
-/// Only those functions can be places that were of interest when their files were loaded.
+/// Sets the events to observe. A function can be a trigger point only if it was observed when its file was loaded.
 void vt_observe(vt_machine *machine, vt_interest interest);
 
-/// Stops the thread at which the machine has just halted, or its goroutine if it is at a function of Go. The others go on. Returns
-/// false if there is no such thread.
+/// Suspends the thread at which the machine just halted, or only its goroutine if it is at a Go function. Other
+/// threads keep running. Returns false if there is no such thread.
 bool vt_hold(vt_machine *machine);
 void vt_release_held(vt_machine *machine);
 
 // MARK: Machines
 
 typedef enum {
-  VT_DIRECTORY, VT_FILE, VT_LINK, VT_MOUNT,
-  /// An empty directory that is not on the disk.
+  VT_DIRECTORY, VT_FILE, VT_SYMLINK, VT_MOUNT,
+  /// An empty directory that is not on the simulated disk.
   VT_TEMPORARY,
   /// The shared library for assertions. Programs find the entry at VT_LIBRARY_PATH as `/usr/lib/libvoidstar.so`.
   VT_LIBRARY,
-  /// A real directory of a container image. What programs change in it stays in memory.
+  /// A host directory from a container image, mounted as an overlay. Changes are kept in memory.
   VT_OVERLAY,
-  /// A volume that programs can change, and that other machines have too. It belongs to the disk.
+  /// A writable volume that is shared with other machines and counts as part of the simulated disk.
   VT_SHARED,
 } vt_entry_kind;
 #define VT_LIBRARY_PATH "/.libvoidstar.so"
-/// A VT_TEMPORARY for the bytecode that Python cannot write beside a read-only source file.
+/// The VT_TEMPORARY directory for bytecode that Python cannot write next to a read-only source file.
 #define VT_BYTECODE_CACHE "/dev/.pycache"
-/// The real user and group of the programs if the host is root.
+/// The host user and group ID of programs when the tracer runs as root.
 #define VT_NOBODY 65534
-/// The beginning of the approximation for a sync in a VT_OVERLAY.
-#define VT_SYNC_BESIDE_DISK "A loss of power spares the files in "
+/// The prefix of the approximation message for a sync of a file in a VT_OVERLAY.
+#define VT_SYNC_OUTSIDE_DISK "A power loss does not affect the files in "
 
-/// A part of the file system of an isolated machine. The root of that file system is the machine's disk.
+/// An entry in the file system of an isolated machine. The root of that file system is the machine's disk.
 typedef struct {
   vt_entry_kind kind;
-  /// Relative to the root.
+  /// The path of the entry, relative to the root.
   const char *path;
-  /// The text of a file, the target of a link, or the real path that is mounted.
+  /// The file content, the symlink target, or the host path to mount.
   const char *content;
-  /// Whether a VT_MOUNT or VT_SHARED has its path on `vt_settings.volume_store` instead. No other entry can be below it.
+  /// Whether the source of a VT_MOUNT or VT_SHARED is on `vt_settings.volume_store` rather than the host. A volume
+  /// cannot contain other entries.
   bool is_volume;
 } vt_entry;
 
-/// `VT_ACCESS_READ` is any lookup of a path, whether or not it succeeds.
+/// The kind of a file access. `VT_ACCESS_READ` covers any path lookup, even a failed one.
 typedef enum { VT_ACCESS_READ, VT_ACCESS_LIST, VT_ACCESS_EXECUTE, VT_ACCESS_WRITE } vt_access;
 
 typedef struct {
-  /// Called with an absolute path before a program uses it; may be a null pointer. This changes nothing for the programs.
+  /// An optional callback that receives each absolute path before a program uses it. Does not affect the programs.
   void (*report)(void *context, vt_access access, const char *path);
   void *context;
 } vt_tracker;
@@ -259,115 +266,118 @@ typedef struct {
 typedef struct {
   /// The working directory, as programs see it.
   const char *directory;
-  /// The seconds of processor time that a thread may use without any system call, and the real seconds that it may wait in the
-  /// kernel. Then the program is reported.
-  int patience;
-  /// The most threads of all processes together, and the most bytes of memory.
-  size_t most_threads, most_memory;
-  /// Whether `VT_CALLS` gets a line for each system call. This changes nothing for the programs.
+  /// The hang timeout in seconds. A program is killed if a thread uses this much CPU time without a system call, or
+  /// blocks in the kernel for this much real time.
+  int hang_timeout;
+  /// The maximum number of threads and bytes of memory, summed over all processes.
+  size_t max_threads, max_memory;
+  /// Whether each system call is logged to `VT_CALLS`. Logging does not affect the programs.
   bool logs_calls;
   vt_observer observer;
   vt_tracker tracker;
-  /// With a network, the machine is isolated: it has its own sockets, name, user, process numbers and file system (Linux
-  /// namespaces). Without one, the following members are ignored.
+  /// The simulated network. If set, Linux namespaces isolate the machine: it has its own sockets, hostname, user,
+  /// PIDs and file system. If NULL, the remaining fields are ignored.
   vt_network network;
   void *context;
   const char *name;
   uint32_t ip;
   const vt_entry *entries;
   size_t entry_count;
-  /// The isolated machine whose disk has the volumes; may be a null pointer if no entry is one.
+  /// The isolated machine whose disk stores the volumes. May be NULL if no entry is a volume.
   vt_machine *volume_store;
-  /// Whether programs seem to be the users that their commands name, and can change them as root.
+  /// Whether programs appear to run as the user in their `vt_command`, and root can switch users.
   bool is_container;
 } vt_settings;
 
-/// Why the same seed may give another run.
+/// The reason why a run may not be reproducible from its seed.
 typedef enum {
-  VT_NO_DOUBT,
-  /// A thread was interrupted while it computed, at a moment that depends on the speed of the machine.
+  VT_DETERMINISTIC,
+  /// A computing thread was preempted at a point that depends on the host's speed.
   VT_INTERRUPTED,
-  /// The system does not let programs have fixed addresses.
+  /// The host does not permit disabling address space layout randomization.
   VT_RANDOM_ADDRESSES,
-} vt_doubt;
+} vt_nondeterminism;
 
 typedef struct {
-  /// The next moment at which a program has something to do, on the monotonic clock; INT64_MAX if there is none.
+  /// The monotonic time at which a program must run next, or INT64_MAX if nothing is scheduled.
   int64_t next;
-  /// What has happened during this `vt_run`: a program has read the wall clock, could not write because the disk is full, or has
-  /// reached a place at which the observer has halted the machine.
+  /// Whether, during this `vt_run`, a program read the wall clock, a write failed on a full disk, and the observer
+  /// halted the machine at a trigger point.
   bool reads_wall, lacks_space, is_halted;
-  vt_doubt doubt;
+  vt_nondeterminism nondeterminism;
 } vt_state;
 
-/// Returns a null pointer if this system does not allow it. `errno` is then set, and `step` names what has failed.
+/// Creates a machine. If the host does not support it, returns NULL, sets `errno`, and stores the failed step in
+/// `step`.
 vt_machine *vt_create(const vt_settings *settings, const char **step);
-/// All programs must have been given to `vt_end` before.
+/// Destroys a machine. `vt_end` must have been called for all of its programs.
 void vt_destroy(vt_machine *machine);
-/// The caller finds the files of the machine in `/proc/PID/root`.
+/// Returns the host PID of the machine's init process. The machine's files are accessible at `/proc/PID/root`.
 int vt_pid(const vt_machine *machine);
 
-/// Runs the programs until all threads wait. Both times are in nanoseconds, and only clock reads advance them meanwhile.
+/// Runs the programs until all threads block. Both times are in nanoseconds, and only clock reads advance them
+/// during the call.
 /// `monotonic` must not decrease; `wall` counts from 1970.
 vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall);
 
-/// Makes `vt_run` return early on all machines, now and later, so that the caller can end them. What programs have done since
-/// is no valid run. A signal handler may call this.
+/// Makes all current and future `vt_run` calls return early, so that the caller can shut down. The affected runs
+/// are invalid. Safe to call from a signal handler.
 void vt_abandon_runs(void);
 
-/// Forgets what a kernel keeps in memory when its processes are gone: the uptime, System V objects and additional addresses.
+/// Resets the kernel state that outlives processes: the uptime, System V objects and secondary IP addresses.
 void vt_reboot(vt_machine *machine);
 
-/// Ends this process with exit code 70, because the host or the real machine has failed at this step. `errno` says why.
+/// Reports that `step` failed in the tracer or on the host, prints `errno`, and exits with code 70.
 _Noreturn void vt_fail(const char *step);
 
 typedef enum {
-  /// The files that processes have started from: each executable file, and each argument as an absolute path.
+  /// The files that processes were started from: each executable, and each argument as an absolute path.
   VT_STARTED_FILES,
-  /// Where the machine has behaved otherwise than Linux: the name of a process, a tab, and a sentence. Each pair comes once.
+  /// Deviations from Linux behavior, without duplicates. Each entry is a process name, a tab, and a description.
   VT_APPROXIMATIONS,
-  /// The system calls, in the notation of strace.
+  /// The system call log, in strace notation.
   VT_CALLS,
-  /// What programs have sent through the library for assertions, or written to a file `sdk.jsonl` in a temporary directory. These are
-  /// lines without zero bytes, and the last one may be incomplete.
+  /// Messages sent through the assertion library or written to `sdk.jsonl` in a temporary directory. Entries are
+  /// lines without NUL terminators, and the last one may be incomplete.
   VT_ASSERTIONS,
   VT_LIST_COUNT,
 } vt_list;
 
-/// Returns the texts that a list has got since the last call. Each ends with a zero byte. They are valid until the next `vt_run`
-/// or `vt_start`.
-size_t vt_take(vt_machine *machine, vt_list list, const char **texts);
+/// Drains a list of NUL-terminated strings and returns their total size in bytes. They remain valid until the next
+/// `vt_run` or `vt_start`.
+size_t vt_take(vt_machine *machine, vt_list list, const char **strings);
 
 // MARK: Programs
 
 typedef struct {
-  /// Both end with a null pointer. The first argument is the path of the executable file.
+  /// The arguments, starting with the path of the executable. Like `environment`, the array is NULL-terminated.
   char *const *arguments;
   char *const *environment;
-  /// Decides all random numbers that the program gets from the system.
+  /// The seed for all random numbers that the program obtains from the system.
   uint64_t seed;
-  /// Whether the seed chooses the next thread, and delays threads at system calls. Otherwise the one that has waited longest runs.
+  /// Whether threads are scheduled and delayed randomly, based on the seed. Otherwise the longest-waiting thread
+  /// runs next.
   bool shuffles_threads;
-  /// Whether its executable files can get probes.
+  /// Whether coverage probes may be installed in the program's executables.
   bool is_covered;
   /// Whether standard input is empty, and whether standard error goes to standard output.
   bool has_no_input, merges_output;
-  /// Only in a container: the working directory, the user and the group.
+  /// The working directory. Like `user` and `group`, it applies only to containers.
   const char *directory;
   uint32_t user, group;
 } vt_command;
 
 typedef enum {
-  VT_RUNS,
+  VT_RUNNING,
   VT_EXITED,
   VT_KILLED,
-  /// The host has killed the program, because a thread computed for long without any system call.
-  VT_COMPUTED,
-  /// The host has killed the program, because a thread waited in the kernel, in a system call that the host does not know.
+  /// The tracer killed the program because a thread computed for too long without a system call.
+  VT_COMPUTE_TIMEOUT,
+  /// The tracer killed the program because a thread blocked in the kernel, in a system call that is not emulated.
   VT_STUCK,
-  /// The host has killed the program, because the machine would have exceeded a limit of `vt_settings`.
+  /// The tracer killed the program because the machine exceeded a limit in `vt_settings`.
   VT_TOO_MANY_THREADS, VT_TOO_MUCH_MEMORY,
-  /// Something outside of the machine has killed a process, such as the real kernel when its memory is short.
+  /// A process was killed from outside the machine, for example by the host's OOM killer.
   VT_KILLED_OUTSIDE,
 } vt_condition;
 
@@ -375,61 +385,61 @@ typedef struct {
   vt_condition condition;
   /// The exit code, the signal, or the number of the system call.
   int number;
-  /// The last system call that the host has refused although Linux has it; 0 if there is none.
-  int refused_call;
-  /// The number of traced system calls that the program has made since.
-  uint64_t calls_since_refusal;
-  /// The virtual time from the refusal to the last of these calls, in nanoseconds.
-  int64_t time_since_refusal;
+  /// The last system call that the tracer rejected as unsupported, or 0 if there is none.
+  int rejected_call;
+  /// The number of traced system calls since the last rejected call.
+  uint64_t calls_since_rejection;
+  /// The virtual time from the last rejected call to the latest traced call, in nanoseconds.
+  int64_t time_since_rejection;
 } vt_status;
 
-/// A process that a signal has ended.
+/// A record of a process that was terminated by a signal.
 typedef struct {
   char name[16];
   int signal;
-  /// Whether it was the program's first process, with which all others end.
-  bool is_first;
+  /// Whether this was the program's main process, whose exit terminates all others.
+  bool is_main;
 } vt_death;
 
-/// Starts a program, which does nothing before the next `vt_run`. Returns a null pointer and sets `errno` if it cannot be
-/// started.
+/// Starts a program, which first runs during the next `vt_run`. Returns NULL and sets `errno` on failure.
 vt_program *vt_start(vt_machine *machine, const vt_command *command);
 vt_status vt_status_of(const vt_program *program);
-/// Returns the next process of the program that a signal has ended; false if there is none.
+/// Dequeues the next record of a process that was terminated by a signal. Returns false if there is none.
 bool vt_next_death(vt_program *program, vt_death *death);
 /// Kills the program if it still runs, and frees it.
 void vt_end(vt_machine *machine, vt_program *program);
 
-/// Appends to the program's standard input, which it can read from the next `vt_run` on.
+/// Appends to the program's standard input. The data becomes readable during the next `vt_run`.
 void vt_write(vt_program *program, const char *bytes, size_t count);
-/// Returns what the program has written to standard output (1) or error (2) since the last call. It is valid until the
-/// next `vt_run`.
+/// Drains the program's standard output (1) or error (2) and returns the byte count. The data remains valid until
+/// the next `vt_run`.
 size_t vt_read(vt_program *program, int stream, const char **bytes);
 
-/// Whether a thread waits for the program's standard input, and has read all of it.
+/// Whether the program consumed all of its standard input and a thread is waiting for more.
 bool vt_waits_for_input(const vt_machine *machine, const vt_program *program);
 void vt_close_input(vt_program *program);
 
-/// Sends a signal to the first process of a program on an isolated machine. If that is a shell which does not catch the signal, its
-/// oldest child gets it instead, except SIGKILL. `name` needs 17 bytes, and gets the name of the receiver with a line break.
+/// Sends a signal to the main process of a program on an isolated machine. If that process is a shell without a
+/// handler for the signal, its oldest child receives it instead, except for SIGKILL. `name` must hold 17 bytes, and
+/// is set to the receiver's name followed by a newline.
 void vt_signal(vt_machine *machine, vt_program *program, int signal, char *name);
 
-/// Changes all further random numbers, and the order of random threads.
+/// Reseeds all subsequent random numbers and random thread scheduling.
 void vt_reseed(vt_machine *machine, uint64_t seed);
 
 // MARK: System calls
 
-/// The name of a system call; a null pointer if it is not known. Calls that are not known are refused.
+/// Returns the name of a system call, or NULL if it is unknown. The tracer rejects unknown calls.
 const char *vt_call_name(int call);
 
 // MARK: Files
 
-/// Ends a sync, with an `errno` or with 0.
+/// Completes a pending sync. `error` is an `errno`, or 0 for success.
 void vt_finish_sync(vt_machine *machine, uint64_t number, int error);
-/// While the disk is full, its files cannot grow.
+/// Sets whether the disk is full. Files on a full disk cannot grow.
 void vt_set_disk_full(vt_machine *machine, bool is_full);
 
-/// Writes to a descriptor that does not block. Unlike `write`, it sends no signal to this process if the other end is closed.
-int64_t vt_write_quietly(int descriptor, const char *bytes, size_t count);
+/// Writes to a nonblocking file descriptor. Unlike `write`, does not raise SIGPIPE if the other end is closed.
+int64_t vt_write_no_sigpipe(int descriptor, const char *bytes, size_t count);
 
 #endif

@@ -1,5 +1,5 @@
-// How the assertions of a program reach the library's caller: through a shared library that the open-source Antithesis SDKs load, or
-// as lines of a file named sdk.jsonl.
+// Forwards a program's assertions to the simulator. They arrive through a shared library that the open-source
+// Antithesis SDKs load, or as lines in a file named sdk.jsonl.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -38,7 +38,7 @@ __asm__(
   ".Lnames: .byte 0\n" FUNCTIONS(NAME)
   // write(ASSERTION_DESCRIPTOR, text, length)
   ".Lsend: mov %rsi, %rdx; mov %rdi, %rsi; mov $-2000, %edi; mov $1, %eax; syscall; ret\n"
-  // getrandom(room, 8, 0)
+  // getrandom(buffer, 8, 0)
   ".Lrandom: push %rax; mov %rsp, %rdi; mov $8, %esi; xor %edx, %edx; mov $318, %eax; syscall; pop %rax; ret\n"
   ".Lzero: xor %eax, %eax; ret\n"
   // The largest lease: the program need not report the edge again for a million hits.
@@ -59,8 +59,8 @@ bool write_library(const char *path) {
   return is_written;
 }
 
-// MARK: The path of the library
-// It is in a real directory, to which no mount can add a file.
+// MARK: Library path redirection
+// The SDKs expect the library in a host directory, to which a mount cannot add a file.
 
 bool is_library(const vt_machine *machine, const char *path) {
   return machine->network && (!strcmp(path, "/usr/lib/libvoidstar.so") || !strcmp(path, "/lib/libvoidstar.so"));
@@ -71,21 +71,21 @@ static bool names_library(const thread *self, pointer path) {
   return path && !read_path(self, path, name) && is_library(self->machine, name);
 }
 
-static int64_t check_access(thread *self, int place) {
+static int64_t check_access(thread *self, int argument_index) {
   const call *call = &self->call;
-  return names_library(self, call->arguments[place]) ? perform_on_file(self, call->number, call->arguments, place) : NATIVE;
+  return names_library(self, call->arguments[argument_index]) ? perform_on_file(self, call->number, call->arguments, argument_index) : NATIVE;
 }
 
 HANDLER(access) { return check_access(self, 0); }
 HANDLER(faccessat) { return check_access(self, 1); }
 HANDLER(faccessat2) { return check_access(self, 1); }
 
-int64_t perform_on_file(thread *self, long number, const uint64_t arguments[6], int place) {
-  if (!names_library(self, arguments[place])) return perform_call(self, number, arguments);
+int64_t perform_on_file(thread *self, long number, const uint64_t arguments[6], int argument_index) {
+  if (!names_library(self, arguments[argument_index])) return perform_call(self, number, arguments);
   uint64_t changed[6];
   memcpy(changed, arguments, sizeof changed);
-  changed[place] = ARGUMENT_ROOM + ARGUMENT_ROOM_SIZE - sizeof VT_LIBRARY_PATH;
-  write_memory(self, changed[place], VT_LIBRARY_PATH, sizeof VT_LIBRARY_PATH);
+  changed[argument_index] = ARGUMENT_AREA + ARGUMENT_AREA_SIZE - sizeof VT_LIBRARY_PATH;
+  write_memory(self, changed[argument_index], VT_LIBRARY_PATH, sizeof VT_LIBRARY_PATH);
   return perform_call(self, number, changed);
 }
 
@@ -103,11 +103,11 @@ void note_assertions(vt_machine *machine, const char *bytes, size_t count) {
   append(&machine->lists[VT_ASSERTIONS], bytes, count);
 }
 
-int64_t take_assertions(thread *self, const buffers *data, bool is_message) {
+int64_t capture_assertions(thread *self, const buffers *data, bool is_message) {
   buffer *list = &self->machine->lists[VT_ASSERTIONS];
   size_t size = MIN(data->size, 16 << 20);
   if (list->count > 16 << 20) {
-    block(self, NAP, self->machine->monotonic + MILLISECOND);
+    block(self, DELAY, self->machine->monotonic + MILLISECOND);
     return WAITS;
   }
   char *bytes = extend(list, size);
@@ -116,7 +116,7 @@ int64_t take_assertions(thread *self, const buffers *data, bool is_message) {
     return -EFAULT;
   }
   if (!is_message) return size;
-  // A message is one line, however its JSON is laid out.
+  // Store each message as one line, regardless of its JSON formatting.
   for (char *end = bytes; (end = memchr(end, '\n', bytes + size - end));) *end = ' ';
   append(list, "\n", 1);
   return size;

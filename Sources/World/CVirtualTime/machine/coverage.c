@@ -1,7 +1,7 @@
-// Coverage: the observer learns which functions of an executable file run.
+// Function coverage: reports to the observer which functions of an executable run.
 //
-// Each function of interest gets a probe, which is a breakpoint that its first call removes. Like the breakpoints of places, it takes
-// no virtual time.
+// Each selected function gets a probe, a breakpoint that is removed on the first call. Like trigger breakpoints,
+// probes take no virtual time.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -15,14 +15,14 @@ void set_probes(thread *self, int descriptor, pointer base) {
   snprintf(path, sizeof path, "/proc/self/fd/%d", descriptor);
   size_t count = machine->observer.find_probes(machine->observer.context, path, &probes);
   if (!count) return;
-  // A server has tens of thousands of functions, so its code is read and written in one piece.
+  // A server has tens of thousands of functions, so its code is read and written in a single operation.
   uint64_t first = probes[0].address, size = probes[count - 1].address + 1 - first;
   snprintf(path, sizeof path, "/proc/%d/mem", self->tid);
   SCOPED_DESCRIPTOR memory = open(path, O_RDWR | O_CLOEXEC);
-  SCOPED_BUFFER room = {0};
-  unsigned char *code = extend(&room, size);
+  SCOPED_BUFFER storage = {0};
+  unsigned char *code = extend(&storage, size);
   if (memory < 0 || !read_memory(self, base + first, code, size)) return;
-  for (size_t place = 0; place < count; place++) code[probes[place].address - first] = TRAP;
+  for (size_t index = 0; index < count; index++) code[probes[index].address - first] = TRAP;
   if (pwrite(memory, code, size, base + first) > 0) process->probes = (probe_table){probes, count, base};
 }
 
@@ -47,11 +47,11 @@ bool reaches_probe(thread *self) {
   if (!probe) return false;
   trace(PTRACE_SETREGS, self->tid, 0, &registers);
   write_code(self, registers.rip, probe->original);
-  // Otherwise each further child of a forking server would inherit the probe.
+  // Also remove the probe from the parent, or every later child of a forking server would inherit it.
   const process *parent = self->process->parent;
-  const thread *forker = has_same_probes(parent, self->process) ? find_thread(machine, parent->shown_pid) : NULL;
+  const thread *forker = has_same_probes(parent, self->process) ? find_thread(machine, parent->virtual_pid) : NULL;
   if (forker) patch_memory(forker, registers.rip, &probe->original, 1);
-  machine->observer.take_probe(machine->observer.context, probe);
+  machine->observer.on_probe(machine->observer.context, probe);
   return true;
 }
 #endif

@@ -1,20 +1,20 @@
-// The lengths of instructions in 64-bit mode (Intel's Software Developer's Manual, volume 2, appendix A).
+// An instruction length decoder for 64-bit mode (Intel Software Developer's Manual, volume 2, appendix A).
 
 #include "../host.h"
 #if IS_SUPPORTED
 
-// What follows each opcode:
+// The operand encoding that follows each opcode:
 //
 //   .  nothing            m  a ModR/M byte       b, w, d  1, 2 or 4 bytes    z  2 or 4 bytes, by the size of the operand
 //   B  both m and b       Z  both m and z        e  3 bytes                  v  2, 4 or 8 bytes
 //   o  an address         g  m, and b for TEST   G  m, and z for TEST        p  the opcode, because this is a prefix
-//   x  nothing valid
+//   x  invalid opcode
 static const char one_byte[] =
   "mmmmbzxxmmmmbzx." "mmmmbzxxmmmmbzxx" "mmmmbzpxmmmmbzpx" "mmmmbzpxmmmmbzpx"
   "pppppppppppppppp" "................" "xx.mppppzZbB...." "bbbbbbbbbbbbbbbb"
   "BZxBmmmmmmmmmmmm" "..........x....." "oooo....bz......" "bbbbbbbbvvvvvvvv"
   "BBw...BZe.w..bx." "mmmmxxx.mmmmmmmm" "bbbbbbbbddxb...." "p.pp..gG......mm";
-/// After the byte 0F.
+/// The operand encodings of two-byte opcodes, indexed by the byte after 0F.
 static const char two_bytes[] =
   "mmmmx.....x.xm.B" "mmmmmmmmmmmmmmmm" "mmmmxxxxmmmmmmmm" "........xxxxxxxx"
   "mmmmmmmmmmmmmmmm" "mmmmmmmmmmmmmmmm" "mmmmmmmmmmmmmmmm" "BBBBmmm.mmmmmmmm"
@@ -30,9 +30,9 @@ static size_t operand_length(const unsigned char *code) {
   return 1 + has_index + (mode == 1 ? 1 : mode == 2 || base == 5 ? 4 : 0);
 }
 
-size_t instruction_length(const unsigned char *bytes, size_t room) {
+size_t instruction_length(const unsigned char *bytes, size_t capacity) {
   unsigned char code[32] = {0};
-  memcpy(code, bytes, MIN(room, 15));
+  memcpy(code, bytes, MIN(capacity, 15));
   size_t at = 0;
   bool is_short = false, is_wide = false, has_short_address = false;
   for (; one_byte[code[at]] == 'p'; at++) {
@@ -40,7 +40,7 @@ size_t instruction_length(const unsigned char *bytes, size_t room) {
     has_short_address |= code[at] == 0x67;
     is_wide = (code[at] & 0xF8) == 0x48;
   }
-  // The escape bytes, VEX and EVEX select the map of the opcode.
+  // Escape bytes and the VEX and EVEX prefixes select the opcode map.
   int map = 0;
   switch (code[at]) {
   case 0x0F:
@@ -71,6 +71,6 @@ size_t instruction_length(const unsigned char *bytes, size_t room) {
   case 'x':
   case 'p': return 0;
   }
-  return at <= MIN(room, 15) ? at : 0;
+  return at <= MIN(capacity, 15) ? at : 0;
 }
 #endif

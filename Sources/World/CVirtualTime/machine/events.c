@@ -1,18 +1,19 @@
-// What happens while a thread runs: system calls, signals, and the start and end of threads and processes.
+// Handles the ptrace events of a running thread: system calls, signals, and the creation and exit of threads and
+// processes.
 
 #include "../host.h"
 #if IS_SUPPORTED
 #include <linux/audit.h>
 #include <sched.h>
 
-/// The processor time of one system call.
+/// The virtual CPU time charged for one system call, in nanoseconds.
 #define CALL_TIME 1000
-/// The stops without a system call after which a thread counts as hanging.
-#define MOST_SILENT_STOPS 2000000
+/// The number of stops without a system call after which a thread is considered hung.
+#define MAX_SILENT_STOPS 2000000
 
 // MARK: Threads and processes
 
-/// A thread is about to end, or a signal is about to end its whole process.
+/// Handles PTRACE_EVENT_EXIT: the thread is exiting, or a signal is terminating its process.
 static void handle_exit_event(thread *self) {
   vt_machine *machine = self->machine;
   process *process = self->process;
@@ -21,8 +22,8 @@ static void handle_exit_event(thread *self) {
   collect_clock_reads(machine);
   trace(PTRACE_GETEVENTMSG, self->tid, 0, &status);
   if (WIFSIGNALED((int)status)) report_crash(self, WTERMSIG((int)status));
-  // The host reaches the descriptors of a process through its first thread, which therefore has to end last.
-  bool stays = self->tid == process->pid && !WIFSIGNALED((int)status) && !is_alone(self);
+  // The tracer accesses a process's descriptors through its main thread, which must therefore exit last.
+  bool stays = self->tid == process->pid && !WIFSIGNALED((int)status) && !is_only_thread(self);
   if (!stays) trace(PTRACE_CONT, self->tid, 0, 0);
   if (WIFSIGNALED((int)status)) return end_process(machine, process, 0, WTERMSIG((int)status));
   if (self->tid == process->pid) {
@@ -30,18 +31,18 @@ static void handle_exit_event(thread *self) {
     return stays ? block(self, LAST, NEVER) : end_process(machine, process, process->exit_code, 0);
   }
   reap(self->tid);
-  pointer cleared = self->cleared;
+  pointer clear_child_tid = self->clear_child_tid;
   remove_thread(self);
   check_children(machine, process);
   wake_for_dead_owners(machine);
-  if (cleared) wake_futex(machine, process, cleared, 1 << 30, ~0u, false);
-  // The first thread may have ended before.
-  const thread *first = find_thread(machine, process->shown_pid);
-  if (first && first->waits == LAST && is_alone(first)) end_process(machine, process, process->exit_code, 0);
+  if (clear_child_tid) wake_futex(machine, process, clear_child_tid, 1 << 30, ~0u, false);
+  // The main thread may have exited earlier.
+  const thread *first = find_thread(machine, process->virtual_pid);
+  if (first && first->waits == LAST && is_only_thread(first)) end_process(machine, process, process->exit_code, 0);
 }
 
-/// A thread has started another one, or a process. Returns false if it has to wait for that process.
-static bool handle_birth(thread *creator, int event) {
+/// Registers a newly created thread or process. Returns false if the creator must wait for it (`vfork`).
+static bool handle_clone_event(thread *creator, int event) {
   unsigned long tid = 0;
   uint64_t flags = creator->call.clone_flags;
   trace(PTRACE_GETEVENTMSG, creator->tid, 0, &tid);
@@ -53,78 +54,80 @@ static bool handle_birth(thread *creator, int event) {
   }
   thread *new = add_thread(creator->machine, (pid_t)tid, process);
   new->credentials = creator->credentials;
-  if (flags & CLONE_CHILD_CLEARTID) new->cleared = creator->call.clone_cleared;
+  if (flags & CLONE_CHILD_CLEARTID) new->clear_child_tid = creator->call.clone_clear_tid;
   if (event != PTRACE_EVENT_VFORK) return true;
   creator->child = (pid_t)tid;
   block(creator, SPAWN, NEVER);
   return false;
 }
 
-// MARK: Threads that do not wait
+// MARK: Preemption
 
 static bool end_for_limit(thread *self, vt_condition condition) {
   end_program(self->machine, self->process->program, condition, (int)self->call.number);
   return false;
 }
 
-/// With random threads, one call in eight lets another thread run first, and some calls take between 1 µs and 2 ms. Otherwise
-/// threads would only take turns when they wait, requests would hardly ever overlap, and few races would show.
-static bool gives_way(thread *self) {
+/// Randomly preempts a thread if random scheduling is enabled, and returns whether it did. One in eight calls
+/// yields, and some are delayed by 1 µs to 2 ms. Otherwise threads would switch only when they block, requests
+/// would rarely overlap, and few races would be exposed.
+static bool preempt_randomly(thread *self) {
   vt_program *program = self->process->program;
   if (!program->shuffles_threads || self->machine->thread_count == 1) return false;
   uint64_t random = program->shuffle = program->shuffle * 6364136223846793005 + 1442695040888963407;
   bool yields = !(random >> 61), is_delayed = !(random << 3 >> (64 - program->delay_bits));
-  if (is_delayed) block(self, NAP, self->machine->monotonic + (1000 << (random >> 32 & 0xFFFF) % 12));
+  if (is_delayed) block(self, DELAY, self->machine->monotonic + (1000 << (random >> 32 & 0xFFFF) % 12));
   if (yields && !is_delayed) make_ready(self);
   return yields || is_delayed;
 }
 
-/// A thread that makes calls without ever waiting may be polling, and has to see time pass: a millisecond for every thousand
-/// calls, and a hundred once it has gone on for long. Returns true if it waits now.
-static bool is_too_busy(thread *self) {
+/// Throttles a thread that makes system calls without ever blocking, because it may be polling. Every 1,000 calls
+/// take 1 ms, or 100 ms after 100,000 calls. Returns true if the thread is now blocked.
+static bool throttle_if_busy(thread *self) {
   uint64_t stops = ++self->busy_stops;
-  use_processor(self, CALL_TIME);
+  charge_cpu_time(self, CALL_TIME);
   if (stops % 1000) return false;
   int64_t time = stops <= 100000 ? MILLISECOND : 100 * MILLISECOND;
-  use_processor(self, time - 1000 * CALL_TIME);
-  block(self, NAP, self->machine->monotonic + time);
+  charge_cpu_time(self, time - 1000 * CALL_TIME);
+  block(self, DELAY, self->machine->monotonic + time);
   self->busy_stops = stops;
   return true;
 }
 
-/// Counts a stop that does not happen on all real machines or with all options, and therefore must not let time pass.
-static bool goes_on_silently(thread *self) {
-  return ++self->silent_stops < MOST_SILENT_STOPS || end_for_limit(self, VT_COMPUTED);
+/// Counts a stop that depends on the host or on options, and therefore must not advance time. Returns false if the
+/// program was killed as hung.
+static bool count_silent_stop(thread *self) {
+  return ++self->silent_stops < MAX_SILENT_STOPS || end_for_limit(self, VT_COMPUTE_TIMEOUT);
 }
 
 // MARK: Signals
 
-/// Whether the signal comes from the filter, which has stopped a call of 32-bit code. The call then fails.
-static bool refuses_old_call(thread *self) {
+/// Fails a 32-bit system call that the seccomp filter trapped. Returns false if the SIGSYS has another cause.
+static bool reject_32_bit_call(thread *self) {
   siginfo_t signal = {0};
   struct user_regs_struct registers;
   trace(PTRACE_GETSIGINFO, self->tid, 0, &signal);
   if (signal.si_code <= 0 || signal.si_arch != AUDIT_ARCH_I386) return false;
-  note_approximation(self, "The system calls of 32-bit code (int 0x80) fail with ENOSYS.");
+  record_approximation(self, "32-bit system calls (int 0x80) fail with ENOSYS.");
   trace(PTRACE_GETREGS, self->tid, 0, &registers);
   registers.rax = (uint64_t)-ENOSYS;
   trace(PTRACE_SETREGS, self->tid, 0, &registers);
   return true;
 }
 
-/// Returns whether the thread goes on.
+/// Handles a signal delivery stop. Returns whether the thread should continue.
 static bool handle_signal(thread *self, int signal) {
   bool reads_time = false;
   if (signal == SIGSTOP) {
-    // Only the watchdog sends it: `kill` stops a process without the kernel.
-    bool is_computing = self->finding == COMPUTING;
-    self->finding = NOTHING;
+    // Only the watchdog sends SIGSTOP. The `kill` handler emulates it without the kernel.
+    bool is_computing = self->watchdog_result == COMPUTING;
+    self->watchdog_result = NOTHING;
     return !is_computing || handle_computation(self);
   }
   if (signal == SIGTRAP && reaches_breakpoint(self)) return self->waits == READY;
   if (signal == SIGTRAP && reaches_probe(self)) return true;
-  if (emulate_instruction(self, signal, &reads_time)) return reads_time ? !is_too_busy(self) : goes_on_silently(self);
-  if (signal == SIGSYS && refuses_old_call(self)) return !is_too_busy(self);
+  if (emulate_instruction(self, signal, &reads_time)) return reads_time ? !throttle_if_busy(self) : count_silent_stop(self);
+  if (signal == SIGSYS && reject_32_bit_call(self)) return !throttle_if_busy(self);
   if (signal == SIGCHLD) {
     siginfo_t information = {0};
     trace(PTRACE_GETSIGINFO, self->tid, 0, &information);
@@ -133,35 +136,35 @@ static bool handle_signal(thread *self, int signal) {
   }
   bool would_stop = signal == SIGTSTP || signal == SIGTTIN || signal == SIGTTOU;
   if (would_stop && !(status_field(self->tid, "SigCgt:", 16) & SIGNAL_BIT(signal))) {
-    note_approximation(self, "SIGTSTP, SIGTTIN and SIGTTOU do not stop a process.");
+    record_approximation(self, "SIGTSTP, SIGTTIN and SIGTTOU do not stop a process.");
   } else {
     self->signal = signal;
   }
-  return !is_too_busy(self);
+  return !throttle_if_busy(self);
 }
 
-// MARK: All stops
+// MARK: Stop dispatch
 
 static bool handle_call_stop(thread *self) {
-  if (self->finding == COMPUTING) {
-    // The watchdog's signal came too late, and would interrupt the call. The thread takes it first.
-    self->finding = NOTHING;
+  if (self->watchdog_result == COMPUTING) {
+    // The watchdog's signal is still pending and would interrupt the call, so deliver it first.
+    self->watchdog_result = NOTHING;
     trace(PTRACE_GETREGS, self->tid, 0, &self->registers);
     rewind_call(self);
     return true;
   }
-  if (!begin_call(self)) return goes_on_silently(self);
-  bool goes_on = !is_too_busy(self) && !gives_way(self) && handle_call(self);
-  // The watchdog may have found the kernel computing for the call.
-  if (goes_on && self->finding == COMPUTING) self->finding = NOTHING;
-  return goes_on;
+  if (!begin_call(self)) return count_silent_stop(self);
+  bool should_continue = !throttle_if_busy(self) && !preempt_randomly(self) && handle_call(self);
+  // The watchdog may have fired while the kernel was executing the call.
+  if (should_continue && self->watchdog_result == COMPUTING) self->watchdog_result = NOTHING;
+  return should_continue;
 }
 
-/// Returns whether the thread goes on.
+/// Handles a ptrace stop with the given wait status. Returns whether the thread should continue.
 static bool handle_stop(thread *self, int status) {
-  if (self->finding == BLOCKED || self->finding == TOO_LARGE) {
-    vt_condition condition = self->finding == BLOCKED ? VT_STUCK : VT_TOO_MUCH_MEMORY;
-    // A thread that has stopped at its end does not notice SIGKILL.
+  if (self->watchdog_result == BLOCKED || self->watchdog_result == TOO_LARGE) {
+    vt_condition condition = self->watchdog_result == BLOCKED ? VT_STUCK : VT_TOO_MUCH_MEMORY;
+    // A thread in an exit stop does not react to SIGKILL.
     if (status >> 16 == PTRACE_EVENT_EXIT) trace(PTRACE_CONT, self->tid, 0, 0);
     return end_for_limit(self, condition);
   }
@@ -170,7 +173,7 @@ static bool handle_stop(thread *self, int status) {
   case PTRACE_EVENT_SECCOMP: return handle_call_stop(self);
   case PTRACE_EVENT_CLONE:
   case PTRACE_EVENT_FORK:
-  case PTRACE_EVENT_VFORK: return handle_birth(self, status >> 16);
+  case PTRACE_EVENT_VFORK: return handle_clone_event(self, status >> 16);
   case PTRACE_EVENT_EXEC: prepare_image(self); return true;
   case PTRACE_EVENT_EXIT: handle_exit_event(self); return false;
   }
@@ -188,12 +191,12 @@ void run_thread(thread *self) {
     if (self->breakpoint) leave_breakpoint(self);
     int status = self->missed_stop, signal = self->signal;
     self->missed_stop = self->signal = 0;
-    if (!status && self->finding <= COMPUTING) {
-      show_clock(self);
+    if (!status && self->watchdog_result <= COMPUTING) {
+      update_clock_page(self);
       share_processor(self);
       status = resume(self, self->logged_call ? PTRACE_SYSCALL : PTRACE_CONT, signal);
     }
-    // Whatever the thread has done may end the wait of another, but not its own next one.
+    // The thread's activity may wake other threads, but must not end its own next wait.
     machine->changes++;
     if (!handle_stop(self, status)) return;
   }

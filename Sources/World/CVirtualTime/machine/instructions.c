@@ -1,9 +1,10 @@
-// Instructions that tell time, chance or the number of the processor.
+// Emulates instructions that return the time, random numbers or the CPU ID.
 //
-// The kernel makes `rdtsc` trap, and `cpuid` on processors that can do so. Nothing makes `rdrand`, `rdseed` and `rdpid` trap. The
-// host therefore finds them in each file whose code is mapped, and replaces their opcode in memory by an invalid one. The same
-// bytes also occur within other instructions and in data. They count only if the host reaches them by decoding from the beginning
-// of a function, which it finds in the file's table for unwinding (`.eh_frame_hdr`, Linux Standard Base, section 10.6).
+// The kernel can trap `rdtsc`, and `cpuid` on some CPUs, but not `rdrand`, `rdseed` and `rdpid`. The tracer
+// therefore scans each file mapped as code for these three, and replaces their opcode in memory with an invalid
+// one. The same bytes also occur inside other instructions and in data, so a match counts only if decoding from the
+// start of its function reaches it. Function boundaries come from the unwind table (`.eh_frame_hdr`, Linux Standard
+// Base, section 10.6).
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -12,11 +13,12 @@
 #include <pthread.h>
 #include <sys/mman.h>
 
-/// The three instructions are 0F C7 and a byte from F0 on. The host replaces C7.
+/// The opcode byte that the tracer replaces. `rdrand`, `rdseed` and `rdpid` are encoded as 0F C7 and a byte of at
+/// least F0.
 #define OPCODE 0xC7
 #define INVALID_OPCODE 0x0A
 
-/// Where a file has that byte, and at which address it wants to have it.
+/// The file offset and link-time address of an opcode byte to replace.
 typedef struct {
   uint64_t offset, address;
 } site;
@@ -25,13 +27,13 @@ typedef struct scanned_file {
   struct stat status;
   uint64_t entry;
   buffer sites;
-  /// Whether there seem to be such instructions outside of the functions that the table has.
+  /// Whether `rdrand` or `rdseed` seems to occur outside the functions in the unwind table.
   bool has_others;
   bool is_go;
   struct scanned_file *next;
 } scanned_file;
 
-// MARK: Finding them
+// MARK: Scanning
 
 typedef struct {
   const unsigned char *bytes;
@@ -40,7 +42,7 @@ typedef struct {
   size_t segment_count;
 } elf_file;
 
-/// Returns a null pointer unless the file has `size` bytes for this address.
+/// Returns the file content at a link-time address, or NULL if fewer than `size` bytes are available.
 static const unsigned char *bytes_at(const elf_file *file, uint64_t address, size_t size) {
   for (const Elf64_Phdr *each = file->segments; each < file->segments + file->segment_count; each++) {
     uint64_t within = address - each->p_vaddr;
@@ -59,11 +61,11 @@ static int32_t number_at(const elf_file *file, uint64_t address) {
   return number;
 }
 
-/// The beginning of the function that has this address; 0 if the table has none.
+/// Returns the start of the function that contains `address`, or 0 if it is not in the unwind table.
 static uint64_t function_at(const elf_file *file, uint64_t address) {
   uint64_t table = 0;
-  for (size_t place = 0; place < file->segment_count; place++) {
-    if (file->segments[place].p_type == PT_GNU_EH_FRAME) table = file->segments[place].p_vaddr;
+  for (size_t index = 0; index < file->segment_count; index++) {
+    if (file->segments[index].p_type == PT_GNU_EH_FRAME) table = file->segments[index].p_vaddr;
   }
   // The version, and the encodings that all linkers use: each entry has two offsets of 4 bytes from the table.
   if (!table || number_at(file, table) != 0x3B031B01) return 0;
@@ -77,9 +79,9 @@ static uint64_t function_at(const elf_file *file, uint64_t address) {
   return is_same && address - start < (uint32_t)number_at(file, description + 12) ? start : 0;
 }
 
-static size_t prefix_length(const unsigned char *code, size_t room) {
+static size_t prefix_length(const unsigned char *code, size_t capacity) {
   size_t length = 0;
-  while (length < room && (code[length] == 0x66 || code[length] == 0xF3 || (code[length] & 0xF0) == 0x40)) length++;
+  while (length < capacity && (code[length] == 0x66 || code[length] == 0xF3 || (code[length] & 0xF0) == 0x40)) length++;
   return length;
 }
 
@@ -93,7 +95,7 @@ static bool is_instruction(const elf_file *file, uint64_t function, uint64_t add
   return false;
 }
 
-/// Code that has taken a random number looks at the carry flag, which says whether it got one.
+/// Whether the instruction tests the carry flag, as code does after `rdrand` or `rdseed` to check for success.
 static bool tests_carry(const unsigned char *code) {
   return (code[0] & 0xFE) == 0x72 || (code[0] == 0x0F && (code[1] & 0xEE) == 0x82);
 }
@@ -114,8 +116,8 @@ static void scan_segment(const elf_file *file, const Elf64_Phdr *segment, scanne
   }
 }
 
-/// The linker of Go puts this mark among the variables (`debug/buildinfo`).
-static bool has_mark_of_go(const elf_file *file, const Elf64_Phdr *segment) {
+/// Whether the data segment contains the marker that the Go linker emits (`debug/buildinfo`).
+static bool has_go_marker(const elf_file *file, const Elf64_Phdr *segment) {
   static const char mark[] = "\xff Go buildinf:";
   const unsigned char *start = bytes_at(file, segment->p_vaddr, segment->p_filesz);
   return start && memmem(start, segment->p_filesz, mark, strlen(mark));
@@ -132,13 +134,13 @@ static void scan(int descriptor, scanned_file *found) {
     found->entry = header->e_entry;
     for (const Elf64_Phdr *each = file.segments; each < file.segments + file.segment_count; each++) {
       if (each->p_type == PT_LOAD && each->p_flags & PF_X) scan_segment(&file, each, found);
-      if (each->p_type == PT_LOAD && each->p_flags & PF_W) found->is_go |= has_mark_of_go(&file, each);
+      if (each->p_type == PT_LOAD && each->p_flags & PF_W) found->is_go |= has_go_marker(&file, each);
     }
   }
   munmap((void *)header, size);
 }
 
-/// Each file is scanned once for all machines.
+/// Returns the scan result for a file, from a cache shared by all machines.
 static const scanned_file *find_sites(int descriptor, const struct stat *status) {
   static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
   static scanned_file *known;
@@ -159,20 +161,20 @@ static const scanned_file *find_sites(int descriptor, const struct stat *status)
   return found;
 }
 
-// MARK: Replacing them
+// MARK: Patching
 
 static const scanned_file *find_and_name_sites(const thread *self, int descriptor, const struct stat *status) {
   const scanned_file *found = find_sites(descriptor, status);
   char path[PATH_MAX];
   if (found->has_others) {
-    note_approximation(
-      self, "%.200s may execute rdrand or rdseed, whose numbers would not follow the seed.", path_of(descriptor, path));
+    record_approximation(
+      self, "%.200s may execute rdrand or rdseed, whose results would not be deterministic.", path_of(descriptor, path));
   }
   return found;
 }
 
 void note_generated_code(const thread *self) {
-  note_approximation(self, "In code that a program generates, rdrand and rdseed would not follow the seed.");
+  record_approximation(self, "In code generated at run time, rdrand and rdseed would not be deterministic.");
 }
 
 HANDLER(mprotect) {
@@ -186,8 +188,8 @@ bool has_random_instructions(const thread *self, const open_file *file) {
 
 void patch_mapping(thread *self, const open_file *file, pointer start, uint64_t offset, size_t size) {
   buffer sites = find_sites(file->copy, &file->status)->sites;
-  for (size_t place = 0; place < ELEMENT_COUNT(site, sites); place++) {
-    uint64_t within = ELEMENTS(site, sites)[place].offset - offset;
+  for (size_t index = 0; index < ELEMENT_COUNT(site, sites); index++) {
+    uint64_t within = ELEMENTS(site, sites)[index].offset - offset;
     if (within < size && !patch_memory(self, start + within, &(char){INVALID_OPCODE}, 1) && errno != ESRCH) {
       vt_fail("replacing rdrand");
     }
@@ -204,15 +206,15 @@ void patch_executable(thread *self, pointer entry) {
   self->process->is_go = found->is_go;
   set_breakpoints(self, file, entry - found->entry, 0, 0);
   set_probes(self, file, entry - found->entry);
-  for (size_t place = 0; place < ELEMENT_COUNT(site, found->sites); place++) {
-    pointer address = ELEMENTS(site, found->sites)[place].address + entry - found->entry;
+  for (size_t index = 0; index < ELEMENT_COUNT(site, found->sites); index++) {
+    pointer address = ELEMENTS(site, found->sites)[index].address + entry - found->entry;
     if (!patch_memory(self, address, &(char){INVALID_OPCODE}, 1) && errno != ESRCH) vt_fail("replacing rdrand");
   }
 }
 
-// MARK: Carrying them out
+// MARK: Emulation
 
-/// The answer of `cpuid` without random numbers from the processor, and without its number.
+/// Emulates `cpuid`, hiding the CPU ID and the support for `rdrand` and `rdseed`.
 static void describe_processor(struct user_regs_struct *registers) {
   unsigned leaf = (unsigned)registers->rax, part = (unsigned)registers->rcx, a, b, c, d;
   allow_cpuid();
@@ -220,11 +222,11 @@ static void describe_processor(struct user_regs_struct *registers) {
   share_traps();
   if (leaf == 1) {
     c &= ~(1u << 30);  // rdrand
-    b &= 0xFFFFFF;     // the processor's number
+    b &= 0xFFFFFF;     // APIC ID
   } else if (leaf == 7 && part == 0) {
     b &= ~(1u << 18);  // rdseed
   } else if (leaf == 11 || leaf == 31) {
-    d = 0;  // the processor's number
+    d = 0;  // APIC ID
   }
   registers->rax = a;
   registers->rbx = b;
@@ -232,7 +234,7 @@ static void describe_processor(struct user_regs_struct *registers) {
   registers->rdx = d;
 }
 
-/// Returns false if the code is no instruction that the host has replaced.
+/// Emulates a patched `rdrand`, `rdseed` or `rdpid`. Returns false if `code` is not a patched instruction.
 static bool emulate_replaced(thread *self, const unsigned char code[8], struct user_regs_struct *registers) {
   size_t length = prefix_length(code, 4);
   if (code[length] != 0x0F || code[length + 1] != INVALID_OPCODE || code[length + 2] < 0xF0) return false;
@@ -252,7 +254,7 @@ static bool emulate_replaced(thread *self, const unsigned char code[8], struct u
   *target = rex & 8 ? random : memchr(code, 0x66, length) ? (*target & ~0xFFFFull) | (uint16_t)random : (uint32_t)random;
   const uint64_t carry = 1, arithmetic_flags = 0x8D5;
   registers->eflags = (registers->eflags & ~arithmetic_flags) | carry;
-  note_approximation(self, "The instructions rdrand and rdseed give numbers that follow the seed.");
+  record_approximation(self, "The instructions rdrand and rdseed return numbers derived from the seed.");
   return true;
 }
 
@@ -270,7 +272,7 @@ bool emulate_instruction(thread *self, int signal, bool *reads_time) {
     describe_processor(&registers);
     registers.rip += 2;
   } else if (!memcmp(code, "\x0F\x31", 2) || is_rdtscp) {
-    // Two readings are never equal.
+    // The counter ensures that no two readings are equal.
     uint64_t reading = read_clock(self, CLOCK_MONOTONIC) + self->process->program->timestamps++;
     count_clock_read(self->machine);
     registers.rip += is_rdtscp ? 3 : 2;

@@ -1,5 +1,5 @@
-// The namespaces of an isolated machine. Its root is a new file system in memory, which disappears with the machine, and
-// in which real directories are mounted read-only.
+// Sets up the namespaces of an isolated machine. Its root is a new tmpfs that is destroyed with the machine. Host
+// directories are mounted into it read-only.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -16,18 +16,19 @@ static bool write_file(const char *path, const char *text) {
 }
 
 // MARK: In the init process
-// Only system calls are allowed here. The wrappers of the C library that change the user would wait for threads that
-// this copy of the host does not have.
+// Only raw system calls are allowed here. The libc wrappers that change the user would wait for threads that do not
+// exist in this fork of the tracer.
 
-/// Chooses whose rights apply to files. This has no effect unless the host is root, because root is not mapped otherwise.
+/// Sets the user and group for file permission checks. Has no effect unless the tracer runs as root, because root
+/// is otherwise unmapped.
 static void access_files_as(int user) {
   syscall(SYS_setfsuid, user);
   syscall(SYS_setfsgid, user);
 }
 
-static bool mount_real(const char *source, const char *target, bool is_read_only) {
+static bool mount_host_path(const char *source, const char *target, bool is_read_only) {
   struct stat status;
-  // The way to the source may lead through directories that only the host's user can enter.
+  // The source path may contain directories that only the tracer's user can enter.
   access_files_as(0);
   bool exists = !stat(source, &status);
   access_files_as(USER);
@@ -40,17 +41,17 @@ static bool mount_real(const char *source, const char *target, bool is_read_only
   return is_mounted && !syscall(SYS_mount_setattr, AT_FDCWD, target, recursive, attributes, sizeof attributes);
 }
 
-/// The changes are in a file system at `proc`, which another mount hides later.
+/// Mounts `source` as an overlay at `target`. The upper layer is a tmpfs at `proc`, which a later mount hides.
 static bool mount_overlay(const char *source, const char *target) {
-  // The options name the source by a descriptor, because only the host's user may be able to reach it.
+  // The options refer to the source by descriptor, because its path may be accessible only to the tracer's user.
   access_files_as(0);
   int lower = open(source, O_PATH | O_DIRECTORY);
   access_files_as(USER);
   if (lower < 0 || dup2(lower, 9) < 0 || mkdir(target, 0755) || mount("tmpfs", "proc", "tmpfs", 0, "size=4g")) return false;
-  // With `xino`, all files have one device, and directories keep their numbers when the kernel drops them from its cache.
+  // With `xino`, all files share one device ID, and directories keep their inode numbers after cache eviction.
   const char *options = "lowerdir=/proc/self/fd/9,upperdir=proc/upper,workdir=proc/work,userxattr,xino=on";
   if (mkdir("proc/upper", 0755) || mkdir("proc/work", 0755)) return false;
-  // The overlay keeps the capabilities of this moment, and needs them for its own files.
+  // The overlay captures the capabilities at mount time, and needs them for its internal files.
   access_files_as(0);
   bool is_mounted = !mount("overlay", target, "overlay", MS_NODEV, options);
   access_files_as(USER);
@@ -62,9 +63,9 @@ static bool add_entry(const vt_entry *entry) {
   if (entry->is_volume) return !mkdir(entry->path, 0755);
   switch (entry->kind) {
   case VT_DIRECTORY: return !mkdir(entry->path, 0755);
-  case VT_LINK: return !symlink(entry->content, entry->path);
-  case VT_MOUNT: return mount_real(entry->content, entry->path, true);
-  case VT_SHARED: return mount_real(entry->content, entry->path, false);
+  case VT_SYMLINK: return !symlink(entry->content, entry->path);
+  case VT_MOUNT: return mount_host_path(entry->content, entry->path, true);
+  case VT_SHARED: return mount_host_path(entry->content, entry->path, false);
   case VT_OVERLAY: return mount_overlay(entry->content, entry->path);
   case VT_FILE: return write_file(entry->path, entry->content);
   case VT_LIBRARY: return write_library(entry->path);
@@ -73,18 +74,18 @@ static bool add_entry(const vt_entry *entry) {
 }
 
 static const char *make_root(const vt_settings *settings) {
-  // The new root needs some directory to be mounted on. No entry comes from this one.
+  // `/sys` serves as the mount point of the new root, because no entry has its source there.
   if (mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) || mount("tmpfs", "/sys", "tmpfs", 0, "size=4g,mode=755")
       || chdir("/sys")) {
     return "mounts in user namespaces";
   }
   if (mkdir("proc", 0755)) return "mounting /proc";
-  for (size_t place = 0; place < settings->entry_count; place++) {
-    const vt_entry *entry = &settings->entries[place];
+  for (size_t index = 0; index < settings->entry_count; index++) {
+    const vt_entry *entry = &settings->entries[index];
     if (!add_entry(entry)) return entry->kind == VT_OVERLAY ? "overlayfs in user namespaces" : entry->path;
   }
   if (!settings->is_container && chmod(settings->directory + 1, 0700)) return "protecting the working directory";
-  // Programs name their threads by writing there. It has to be read-only if the real one is.
+  // Programs name their threads by writing to `/proc`, but it must be read-only if the host's is.
   const int flags = MS_NOSUID | MS_NODEV | MS_NOEXEC;
   if (mount("proc", "proc", "proc", flags, NULL) && mount("proc", "proc", "proc", flags | MS_RDONLY, NULL)) {
     return "mounting /proc";
@@ -95,7 +96,7 @@ static const char *make_root(const vt_settings *settings) {
 }
 
 static bool become_user(void) {
-  // This fails unless the host is root. Any other user keeps their own groups.
+  // This fails unless the tracer runs as root. Other users keep their supplementary groups.
   syscall(SYS_setgroups, 0, NULL);
   // The init process keeps its capabilities, so that programs, which have none, cannot trace it.
   prctl(PR_SET_KEEPCAPS, 1);
@@ -106,7 +107,7 @@ static bool become_user(void) {
 
 const char *isolate(const vt_settings *settings) {
   if (sethostname(settings->name, strlen(settings->name)) || setdomainname("(none)", 6)) return "user namespaces";
-  // The host takes this descriptor.
+  // The tracer later duplicates this descriptor.
   dup2(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), 0);
   struct sockaddr_un address = LISTENER;
   if (bind(0, (struct sockaddr *)&address, sizeof address) || listen(0, 8)) return "network namespaces";
@@ -115,7 +116,7 @@ const char *isolate(const vt_settings *settings) {
   return step ? step : become_user() ? NULL : "changing the user";
 }
 
-// MARK: In the host
+// MARK: In the tracer
 
 static bool write_map(pid_t init, const char *name, const char *text) {
   char path[48];
@@ -125,8 +126,8 @@ static bool write_map(pid_t init, const char *name, const char *text) {
 
 bool map_users(pid_t init) {
   char users[48], groups[48];
-  // Root stays mapped for the init process, which mounts directories. This fails if the host is only the root of a namespace
-  // with a single user. It is then an ordinary user of the real machine already.
+  // Root stays mapped for the init process, which mounts directories. This fails if the tracer is root only in a
+  // single-user namespace, in which case it is already unprivileged on the host.
   snprintf(users, sizeof users, "0 0 1\n%d %d 1", USER, VT_NOBODY);
   if (!geteuid() && write_map(init, "uid_map", users)) return write_map(init, "gid_map", users);
   snprintf(users, sizeof users, "%d %u 1", USER, geteuid());
@@ -134,12 +135,12 @@ bool map_users(pid_t init) {
   return write_map(init, "setgroups", "deny") && write_map(init, "uid_map", users) && write_map(init, "gid_map", groups);
 }
 
-// MARK: Real sockets and pipes
-// A read-only mount does not keep a program from talking to a real process through a socket file or a named pipe.
+// MARK: Host sockets and pipes
+// A read-only mount does not prevent a program from reaching a host process through a socket file or a named pipe.
 
 bool has_device(const buffer *devices, dev_t device) {
-  for (size_t place = 0; place < ELEMENT_COUNT(dev_t, (*devices)); place++) {
-    if (ELEMENTS(dev_t, (*devices))[place] == device) return true;
+  for (size_t index = 0; index < ELEMENT_COUNT(dev_t, (*devices)); index++) {
+    if (ELEMENTS(dev_t, (*devices))[index] == device) return true;
   }
   return false;
 }
@@ -148,20 +149,20 @@ bool is_own_device(const vt_machine *machine, dev_t device) {
   return device == machine->disk_device || has_device(&machine->temporary_devices, device);
 }
 
-bool is_real_pipe(const vt_machine *machine, const struct stat *status) {
+bool is_host_pipe(const vt_machine *machine, const struct stat *status) {
   dev_t device = status->st_dev;
   return machine->network && S_ISFIFO(status->st_mode) && device != machine->pipe_device && !is_own_device(machine, device);
 }
 
 int64_t check_destination(const thread *self, pointer name, socklen_t size) {
-  // The path may lack its last zero.
+  // The path may not be NUL-terminated.
   struct {
     struct sockaddr_un named;
     char end;
   } to = {0};
   const struct sockaddr_un listener = LISTENER;
   if (!name || !size || !self->machine->network) return 0;
-  // The kernel can read pages that the host cannot.
+  // The kernel can read pages that the tracer cannot.
   if (!read_memory(self, name, &to.named, MIN(size, sizeof to.named))) return -EFAULT;
   if (to.named.sun_family != AF_UNIX) return 0;
   // Other abstract addresses belong to the machine's network namespace.

@@ -1,7 +1,8 @@
-// Places: the moments before and after certain system calls, and the beginnings of functions. The observer can halt the machine
-// there, so that its caller can inject a fault between two calls.
+// Trigger points: before and after certain system calls, and at function entries. The observer can halt the machine
+// at these points, so that the simulator can inject a fault between two calls.
 //
-// A function has a breakpoint, which no program notices: it takes no time, and counts as no stop.
+// Function entries use breakpoints, which are invisible to programs: they take no virtual time and do not count as
+// stops.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -10,16 +11,16 @@ void vt_observe(vt_machine *machine, vt_interest interest) { machine->interest =
 
 static bool is_observed(const vt_machine *machine, vt_action action) { return machine->interest.actions >> action & 1; }
 
-static vt_place place_of(const thread *self, vt_action action, bool is_after) {
-  const char *path = action <= VT_AT_READ ? self->place_paths.bytes : "";
-  return (vt_place){
+static vt_trigger_point trigger_point_of(const thread *self, vt_action action, bool is_after) {
+  const char *path = action <= VT_AT_READ ? self->trigger_paths.bytes : "";
+  return (vt_trigger_point){
     action, is_after, path, *path ? strchr(path, 0) + 1 : "", .tid = self->tid, .instruction = self->registers.rip,
     .stack = self->registers.rsp, .frame = self->registers.rbp};
 }
 
-static bool halts_at(thread *self, vt_place place) {
+static bool halts_at(thread *self, vt_trigger_point trigger) {
   vt_machine *machine = self->machine;
-  if (!is_observed(machine, place.action) || !machine->observer.halts_at(machine->observer.context, &place)) return false;
+  if (!is_observed(machine, trigger.action) || !machine->observer.halts_at(machine->observer.context, &trigger)) return false;
   machine->is_halted = true;
   machine->halted = self;
   return true;
@@ -32,25 +33,25 @@ static void keep_path(thread *self, const char *path) {
   if (!path) path = "";
   bool is_inside = !strncmp(path, self->machine->directory, length - 1) && (!path[length - 1] || path[length - 1] == '/');
   if (is_inside) path = path[length - 1] ? path + length : ".";
-  append(&self->place_paths, path, strlen(path) + 1);
+  append(&self->trigger_paths, path, strlen(path) + 1);
 }
 
 int64_t begin_action(thread *self, vt_action action, const char *path, const char *other_path) {
   vt_machine *machine = self->machine;
   call *call = &self->call;
   if (!is_observed(machine, action)) return 0;
-  self->place_paths.count = 0;
+  self->trigger_paths.count = 0;
   keep_path(self, path);
   keep_path(self, other_path);
-  vt_place place = place_of(self, action, false);
-  call->has_place = true;
+  vt_trigger_point trigger = trigger_point_of(self, action, false);
+  call->has_trigger_point = true;
   call->action = action;
   if (!call->is_announced) {
     call->is_announced = true;
     // The thread stays ready, and its handler runs again.
-    if (halts_at(self, place)) return WAITS;
+    if (halts_at(self, trigger)) return WAITS;
   }
-  int error = action <= VT_AT_READ ? machine->observer.fails_at(machine->observer.context, &place) : 0;
+  int error = action <= VT_AT_READ ? machine->observer.fails_at(machine->observer.context, &trigger) : 0;
   return error == VT_SHORT ? action == VT_AT_WRITE : -error;
 }
 
@@ -61,31 +62,31 @@ int64_t begin_file_action(thread *self, vt_action action, const open_file *file)
 }
 
 void end_action(thread *self) {
-  if (!self->call.has_place) return;
-  self->call.has_place = false;
-  halts_at(self, place_of(self, self->call.action, true));
+  if (!self->call.has_trigger_point) return;
+  self->call.has_trigger_point = false;
+  halts_at(self, trigger_point_of(self, self->call.action, true));
 }
 
 void note_output(thread *self, const char *bytes, size_t count) {
-  vt_place place = place_of(self, VT_AT_OUTPUT, true);
-  place.bytes = bytes;
-  place.count = count;
-  halts_at(self, place);
+  vt_trigger_point trigger = trigger_point_of(self, VT_AT_OUTPUT, true);
+  trigger.bytes = bytes;
+  trigger.count = count;
+  halts_at(self, trigger);
 }
 
 // MARK: Functions
 
 typedef struct {
   pointer address;
-  /// The byte that it has replaced.
+  /// The code byte that the breakpoint replaced.
   unsigned char original;
-  /// One bit for each of the observer's functions that begins there.
+  /// A bit mask of the observed functions that start at this address.
   uint64_t functions;
 } breakpoint;
 
 static breakpoint *find_breakpoint(const process *process, pointer address) {
-  for (size_t place = 0; place < ELEMENT_COUNT(breakpoint, process->breakpoints); place++) {
-    if (ELEMENTS(breakpoint, process->breakpoints)[place].address == address) return &ELEMENTS(breakpoint, process->breakpoints)[place];
+  for (size_t index = 0; index < ELEMENT_COUNT(breakpoint, process->breakpoints); index++) {
+    if (ELEMENTS(breakpoint, process->breakpoints)[index].address == address) return &ELEMENTS(breakpoint, process->breakpoints)[index];
   }
   return NULL;
 }
@@ -126,14 +127,14 @@ bool reaches_breakpoint(thread *self) {
   self->breakpoint = --self->registers.rip;
   trace(PTRACE_SETREGS, self->tid, 0, &self->registers);
   if (is_chosen_goroutine(self)) {
-    // It comes back here after each turn of the other goroutines. Time has to pass meanwhile.
-    if (self->process->holds_goroutine) block(self, NAP, self->machine->monotonic + MILLISECOND / 10);
+    // The held goroutine returns here each time the other goroutines have run. Time must advance in between.
+    if (self->process->holds_goroutine) block(self, DELAY, self->machine->monotonic + MILLISECOND / 10);
     if (!self->process->holds_goroutine) self->process->goroutine = 0;
     return true;
   }
-  vt_place place = place_of(self, VT_AT_FUNCTION, false);
-  for (place.function = 0; place.function < 64; place.function++) {
-    if (point->functions >> place.function & 1) halts_at(self, place);
+  vt_trigger_point trigger = trigger_point_of(self, VT_AT_FUNCTION, false);
+  for (trigger.function = 0; trigger.function < 64; trigger.function++) {
+    if (point->functions >> trigger.function & 1) halts_at(self, trigger);
   }
   return true;
 }
@@ -142,16 +143,17 @@ void leave_breakpoint(thread *self) {
   const breakpoint *point = find_breakpoint(self->process, self->breakpoint);
   self->breakpoint = 0;
   write_code(self, point->address, point->original);
-  // With this value as its stack guard, the function's own prologue lets the other goroutines run (`stackPreempt` in Go's runtime).
+  // This stack guard value makes the function prologue yield to other goroutines (`stackPreempt` in the Go
+  // runtime).
   if (is_chosen_goroutine(self)) write_memory(self, self->registers.r14 + 16, &(int64_t){-1314}, sizeof(int64_t));
   if (!(point->functions & self->machine->interest.functions) && !self->process->goroutine) return;
-  // No other thread runs meanwhile, so none can pass unnoticed.
+  // No other thread runs during the single step, so none can miss the breakpoint.
   int status = resume(self, PTRACE_SINGLESTEP, 0);
   if (status != W_STOPCODE(SIGTRAP)) self->missed_stop = status ? status : -1;
   if (WIFSTOPPED(status)) write_code(self, point->address, TRAP);
 }
 
-// MARK: Holding
+// MARK: Suspending threads
 
 /// Whether the function begins by comparing the stack pointer with the guard of its goroutine: `cmp 16(%r14), %rsp` or `%r12`.
 static bool can_preempt(const thread *self) {
@@ -166,14 +168,14 @@ bool vt_hold(vt_machine *machine) {
   if (!held) return false;
   alert_monitor(held);
   if (!can_preempt(held) || held->process->goroutine) return held->is_held = true;
-  // A machine has one processor, so a thread that stood still would stop all goroutines.
+  // A machine has one CPU, so suspending the thread would stop all goroutines.
   held->process->goroutine = held->registers.r14;
   return held->process->holds_goroutine = true;
 }
 
 void vt_release_held(vt_machine *machine) {
-  for (size_t place = 0; place < machine->thread_count; place++) {
-    machine->threads[place]->is_held = machine->threads[place]->process->holds_goroutine = false;
+  for (size_t index = 0; index < machine->thread_count; index++) {
+    machine->threads[index]->is_held = machine->threads[index]->process->holds_goroutine = false;
   }
 }
 #endif

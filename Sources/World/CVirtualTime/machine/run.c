@@ -1,11 +1,12 @@
-// Runs the threads of a machine, one at a time, until all of them wait.
+// The scheduler: runs the threads of a machine one at a time until all of them are blocked.
 
 #include "../host.h"
 #if IS_SUPPORTED
 #include <pthread.h>
 
-/// Turns at one moment after which time goes on, because threads that only wake each other would never end.
-#define MOST_TURNS 20000
+/// The maximum number of scheduling turns before time advances. Threads that keep waking each other would otherwise
+/// run forever.
+#define MAX_TURNS 20000
 
 // MARK: Waiting
 
@@ -21,12 +22,12 @@ void block(thread *self, wait_kind kind, int64_t due) {
   self->order = ++self->machine->turns;
   self->seen_changes = self->machine->changes;
   self->busy_stops = 0;
-  self->machine->looks = 0;
+  self->machine->polls = 0;
   alert_monitor(self);
 }
 
 int64_t deadline(thread *self, int64_t duration) {
-  if (!self->call.deadline) self->call.deadline = duration > 0 ? moment_after(self->machine, duration) : AT_ONCE;
+  if (!self->call.deadline) self->call.deadline = duration > 0 ? deadline_after(self->machine, duration) : NO_WAIT;
   return self->call.deadline;
 }
 
@@ -36,23 +37,23 @@ int64_t deadline_at(thread *self, int clock, int64_t reading) {
   return deadline(self, reading - read_clock(self, clock));
 }
 
-bool looks_too_often(thread *self, int weight) {
+bool throttle_polling(thread *self, int weight) {
   vt_program *program = self->process->program;
-  if (self->call.has_napped || self->call.has_waited) return false;
-  self->machine->looks += weight;
-  if (self->machine->looks <= program->most_looks) return false;
-  // The program is likely to go on like this until it gets other input.
-  program->most_looks = 100;
-  self->call.has_napped = true;
-  use_processor(self, MILLISECOND);
-  block(self, NAP, self->machine->monotonic + MILLISECOND);
+  if (self->call.was_throttled || self->call.has_waited) return false;
+  self->machine->polls += weight;
+  if (self->machine->polls <= program->max_polls) return false;
+  // The program will probably keep polling until it receives new input.
+  program->max_polls = 100;
+  self->call.was_throttled = true;
+  charge_cpu_time(self, MILLISECOND);
+  block(self, DELAY, self->machine->monotonic + MILLISECOND);
   return true;
 }
 
 int64_t wait_for(thread *self, wait_kind kind, int64_t due, int64_t at_timeout, int64_t at_signal) {
-  // Event loops try their sockets many times between two waits.
+  // Event loops poll their sockets many times between two blocking calls.
   if (due <= self->machine->monotonic) {
-    return looks_too_often(self, kind == SOCKET ? 2 : kind == FILES ? 50 : 10) ? WAITS : at_timeout;
+    return throttle_polling(self, kind == SOCKET ? 2 : kind == FILES ? 50 : 10) ? WAITS : at_timeout;
   }
   if (self->call.is_interrupted) return at_signal;
   self->call.has_waited = true;
@@ -60,15 +61,15 @@ int64_t wait_for(thread *self, wait_kind kind, int64_t due, int64_t at_timeout, 
   return WAITS;
 }
 
-// MARK: The next thread
+// MARK: Scheduling
 
 static bool can_run(const thread *self) { return self->waits == READY && !self->process->is_stopped && !self->is_held; }
 
 static thread *next_ready_thread(vt_machine *machine) {
   thread *first = NULL;
   size_t count = 0;
-  for (size_t place = 0; place < machine->thread_count; place++) {
-    thread *each = machine->threads[place];
+  for (size_t index = 0; index < machine->thread_count; index++) {
+    thread *each = machine->threads[index];
     if (!can_run(each)) continue;
     count++;
     if (!first || each->order < first->order) first = each;
@@ -77,8 +78,8 @@ static thread *next_ready_thread(vt_machine *machine) {
   vt_program *program = first->process->program;
   program->shuffle = program->shuffle * 6364136223846793005 + 1442695040888963407;
   size_t chosen = (program->shuffle >> 33) % count;
-  for (size_t place = 0;; place++) {
-    if (can_run(machine->threads[place]) && chosen-- == 0) return machine->threads[place];
+  for (size_t index = 0;; index++) {
+    if (can_run(machine->threads[index]) && chosen-- == 0) return machine->threads[index];
   }
 }
 
@@ -93,11 +94,11 @@ static bool end_killed_process(vt_machine *machine) {
   return false;
 }
 
-/// Ends the wait that was due first. Returns false if none is due.
+/// Wakes the thread with the earliest expired deadline. Returns false if there is none.
 static bool end_due_wait(vt_machine *machine) {
   thread *first = NULL;
-  for (size_t place = 0; place < machine->thread_count; place++) {
-    thread *each = machine->threads[place];
+  for (size_t index = 0; index < machine->thread_count; index++) {
+    thread *each = machine->threads[index];
     if (each->due > machine->monotonic) continue;
     if (!first || each->due < first->due || (each->due == first->due && each->order < first->order)) first = each;
   }
@@ -111,28 +112,28 @@ static bool waits_for_past_change(thread *self) {
 
 static bool waits_for_ready_file(thread *self) { return self->waits == FILES && has_ready_file(self); }
 
-/// Wakes the thread that has waited longest of those that pass a test. Returns false if there is none.
+/// Wakes the longest-waiting thread that satisfies the predicate. Returns false if there is none.
 static bool wake_first(vt_machine *machine, bool (*passes)(thread *)) {
   thread *first = NULL;
-  for (size_t place = 0; place < machine->thread_count; place++) {
-    thread *each = machine->threads[place];
+  for (size_t index = 0; index < machine->thread_count; index++) {
+    thread *each = machine->threads[index];
     if ((!first || each->order < first->order) && passes(each)) first = each;
   }
   if (first) make_ready(first);
   return first;
 }
 
-int64_t next_moment(const vt_machine *machine) {
+int64_t next_deadline(const vt_machine *machine) {
   int64_t next = next_timer(machine);
-  for (size_t place = 0; place < machine->thread_count; place++) next = MIN(next, machine->threads[place]->due);
+  for (size_t index = 0; index < machine->thread_count; index++) next = MIN(next, machine->threads[index]->due);
   return next;
 }
 
 static void set_clocks(vt_machine *machine, int64_t monotonic, int64_t wall) {
   int64_t elapsed = monotonic - machine->monotonic, jump = machine->first_wall ? wall - machine->wall - elapsed : 0;
-  for (size_t place = 0; place < machine->thread_count; place++) {
-    thread *each = machine->threads[place];
-    if (each->waits == SPIN) use_processor(each, elapsed);
+  for (size_t index = 0; index < machine->thread_count; index++) {
+    thread *each = machine->threads[index];
+    if (each->waits == SPIN) charge_cpu_time(each, elapsed);
     if (!jump || !each->call.follows_wall || each->due != each->call.deadline || each->due == NEVER) continue;
     each->due = each->call.deadline = MAX(each->due - jump, 1);
   }
@@ -149,12 +150,12 @@ static void set_clocks(vt_machine *machine, int64_t monotonic, int64_t wall) {
 
 vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) {
   set_clocks(machine, monotonic, wall);
-  machine->looks = 0;
-  machine->state = (vt_state){.doubt = machine->state.doubt};
+  machine->polls = 0;
+  machine->state = (vt_state){.nondeterminism = machine->state.nondeterminism};
   int turns = 0;
-  // The end of a sync may have halted the machine already.
+  // A sync completion may already have halted the machine.
   if (!machine->is_halted) machine->halted = NULL;
-  while (turns < MOST_TURNS && !are_runs_abandoned && !machine->is_halted) {
+  while (turns < MAX_TURNS && !are_runs_abandoned && !machine->is_halted) {
     if (end_killed_process(machine)) continue;
     for (vt_program *program = machine->programs; program; program = program->next) pass_input(program);
     thread *next = next_ready_thread(machine);
@@ -163,7 +164,7 @@ vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) {
     } else if (next) {
       turns++;
       share_traps();
-      run_thread(prefer_first_thread(next));
+      run_thread(prefer_main_thread(next));
     } else if (
       !fire_timer(machine) && !deliver_signal(machine) && !end_due_wait(machine) && !wake_first(machine, waits_for_ready_file)
       && !wake_first(machine, waits_for_past_change)
@@ -175,7 +176,7 @@ vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) {
   close_sockets(machine);
   collect_clock_reads(machine);
   machine->clock_owner = NULL;
-  machine->state.next = turns < MOST_TURNS ? next_moment(machine) : monotonic + SECOND / 100000;
+  machine->state.next = turns < MAX_TURNS ? next_deadline(machine) : monotonic + SECOND / 100000;
   if (machine->is_halted) machine->state.next = monotonic;
   machine->state.is_halted = machine->is_halted;
   machine->is_halted = false;
@@ -187,7 +188,7 @@ vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) {
 
 void vt_write(vt_program *program, const char *bytes, size_t count) {
   if (!program->first || !program->streams[0].inode) return;
-  program->most_looks = MOST_LOOKS;
+  program->max_polls = MAX_POLLS;
   append(&program->streams[0].pending, bytes, count);
 }
 
@@ -199,8 +200,9 @@ size_t vt_read(vt_program *program, int stream, const char **bytes) {
   return count;
 }
 
-int64_t vt_write_quietly(int descriptor, const char *bytes, size_t count) {
-  // The signal would end this process, and ignoring it would change how this process treats its own output.
+int64_t vt_write_no_sigpipe(int descriptor, const char *bytes, size_t count) {
+  // Block SIGPIPE temporarily. It would kill this process, and ignoring it globally would also affect standard
+  // output.
   sigset_t pipe, before;
   sigemptyset(&pipe);
   sigaddset(&pipe, SIGPIPE);

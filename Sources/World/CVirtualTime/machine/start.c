@@ -1,5 +1,5 @@
-// Creates machines and starts programs. Each machine has an init process, a copy of the host that does nothing but start
-// programs and wait for orphans. Programs inherit its namespaces, limits and seccomp filter.
+// Creates machines and starts programs. Each machine has an init process, a fork of the tracer that starts programs
+// and reaps orphans. Programs inherit its namespaces, resource limits and seccomp filter.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -17,37 +17,38 @@
 #include <sys/sem.h>
 #include <sys/shm.h>
 
-/// What the host and the init process tell each other.
+/// Shared memory through which the tracer and the init process communicate.
 struct launch {
   const char *failed_step;
   bool has_random_addresses;
-  /// Set by the host once it has mapped the users of the new namespace.
+  /// Set by the tracer after it writes the ID maps of the new user namespace.
   _Atomic bool has_users;
   enum { START_PROGRAM, REAP_ORPHANS, REMOVE_SYSTEM_V_OBJECTS, MEASURE_SEGMENTS, SEND_SIGNAL, CALL_FUNCTION } task;
-  /// Its argument is in `texts`.
+  /// The function to run for CALL_FUNCTION. Its argument is in `strings`.
   init_function function;
   int result;
   pid_t receiver;
   int signal;
   struct shm_info segments;
-  /// The next program. Its pointers point into the arrays.
+  /// The program to start next. Its pointers refer to the arrays below.
   vt_command command;
   char *pointers[4096];
-  char texts[1 << 18], directory[PATH_MAX];
+  char strings[1 << 18], directory[PATH_MAX];
 };
 
-/// A new program has the host's ends of its three pipes from this descriptor on, until it is loaded.
-#define HOST_ENDS 20
+/// The first of three descriptors in which a new process keeps the tracer's ends of its standard streams until
+/// `exec`.
+#define TRACER_ENDS 20
 
 // MARK: In the init process
-// Only system calls are allowed here: this is a copy of a process that may have other threads, and their locks.
+// Only system calls are allowed here, because other threads may have held locks when this process was forked.
 
 static _Noreturn void load(const vt_command *command) {
   setsid();
   for (int stream = 0; stream < 3; stream++) {
     int ends[2];
     if (pipe2(ends, O_CLOEXEC)) _exit(errno);
-    dup3(ends[stream == 0], HOST_ENDS + stream, O_CLOEXEC);
+    dup3(ends[stream == 0], TRACER_ENDS + stream, O_CLOEXEC);
     dup2(ends[stream != 0], stream);
   }
   if (command->merges_output) dup2(1, 2);
@@ -63,32 +64,34 @@ static void require(bool succeeded, struct launch *launch, const char *step) {
 }
 
 static void remove_system_v_objects(void) {
-  // Each of the three has a call that returns the highest index in use, and one that returns the object at an index.
-  char room[512];
-  for (long index = syscall(SYS_shmctl, 0, IPC_INFO, room); index >= 0; index--) {
-    syscall(SYS_shmctl, syscall(SYS_shmctl, index, SHM_STAT_ANY, room), IPC_RMID, NULL);
+  // Each object type has one command that returns the highest index in use, and one that returns the object at an
+  // index.
+  char storage[512];
+  for (long index = syscall(SYS_shmctl, 0, IPC_INFO, storage); index >= 0; index--) {
+    syscall(SYS_shmctl, syscall(SYS_shmctl, index, SHM_STAT_ANY, storage), IPC_RMID, NULL);
   }
-  for (long index = syscall(SYS_msgctl, 0, IPC_INFO, room); index >= 0; index--) {
-    syscall(SYS_msgctl, syscall(SYS_msgctl, index, MSG_STAT_ANY, room), IPC_RMID, NULL);
+  for (long index = syscall(SYS_msgctl, 0, IPC_INFO, storage); index >= 0; index--) {
+    syscall(SYS_msgctl, syscall(SYS_msgctl, index, MSG_STAT_ANY, storage), IPC_RMID, NULL);
   }
-  for (long index = syscall(SYS_semctl, 0, 0, IPC_INFO, room); index >= 0; index--) {
-    syscall(SYS_semctl, syscall(SYS_semctl, index, 0, SEM_STAT_ANY, room), 0, IPC_RMID, NULL);
+  for (long index = syscall(SYS_semctl, 0, 0, IPC_INFO, storage); index >= 0; index--) {
+    syscall(SYS_semctl, syscall(SYS_semctl, index, 0, SEM_STAT_ANY, storage), 0, IPC_RMID, NULL);
   }
 }
 
-/// The capabilities are effective only meanwhile, because new programs would have them until they are loaded.
+/// Calls `function` with all permitted capabilities. Drops them afterward, because new programs would inherit them
+/// until `exec`.
 static int call_with_capabilities(init_function function, const char *argument) {
   struct __user_cap_header_struct header = {_LINUX_CAPABILITY_VERSION_3, 0};
-  struct __user_cap_data_struct usual[_LINUX_CAPABILITY_U32S_3], raised[_LINUX_CAPABILITY_U32S_3];
-  if (syscall(SYS_capget, &header, usual)) return -errno;
-  for (size_t word = 0; word < COUNT(usual); word++) {
-    raised[word] = usual[word];
-    raised[word].effective = usual[word].permitted;
+  struct __user_cap_data_struct original[_LINUX_CAPABILITY_U32S_3], raised[_LINUX_CAPABILITY_U32S_3];
+  if (syscall(SYS_capget, &header, original)) return -errno;
+  for (size_t word = 0; word < COUNT(original); word++) {
+    raised[word] = original[word];
+    raised[word].effective = original[word].permitted;
   }
   if (syscall(SYS_capset, &header, raised)) return -errno;
   int result = function(argument);
   if (result < 0) result = -errno;
-  if (syscall(SYS_capset, &header, usual)) _exit(errno);
+  if (syscall(SYS_capset, &header, original)) _exit(errno);
   return result;
 }
 
@@ -107,20 +110,21 @@ static void do_task(struct launch *launch) {
     break;
   case REMOVE_SYSTEM_V_OBJECTS: remove_system_v_objects(); break;
   case SEND_SIGNAL: syscall(SYS_kill, launch->receiver, launch->signal); break;
-  case CALL_FUNCTION: launch->result = call_with_capabilities(launch->function, launch->texts); break;
+  case CALL_FUNCTION: launch->result = call_with_capabilities(launch->function, launch->strings); break;
   case MEASURE_SEGMENTS: syscall(SYS_shmctl, 0, SHM_INFO, &launch->segments);
   }
 }
 
-static _Noreturn void be_init(const vt_settings *settings, struct launch *launch) {
-  // The descriptors were shared and not copied. A copy would keep the sockets of other machines open for a moment.
+static _Noreturn void run_init(const vt_settings *settings, struct launch *launch) {
+  // The descriptor table was shared rather than copied, because a copy would briefly keep other machines' sockets
+  // open.
   const unsigned unshare = 2;
   require(!syscall(SYS_close_range, 0, ~0u, unshare), launch, "close_range");
   for (int number = 1; number < 65; number++) syscall(SYS_rt_sigaction, number, (uint64_t[4]){0}, NULL, 8);
   sigset_t none;
   sigemptyset(&none);
   sigprocmask(SIG_SETMASK, &none, NULL);
-  // An interrupt from the terminal is for the host alone.
+  // Only the tracer should receive SIGINT from the terminal.
   setsid();
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   for (int stream = 0; stream < 3; stream++) open("/dev/null", O_RDWR);
@@ -132,15 +136,15 @@ static _Noreturn void be_init(const vt_settings *settings, struct launch *launch
   while (!launch->has_users) syscall(SYS_nanosleep, &(struct timespec){.tv_nsec = 20000}, NULL);
   const char *step = settings->network ? isolate(settings) : NULL;
   require(!step, launch, step);
-  // A change of the user resets both.
+  // Changing the user resets both settings.
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   prctl(PR_SET_DUMPABLE, 1);
   require(!chdir(settings->directory), launch, "entering the working directory");
-  // Some containers refuse this.
+  // Some containers do not permit this.
   launch->has_random_addresses = personality(ADDR_NO_RANDOMIZE) < 0;
   prctl(PR_SET_TSC, PR_TSC_SIGSEGV);
   require(!ptrace(PTRACE_TRACEME, 0, 0, 0), launch, "ptrace");
-  struct sock_filter code[MOST_FILTER_LENGTH];
+  struct sock_filter code[MAX_FILTER_LENGTH];
   struct sock_fprog filter = {make_filter(code, settings), code};
   prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
   require(!prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter), launch, "seccomp");
@@ -152,7 +156,8 @@ static _Noreturn void be_init(const vt_settings *settings, struct launch *launch
 
 // MARK: Machines
 
-/// Lets the init process run until it has started a process or done its task. Returns the event, which is 0 in the latter case.
+/// Runs the init process until it starts a process or finishes its task. Returns the ptrace event, or 0 for a
+/// finished task.
 static int continue_init(const vt_machine *machine) {
   while (true) {
     trace(PTRACE_CONT, machine->init, 0, 0);
@@ -162,7 +167,7 @@ static int continue_init(const vt_machine *machine) {
       vt_fail("the init process of a node");
     }
     if (WSTOPSIG(status) != SIGTRAP || status >> 16 == PTRACE_EVENT_SECCOMP) continue;
-    // Programs can send it signals too.
+    // Ignore a SIGTRAP sent by a program.
     siginfo_t signal = {0};
     trace(PTRACE_GETSIGINFO, machine->init, 0, &signal);
     if (signal.si_code > 0) return status >> 16;
@@ -173,7 +178,7 @@ int call_in_init(vt_machine *machine, init_function function, const char *argume
   struct launch *launch = machine->launch;
   launch->task = CALL_FUNCTION;
   launch->function = function;
-  snprintf(launch->texts, sizeof launch->texts, "%s", argument);
+  snprintf(launch->strings, sizeof launch->strings, "%s", argument);
   continue_init(machine);
   if (launch->result < 0) errno = -launch->result;
   return MAX(launch->result, -1);
@@ -197,7 +202,7 @@ size_t measure_segments(vt_machine *machine) {
 
 void signal_from_init(vt_machine *machine, const process *receiver, int signal) {
   machine->launch->task = SEND_SIGNAL;
-  machine->launch->receiver = receiver->shown_pid;
+  machine->launch->receiver = receiver->virtual_pid;
   machine->launch->signal = signal;
   continue_init(machine);
 }
@@ -220,8 +225,8 @@ static void find_devices(vt_machine *machine, const vt_settings *settings) {
   machine->disk_device = device_of(machine, ".");
   machine->proc_device = device_of(machine, "proc");
   machine->terminal_device = device_of(machine, "dev/pts/ptmx");
-  for (size_t place = 0; place < settings->entry_count; place++) {
-    const vt_entry *entry = &settings->entries[place];
+  for (size_t position = 0; position < settings->entry_count; position++) {
+    const vt_entry *entry = &settings->entries[position];
     buffer *devices = entry->kind == VT_TEMPORARY ? &machine->temporary_devices
       : entry->kind == VT_OVERLAY                 ? &machine->overlay_devices
       : entry->kind == VT_SHARED                  ? &machine->shared_devices
@@ -238,7 +243,7 @@ static void find_devices(vt_machine *machine, const vt_settings *settings) {
   close(ends[1]);
 }
 
-/// Opens the root of the init process, and takes what `isolate` has left in its descriptor 0.
+/// Opens the init process's root directory, and duplicates the listener that `isolate` left in its descriptor 0.
 static bool connect_to_init(vt_machine *machine) {
   char path[32];
   snprintf(path, sizeof path, "/proc/%d/root", machine->init);
@@ -247,32 +252,32 @@ static bool connect_to_init(vt_machine *machine) {
   return machine->root >= 0 && machine->listener >= 0;
 }
 
-/// Tries the calls with which the host serves programs. If a sandbox denied one later, its error would look like a bad argument of
-/// the program. Returns the one that has failed, or a null pointer.
+/// Tests the system calls that the tracer needs, and returns the name of the first that fails, or NULL. If a
+/// sandbox denied one later, the error would look like an invalid argument from the program.
 static const char *find_denied_call(const vt_machine *machine) {
   char byte;
-  struct iovec here = {&byte, 1}, there = {machine->launch->texts, 1};
-  if (process_vm_readv(machine->init, &here, 1, &there, 1, 0) != 1) return "process_vm_readv";
-  if (process_vm_writev(machine->init, &here, 1, &there, 1, 0) != 1) return "process_vm_writev";
+  struct iovec local = {&byte, 1}, remote = {machine->launch->strings, 1};
+  if (process_vm_readv(machine->init, &local, 1, &remote, 1, 0) != 1) return "process_vm_readv";
+  if (process_vm_writev(machine->init, &local, 1, &remote, 1, 0) != 1) return "process_vm_writev";
   if (syscall(SYS_tgkill, machine->init, machine->init, 0)) return "tgkill";
   struct open_how how = {.flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT};
   SCOPED_DESCRIPTOR root = (int)syscall(SYS_openat2, machine->root, "/", &how, sizeof how);
   return root < 0 ? "openat2" : NULL;
 }
 
-static void prepare_host(void) {
-  // The host has a descriptor for each socket and process of each machine.
+static void prepare_tracer(void) {
+  // The tracer holds a descriptor for each socket and process of each machine.
   struct rlimit files;
   getrlimit(RLIMIT_NOFILE, &files);
   if (files.rlim_cur < 65536) files.rlim_cur = files.rlim_max < 65536 ? files.rlim_max : 65536;
   setrlimit(RLIMIT_NOFILE, &files);
-  // Otherwise each stop of a thread sends SIGCHLD to the host, which takes a fifth of the time of a run.
+  // Without SA_NOCLDSTOP, each ptrace stop sends SIGCHLD to the tracer, which costs 20% of the run time.
   struct sigaction action;
   sigaction(SIGCHLD, NULL, &action);
   action.sa_flags |= SA_NOCLDSTOP;
   sigaction(SIGCHLD, &action, NULL);
-  // The signal for the end of a thread is dropped at once only if the host does not block it. While it was pending, the host would
-  // find the `signalfd` of a program ready.
+  // The SIGCHLD for an exited thread is discarded immediately only if it is unblocked. While pending, it would make
+  // a program's `signalfd` appear ready to the tracer.
   sigset_t ended;
   sigemptyset(&ended);
   sigaddset(&ended, SIGCHLD);
@@ -280,24 +285,24 @@ static void prepare_host(void) {
 }
 
 vt_machine *vt_create(const vt_settings *settings, const char **step) {
-  prepare_host();
+  prepare_tracer();
   vt_machine *machine = allocate(sizeof *machine);
   *machine = (vt_machine){
-    .patience = settings->patience, .most_threads = settings->most_threads, .most_memory = settings->most_memory,
+    .hang_timeout = settings->hang_timeout, .max_threads = settings->max_threads, .max_memory = settings->max_memory,
     .logs_calls = settings->logs_calls, .network = settings->network, .context = settings->context, .ip = settings->ip,
-    .observer = settings->observer, .booted = -FIRST_UPTIME, .root = -1, .listener = -1, .hangups = epoll_create1(EPOLL_CLOEXEC), .scratch = allocate(MOST_BYTES),
+    .observer = settings->observer, .booted = -FIRST_UPTIME, .root = -1, .listener = -1, .hangups = epoll_create1(EPOLL_CLOEXEC), .scratch = allocate(SCRATCH_SIZE),
     .is_container = settings->is_container,
     .launch = mmap(NULL, sizeof(struct launch), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0),
   };
   machine->tracker = settings->tracker;
-  bool has_room =
+  bool is_allocated =
     machine->hangups >= 0 && machine->launch != MAP_FAILED && asprintf(&machine->directory, "%s/", settings->directory) > 0;
-  if (!has_room) vt_fail("creating a machine");
+  if (!is_allocated) vt_fail("creating a machine");
   reset_addresses(machine);
   start_watching(machine);
   const long namespaces = CLONE_NEWUSER | CLONE_NEWPID | CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWUTS | CLONE_NEWIPC;
   pid_t pid = (pid_t)syscall(SYS_clone, CLONE_FILES | SIGCHLD | (settings->network ? namespaces : 0), 0, 0, 0, 0);
-  if (!pid) be_init(settings, machine->launch);
+  if (!pid) run_init(settings, machine->launch);
   if (pid > 0 && settings->network && !map_users(pid)) {
     int error = errno;
     kill(pid, SIGKILL);
@@ -317,7 +322,7 @@ vt_machine *vt_create(const vt_settings *settings, const char **step) {
     const long options = PTRACE_O_TRACESYSGOOD | PTRACE_O_TRACECLONE | PTRACE_O_TRACEFORK | PTRACE_O_TRACEVFORK
       | PTRACE_O_TRACEEXEC | PTRACE_O_TRACEEXIT | PTRACE_O_TRACESECCOMP | PTRACE_O_EXITKILL;
     trace(PTRACE_SETOPTIONS, pid, 0, (void *)options);
-    if (machine->launch->has_random_addresses) machine->state.doubt = VT_RANDOM_ADDRESSES;
+    if (machine->launch->has_random_addresses) machine->state.nondeterminism = VT_RANDOM_ADDRESSES;
     *step = connect_to_init(machine) ? find_denied_call(machine) : "pidfd_getfd";
     if (!*step && !mount_volumes(machine, settings)) *step = "mounting a volume";
     if (!*step) {
@@ -349,14 +354,14 @@ void vt_destroy(vt_machine *machine) {
   close(machine->listener);
   close(machine->hangups);
   munmap(machine->launch, sizeof *machine->launch);
-  forget_listing(machine);
+  free_listing(machine);
   tdestroy(machine->inodes, free);
   tdestroy(machine->listed_names, free);
   tdestroy(machine->approximations, free);
   const buffer owned[] = {
     machine->thread_storage, machine->zombies, machine->names, machine->cookies, machine->addresses, machine->sockets,
     machine->temporary_devices, machine->overlay_devices, machine->shared_devices};
-  for (size_t place = 0; place < COUNT(owned); place++) free_buffer(&owned[place]);
+  for (size_t position = 0; position < COUNT(owned); position++) free_buffer(&owned[position]);
   for (int list = 0; list < VT_LIST_COUNT; list++) free_buffer(&machine->lists[list]);
   free(machine->scratch);
   free(machine->directory);
@@ -365,7 +370,7 @@ void vt_destroy(vt_machine *machine) {
 
 // MARK: Programs
 
-/// Copies a command to where the init process can read it. Returns false if it is too long.
+/// Copies a command to the memory shared with the init process. Returns false if it is too long.
 static bool share(struct launch *launch, const vt_command *command) {
   launch->task = START_PROGRAM;
   launch->command = *command;
@@ -376,8 +381,8 @@ static bool share(struct launch *launch, const vt_command *command) {
   for (size_t list = 0; list < COUNT(lists); list++) {
     char *const *text = *lists[list];
     for (*lists[list] = launch->pointers + pointers; *text; length += strlen(*text++) + 1) {
-      if (pointers + 2 >= COUNT(launch->pointers) || length + strlen(*text) >= sizeof launch->texts) return false;
-      launch->pointers[pointers++] = strcpy(launch->texts + length, *text);
+      if (pointers + 2 >= COUNT(launch->pointers) || length + strlen(*text) >= sizeof launch->strings) return false;
+      launch->pointers[pointers++] = strcpy(launch->strings + length, *text);
     }
     launch->pointers[pointers++] = NULL;
   }
@@ -387,15 +392,15 @@ static bool share(struct launch *launch, const vt_command *command) {
 static void take_streams(const thread *self, bool has_no_input) {
   vt_program *program = self->process->program;
   for (int stream = has_no_input; stream < 3; stream++) {
-    open_file pipe = borrow(self, HOST_ENDS + stream);
-    if (pipe.error || fcntl(pipe.copy, F_SETFL, O_NONBLOCK)) vt_fail("taking the output of a program");
+    open_file pipe = borrow_file(self, TRACER_ENDS + stream);
+    if (pipe.error || fcntl(pipe.copy, F_SETFL, O_NONBLOCK)) vt_fail("capturing a program's output");
     program->streams[stream].pipe = pipe.copy;
     program->streams[stream].inode = pipe.inode;
     if (stream) pipe.inode->output = &program->streams[stream].pending;
   }
 }
 
-/// Runs a new process until it has loaded its executable file. Returns the `errno` if it cannot.
+/// Runs a new process until `exec` completes. Returns 0, or the `errno` on failure.
 static int await_image(thread *self, bool has_no_input) {
   while (true) {
     trace(PTRACE_CONT, self->tid, 0, 0);
@@ -408,10 +413,11 @@ static int await_image(thread *self, bool has_no_input) {
   }
 }
 
-/// Gives an isolated machine its own uptime and process IDs, with which programs seed their random numbers. Returns false if the
-/// system does not allow the latter.
+/// Gives an isolated machine a distinct uptime and PID range, because programs use them as random seeds. Returns
+/// false if the host does not permit setting PIDs.
 static bool individualize(vt_machine *machine, uint64_t seed) {
-  // Nearby addresses never get the same first ID. All are far below 32,768, where the IDs of some hosts wrap around.
+  // Nearby IP addresses never get the same first PID. All are far below 32,768, where PIDs wrap around on some
+  // hosts.
   const unsigned lowest = 1000, blocks = 128, block_size = 61;
   char number[16];
   snprintf(number, sizeof number, "%lu", lowest + seed % blocks * block_size + machine->ip % block_size);
@@ -421,7 +427,7 @@ static bool individualize(vt_machine *machine, uint64_t seed) {
 
 vt_program *vt_start(vt_machine *machine, const vt_command *command) {
   bool has_default_pids = false;
-  if (machine->network && !machine->last_shown_tid) has_default_pids = !individualize(machine, command->seed);
+  if (machine->network && !machine->last_virtual_tid) has_default_pids = !individualize(machine, command->seed);
   if (!share(machine->launch, command)) {
     errno = E2BIG;
     return NULL;
@@ -435,13 +441,13 @@ vt_program *vt_start(vt_machine *machine, const vt_command *command) {
   *program = (vt_program){
     .random = command->seed, .shuffle = command->seed, .shuffles_threads = command->shuffles_threads,
     .is_covered = command->is_covered,
-    // Races of different kinds show with many delays and with few.
-    .delay_bits = 3 + (int)(command->seed % 3) * 2, .most_looks = MOST_LOOKS, .next = machine->programs,
+    // Frequent and rare delays expose different races.
+    .delay_bits = 3 + (int)(command->seed % 3) * 2, .max_polls = MAX_POLLS, .next = machine->programs,
   };
   machine->programs = program;
-  // Above all real numbers, so that the two can be told apart. Nodes have different ones.
-  if (!machine->network && !machine->last_shown_tid) {
-    machine->last_shown_tid = 4999999 + (pid_t)(next_random(program) % 1000) * 1000;
+  // Virtual PIDs start above all host PIDs, so that the two can be distinguished. Each node gets a different range.
+  if (!machine->network && !machine->last_virtual_tid) {
+    machine->last_virtual_tid = 4999999 + (pid_t)(next_random(program) % 1000) * 1000;
   }
   if (!machine->wall_offset) machine->wall_offset = (int64_t)(1 + next_random(program) % 900000);
   program->first = add_process(machine, program, (pid_t)pid, NULL);
@@ -454,13 +460,13 @@ vt_program *vt_start(vt_machine *machine, const vt_command *command) {
     trace(PTRACE_CONT, (pid_t)pid, 0, 0);
     reap((pid_t)pid);
   }
-  // The init process has waited until now.
+  // The init process was blocked in `vfork` until now.
   continue_init(machine);
   if (error) {
     vt_end(machine, program);
   } else {
     prepare_image(first);
-    if (has_default_pids) note_approximation(first, "All nodes have the same process IDs, because ns_last_pid cannot be written.");
+    if (has_default_pids) record_approximation(first, "All nodes have the same process IDs, because ns_last_pid cannot be written.");
   }
   errno = error;
   return error ? NULL : program;

@@ -1,7 +1,9 @@
-// Programs run with `rdtsc` and `cpuid` trapping. The kernel writes two control registers whenever it switches between threads that
-// differ in this, and in a virtual machine these writes take four fifths of a switch. So the host's thread takes on the same traps.
+// Programs run with `rdtsc` and `cpuid` trapping. The kernel writes two control registers whenever it switches
+// between threads with different trap settings, which takes 80% of a context switch in a virtual machine. The
+// tracer thread therefore enables the same traps.
 //
-// That of `rdtsc` lasts only for a turn, because the caller reads the clock, and because a child process would keep it beyond `exec`.
+// The `rdtsc` trap is enabled only during `vt_run`, because the simulator reads the clock and a child process would
+// keep the trap across `exec`.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -22,7 +24,8 @@ void allow_cpuid(void) {
   traps_cpuid = false;
 }
 
-/// Any library may use the instructions, as some allocators do. The thread then repeats them without the traps.
+/// The tracer's SIGSEGV handler. If a library such as an allocator executes `rdtsc` or `cpuid`, disables the traps
+/// so that the instruction is retried.
 static void handle_fault(int signal, siginfo_t *information, void *context) {
   int error = errno, mode = PR_TSC_ENABLE;
   // A new thread inherits the traps, but not the variables.
@@ -33,7 +36,7 @@ static void handle_fault(int signal, siginfo_t *information, void *context) {
   allow_rdtsc();
   allow_cpuid();
   if (!may_be_trap) sigaction(SIGSEGV, &earlier_handler, NULL);
-  // A fault happens again by itself, but a signal that was sent does not.
+  // A fault recurs when the handler returns, but an explicitly sent signal must be raised again.
   if (information->si_code <= 0) raise(SIGSEGV);
   errno = error;
 }

@@ -1,11 +1,13 @@
-// Volumes are on the disk of a machine that runs no programs, so that they depend on no file system of the host. A bind mount cannot
-// cross mount namespaces, but a detached mount can: the store's init process creates it, and the host passes its descriptor on.
+// Volumes are stored on a machine that runs no programs, so that they do not depend on the host's file systems. A
+// bind mount cannot cross mount namespaces, but a detached mount can: the store's init process creates it, and the
+// tracer forwards its descriptor.
 
 #include "../host.h"
 #if IS_SUPPORTED
 #include <linux/mount.h>
 
-/// The descriptors that the init processes use. Each new one replaces its predecessor, and no program inherits them.
+/// Fixed descriptor numbers in the init processes. They are reused for each mount, and programs do not inherit
+/// them.
 enum { DETACHED_MOUNT = 10, SENDING_END, RECEIVING_END };
 
 /// The control message that passes one descriptor.
@@ -41,12 +43,12 @@ static int attach(const char *path) {
   if (message.msg_controllen) memcpy(&tree, CMSG_DATA(&control.header), sizeof tree);
   struct stat status;
   if (fstat(tree, &status)) return -1;
-  // `isolate` has made a directory as the mount point.
+  // `isolate` created the mount point as a directory.
   if (!S_ISDIR(status.st_mode) && (unlinkat(root, path, AT_REMOVEDIR) || mknodat(root, path, S_IFREG | 0644, 0))) return -1;
   return (int)syscall(SYS_move_mount, tree, "", root, path, MOVE_MOUNT_F_EMPTY_PATH);
 }
 
-// MARK: In the host
+// MARK: In the tracer
 
 static bool send_descriptor(int channel, int descriptor) {
   rights control = {{.cmsg_len = CMSG_LEN(sizeof descriptor), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS}};
@@ -60,8 +62,8 @@ bool mount_volumes(vt_machine *machine, const vt_settings *settings) {
   machine->volume_device = store->disk_device;
   SCOPED_DESCRIPTOR channel = copy_from_init(machine, call_in_init(machine, open_channel, ""));
   if (channel < 0) return false;
-  for (size_t place = 0; place < settings->entry_count; place++) {
-    const vt_entry *entry = &settings->entries[place];
+  for (size_t index = 0; index < settings->entry_count; index++) {
+    const vt_entry *entry = &settings->entries[index];
     if (!entry->is_volume) continue;
     int detached = call_in_init(store, entry->kind == VT_SHARED ? detach_writable : detach_read_only, entry->content);
     SCOPED_DESCRIPTOR tree = copy_from_init(store, detached);

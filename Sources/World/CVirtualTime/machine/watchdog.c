@@ -1,5 +1,5 @@
-// A thread that computes without end, waits in the kernel or takes all memory would hold up the whole simulation. One thread of
-// the host's process looks after all running programs, and stops such threads.
+// A thread that computes forever, blocks in the kernel or exhausts memory would stall the whole simulation. A
+// single watchdog thread in the tracer monitors all running programs and stops such threads.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -7,22 +7,22 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-/// The looks in a second.
+/// The number of watchdog checks per second.
 #define TICKS 40
-/// The lowest bit of `watch.turn`.
+/// The bit in `watch.turn` that indicates that the watchdog signaled the thread.
 #define STOPPED 1
 
 struct watch {
   const vt_machine *machine;
-  /// An even number for each turn of a thread, and 0 between turns. The watchdog adds STOPPED before it sends a signal.
+  /// A unique even number while a thread runs, and 0 otherwise. The watchdog sets STOPPED before it sends a signal.
   _Atomic uint64_t turn;
   _Atomic pid_t pid, tid;
-  // Only used by the host.
+  // Accessed only by the tracer thread.
   uint64_t last_turn, measured_tick;
-  // Only used under the lock.
-  finding finding;
+  // Protected by `lock`.
+  watchdog_result watchdog_result;
   uint64_t seen_turn;
-  int64_t processor_time;
+  int64_t cpu_time;
   int waiting_ticks;
   struct watch *next;
 };
@@ -35,7 +35,7 @@ _Atomic bool are_runs_abandoned;
 
 void vt_abandon_runs(void) { are_runs_abandoned = true; }
 
-int64_t real_processor_time(pid_t pid) {
+int64_t real_cpu_time(pid_t pid) {
   struct timespec time = {0};
   clockid_t clock;
   return clock_getcpuclockid(pid, &clock) || clock_gettime(clock, &time) ? 0 : from_timespec(time);
@@ -43,12 +43,13 @@ int64_t real_processor_time(pid_t pid) {
 
 // MARK: Memory
 
-/// The bytes of a process's memory that belong to no real file, including those that it shares with others.
+/// Returns a process's resident anonymous and shared memory in bytes, given the content of its `status` file.
 static size_t resident_memory(const char *status) {
   return (find_field(status, "RssAnon:", 10) + find_field(status, "RssShmem:", 10)) << 10;
 }
 
-/// The bytes of the files from `memfd_create` that a process has open, and that this measurement has not counted yet.
+/// Returns the size in bytes of a process's open `memfd_create` files, excluding files already counted in this
+/// measurement.
 static size_t measure_unnamed_files(vt_machine *machine, const process *process) {
   char path[32];
   size_t size = 0;
@@ -77,58 +78,58 @@ bool uses_too_much_memory(vt_machine *machine) {
     resident += resident_memory(text);
     objects += measure_unnamed_files(machine, each);
   }
-  if (resident + objects <= machine->most_memory) return false;
-  // This takes longer, and counts each shared page once.
+  if (resident + objects <= machine->max_memory) return false;
+  // This measurement is slower, but counts each shared page only once.
   for (const process *each = machine->processes; each; each = each->next) {
     read_proc_file(each->pid, "smaps_rollup", text, sizeof text);
     private += find_field(text, "Pss_Anon:", 10) << 10;
     shared += find_field(text, "Pss_Shmem:", 10) << 10;
   }
-  return private + MAX(shared, objects) > machine->most_memory;
+  return private + MAX(shared, objects) > machine->max_memory;
 }
 
-// MARK: The watchdog's thread
+// MARK: Watchdog thread
 
-static finding examine(struct watch *watch, pid_t pid, pid_t tid) {
+static watchdog_result examine(struct watch *watch, pid_t pid, pid_t tid) {
   char status[4096];
   read_proc_file(tid, "status", status, sizeof status);
-  if (resident_memory(status) > watch->machine->most_memory) return TOO_LARGE;
+  if (resident_memory(status) > watch->machine->max_memory) return TOO_LARGE;
   watch->waiting_ticks = strstr(status, "State:\tS") || strstr(status, "State:\tD") ? watch->waiting_ticks + 1 : 0;
-  if (watch->waiting_ticks >= watch->machine->patience * TICKS) return BLOCKED;
-  // Processor time counts, so that a busy machine changes nothing.
-  bool has_computed = real_processor_time(pid) - watch->processor_time >= SECOND / TICKS / 2;
+  if (watch->waiting_ticks >= watch->machine->hang_timeout * TICKS) return BLOCKED;
+  // Use CPU time, so that the result does not depend on the host's load.
+  bool has_computed = real_cpu_time(pid) - watch->cpu_time >= SECOND / TICKS / 2;
   return has_computed || are_runs_abandoned ? COMPUTING : NOTHING;
 }
 
-static void look_at(struct watch *watch) {
+static void check_watch(struct watch *watch) {
   uint64_t turn = watch->turn;
   pid_t pid = watch->pid, tid = watch->tid;
   if (!turn) return;
   if ((turn & ~STOPPED) != watch->seen_turn) {
     watch->seen_turn = turn & ~STOPPED;
-    watch->processor_time = real_processor_time(pid);
+    watch->cpu_time = real_cpu_time(pid);
     watch->waiting_ticks = 0;
-    watch->finding = NOTHING;
+    watch->watchdog_result = NOTHING;
     return;
   }
-  finding found = examine(watch, pid, tid);
-  if (found <= watch->finding || !atomic_compare_exchange_strong(&watch->turn, &turn, turn | STOPPED)) return;
-  watch->finding = found;
-  // Only SIGKILL ends some calls, such as one that fills a huge mapping.
+  watchdog_result found = examine(watch, pid, tid);
+  if (found <= watch->watchdog_result || !atomic_compare_exchange_strong(&watch->turn, &turn, turn | STOPPED)) return;
+  watch->watchdog_result = found;
+  // Only SIGKILL interrupts some calls, such as populating a huge mapping.
   syscall(SYS_tgkill, pid, tid, found == COMPUTING ? SIGSTOP : SIGKILL);
 }
 
-static void *look_after_programs(void *unused) {
+static void *run_watchdog(void *unused) {
   while (true) {
     usleep(1000000 / TICKS);
     ticks++;
     pthread_mutex_lock(&lock);
-    for (struct watch *watch = watches; watch; watch = watch->next) look_at(watch);
+    for (struct watch *watch = watches; watch; watch = watch->next) check_watch(watch);
     pthread_mutex_unlock(&lock);
   }
 }
 
-// MARK: The host's thread
+// MARK: Tracer thread
 
 void start_watching(vt_machine *machine) {
   static bool is_started;
@@ -138,7 +139,7 @@ void start_watching(vt_machine *machine) {
   machine->watch->next = watches;
   watches = machine->watch;
   pthread_t watchdog;
-  if (!is_started && (errno = pthread_create(&watchdog, NULL, look_after_programs, NULL))) vt_fail("starting a thread");
+  if (!is_started && (errno = pthread_create(&watchdog, NULL, run_watchdog, NULL))) vt_fail("starting a thread");
   is_started = true;
   pthread_mutex_unlock(&lock);
 }
@@ -159,12 +160,12 @@ void begin_watch(const thread *self) {
   watch->turn = watch->last_turn += 2;
 }
 
-finding end_watch(const thread *self) {
+watchdog_result end_watch(const thread *self) {
   struct watch *watch = self->machine->watch;
   if (!(atomic_exchange(&watch->turn, 0) & STOPPED)) return NOTHING;
-  // The watchdog has the lock until it has sent its signal.
+  // The watchdog holds the lock until its signal is sent.
   pthread_mutex_lock(&lock);
-  finding found = watch->finding;
+  watchdog_result found = watch->watchdog_result;
   pthread_mutex_unlock(&lock);
   return found;
 }

@@ -1,4 +1,4 @@
-// The network interfaces `lo` and `eth0`, as `ioctl` and `/proc/net` show them.
+// Emulates the network interfaces `lo` and `eth0` for `ioctl` and `/proc/net`.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -34,11 +34,11 @@ void reset_addresses(vt_machine *machine) {
 buffer list_sockets(vt_machine *machine) {
   buffer rows = {0};
   close_sockets(machine);
-  for (size_t room = 64, count = room; count == room; rows.count = count * sizeof(vt_socket_row)) {
-    room *= 4;
+  for (size_t capacity = 64, count = capacity; count == capacity; rows.count = count * sizeof(vt_socket_row)) {
+    capacity *= 4;
     rows.count = 0;
-    count = ask_network(
-      machine, NULL, VT_LIST_SOCKETS, &(vt_socket_call){.bytes = extend(&rows, room * sizeof(vt_socket_row)), .count = room});
+    count = call_network(
+      machine, NULL, VT_LIST_SOCKETS, &(vt_socket_call){.bytes = extend(&rows, capacity * sizeof(vt_socket_row)), .count = capacity});
   }
   return rows;
 }
@@ -53,16 +53,16 @@ static int64_t list_addresses(thread *self, pointer argument) {
   struct ifconf list;
   if (!read_memory(self, argument, &list, sizeof list)) return -EFAULT;
   int size = 0;
-  for (size_t place = 0; place < ELEMENT_COUNT(interface_address, self->machine->addresses);
-       place++, size += sizeof(struct ifreq)) {
-    const interface_address *each = &ELEMENTS(interface_address, self->machine->addresses)[place];
+  for (size_t position = 0; position < ELEMENT_COUNT(interface_address, self->machine->addresses);
+       position++, size += sizeof(struct ifreq)) {
+    const interface_address *each = &ELEMENTS(interface_address, self->machine->addresses)[position];
     struct ifreq entry = {0};
     memcpy(entry.ifr_name, each->label, sizeof entry.ifr_name);
     set_address(&entry, each->ip);
     if (list.ifc_buf && size + (int)sizeof entry > list.ifc_len) break;
     if (list.ifc_buf && !write_memory(self, (pointer)list.ifc_buf + size, &entry, sizeof entry)) return -EFAULT;
   }
-  return give(self, argument, &size, sizeof size);
+  return copy_out(self, argument, &size, sizeof size);
 }
 
 static int64_t describe_interface(thread *self, unsigned command, pointer argument) {
@@ -74,9 +74,9 @@ static int64_t describe_interface(thread *self, unsigned command, pointer argume
   interface found = interface_at(self->machine, index);
   if (!found.name) return -ENODEV;
   interface_address address = {0};
-  for (size_t place = ELEMENT_COUNT(interface_address, *addresses); place-- > 0;) {
-    if (!strcmp(ELEMENTS(interface_address, *addresses)[place].label, request.ifr_name)) {
-      address = ELEMENTS(interface_address, *addresses)[place];
+  for (size_t position = ELEMENT_COUNT(interface_address, *addresses); position-- > 0;) {
+    if (!strcmp(ELEMENTS(interface_address, *addresses)[position].label, request.ifr_name)) {
+      address = ELEMENTS(interface_address, *addresses)[position];
     }
   }
   uint32_t host_bits = (uint32_t)(0xFFFFFFFFull >> address.prefix);
@@ -97,22 +97,22 @@ static int64_t describe_interface(thread *self, unsigned command, pointer argume
     memcpy(request.ifr_hwaddr.sa_data, found.address, sizeof found.address);
     break;
   default:
-    note_approximation(self, "The ioctl %#x on a network interface fails with EOPNOTSUPP.", command);
+    record_approximation(self, "The ioctl %#x on a network interface fails with EOPNOTSUPP.", command);
     return -EOPNOTSUPP;
   }
-  return give(self, argument, &request, sizeof request);
+  return copy_out(self, argument, &request, sizeof request);
 }
 
 HANDLER(ioctl, int descriptor, unsigned command, pointer argument) {
-  SCOPED_FILE file = borrow(self, descriptor);
+  SCOPED_FILE file = borrow_file(self, descriptor);
   if (file.error || !S_ISSOCK(file.status.st_mode)) return file.error ?: NATIVE;
   const virtual_socket *socket = file.inode->socket;
   if (command == SIOCINQ || command == SIOCOUTQ || command == SIOCOUTQNSD) {
     if (!socket) return NATIVE;
-    int count = (int)ask_network(machine, socket, command == SIOCINQ ? VT_COUNT_UNREAD : VT_COUNT_UNSENT, NULL);
-    return socket->listens ? -EINVAL : give(self, argument, &count, sizeof count);
+    int count = (int)call_network(machine, socket, command == SIOCINQ ? VT_COUNT_UNREAD : VT_COUNT_UNSENT, NULL);
+    return socket->listens ? -EINVAL : copy_out(self, argument, &count, sizeof count);
   }
-  // The first ones are about the socket itself.
+  // Commands below SIOCADDRT apply to the socket itself.
   return command < SIOCADDRT ? NATIVE
     : command == SIOCGIFCONF ? list_addresses(self, argument)
                              : describe_interface(self, command, argument);
@@ -122,13 +122,13 @@ HANDLER(ioctl, int descriptor, unsigned command, pointer argument) {
 
 uint64_t inode_of_socket(vt_machine *machine, int number) {
   const virtual_socket *socket = find_socket(machine, number);
-  return socket ? shown_inode(machine, socket->inode->device, socket->inode->number) : 0;
+  return socket ? virtual_inode(machine, socket->inode->device, socket->inode->number) : 0;
 }
 
 static void print_address(buffer *text, bool is_ipv6, uint32_t ip, uint16_t port) {
   uint32_t words[4] = {htonl(ip)};
   if (is_ipv6) to_ipv6(ip, words);
-  for (int place = 0; place < (is_ipv6 ? 4 : 1); place++) print(text, "%08X", words[place]);
+  for (int position = 0; position < (is_ipv6 ? 4 : 1); position++) print(text, "%08X", words[position]);
   print(text, ":%04X ", port);
 }
 
@@ -136,8 +136,8 @@ static void describe_sockets(vt_machine *machine, int protocol, bool is_ipv6, bu
   SCOPED_BUFFER rows = list_sockets(machine);
   print(text, is_ipv6 ? "  sl  local_address%25sremote_address%24s" : "  sl  local_address rem_address   %s%s", "", "");
   print(text, "st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n");
-  for (size_t place = 0, line = 0; place < ELEMENT_COUNT(vt_socket_row, rows); place++) {
-    const vt_socket_row *row = &ELEMENTS(vt_socket_row, rows)[place];
+  for (size_t position = 0, line = 0; position < ELEMENT_COUNT(vt_socket_row, rows); position++) {
+    const vt_socket_row *row = &ELEMENTS(vt_socket_row, rows)[position];
     if (row->protocol != protocol || row->is_ipv6 != is_ipv6) continue;
     print(text, "%4zu: ", line++);
     print_address(text, is_ipv6, row->ip, row->port);
@@ -156,7 +156,8 @@ typedef struct {
 
 static int compare_paths(const void *left, const void *right) { return strcmp(left, right); }
 
-/// Only sockets that wait under a name can be put in an order that repeats.
+/// Generates `/proc/net/unix`. Lists only named listening and datagram sockets, because others have no
+/// deterministic order.
 static void describe_unix_sockets(const thread *self, const char *real, buffer *text) {
   SCOPED_BUFFER found = {0};
   for (const char *line = strchr(real, '\n'), *end; line && (end = strchr(++line, '\n')); line = end) {
@@ -168,12 +169,12 @@ static void describe_unix_sockets(const thread *self, const char *real, buffer *
   }
   if (found.count) qsort(found.bytes, ELEMENT_COUNT(unix_socket, found), sizeof(unix_socket), compare_paths);
   print(text, "Num       RefCount Protocol Flags    Type St Inode Path\n");
-  for (size_t place = 0; place < ELEMENT_COUNT(unix_socket, found); place++) {
-    const unix_socket *each = &ELEMENTS(unix_socket, found)[place];
-    uint64_t number = shown_inode(self->machine, self->machine->socket_device, each->number);
+  for (size_t position = 0; position < ELEMENT_COUNT(unix_socket, found); position++) {
+    const unix_socket *each = &ELEMENTS(unix_socket, found)[position];
+    uint64_t number = virtual_inode(self->machine, self->machine->socket_device, each->number);
     print(text, "0000000000000000: 00000002 00000000 %08X %04X 01 %5lu %s\n", each->flags, each->type, number, each->path);
   }
-  note_approximation(self, "Of the Unix sockets, only those are listed that wait under a name.");
+  record_approximation(self, "Unix socket listings include only named listening and datagram sockets.");
 }
 
 bool describe_network(const thread *self, const char *name, const char *real_text, buffer *text) {
@@ -195,7 +196,7 @@ bool describe_network(const thread *self, const char *name, const char *real_tex
     for (int index = LOOPBACK_INDEX; index <= ETHERNET_INDEX; index++) {
       print(text, "%6s: 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n", interface_at(self->machine, index).name);
     }
-    note_approximation(self, "The counters of network interfaces are 0.");
+    record_approximation(self, "Network interface counters are always 0.");
   } else {
     return false;
   }

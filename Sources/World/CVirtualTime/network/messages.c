@@ -7,7 +7,7 @@
 #include <netinet/ip.h>
 
 /// The default of `net.core.optmem_max`.
-#define MOST_CONTROL_BYTES 20480
+#define MAX_CONTROL_BYTES 20480
 
 // MARK: Sending
 
@@ -29,14 +29,14 @@ static int64_t apply_control(thread *self, const struct cmsghdr *header, vt_sock
     if (size < sizeof(struct in6_pktinfo)) return -EINVAL;
     call->local_ip = ntohl(((const struct in6_pktinfo *)CMSG_DATA(header))->ipi6_addr.s6_addr32[3]);
   } else if (is_ip || is_ipv6 || level == IPPROTO_UDP || (level == SOL_SOCKET && type != SCM_RIGHTS && type != SCM_CREDENTIALS)) {
-    note_approximation(self, "Sending the control message %d of the level %d fails with EINVAL.", type, level);
+    record_approximation(self, "Sending control message %d at level %d fails with EINVAL.", type, level);
     return -EINVAL;
   }
   return 0;
 }
 
 static int64_t read_control(thread *self, const transfer *transfer, vt_socket_call *call) {
-  _Alignas(struct cmsghdr) char bytes[MOST_CONTROL_BYTES];
+  _Alignas(struct cmsghdr) char bytes[MAX_CONTROL_BYTES];
   if (transfer->control_size > sizeof bytes) return -ENOBUFS;
   if (!read_memory(self, transfer->control, bytes, transfer->control_size)) return -EFAULT;
   for (size_t at = 0; at + sizeof(struct cmsghdr) <= transfer->control_size;) {
@@ -57,10 +57,10 @@ static void announce_address(vt_machine *machine, const virtual_socket *socket, 
   uint32_t ip;
   memcpy(&ip, message.arp_spa, sizeof ip);
   bool is_gratuitous = message.arp_pro == htons(ETHERTYPE_IP) && !memcmp(message.arp_spa, message.arp_tpa, sizeof ip);
-  if (is_gratuitous) ask_network(machine, NULL, VT_ANNOUNCE_ADDRESS, &(vt_socket_call){.ip = ntohl(ip)});
+  if (is_gratuitous) call_network(machine, NULL, VT_ANNOUNCE_ADDRESS, &(vt_socket_call){.ip = ntohl(ip)});
 }
 
-/// The program has written the IP header itself. The network carries some of its fields.
+/// Sends a datagram whose IP header the program supplied (IP_HDRINCL). Preserves the source address, TTL and TOS.
 static int64_t send_with_header(vt_machine *machine, const virtual_socket *socket, vt_socket_call *call) {
   const struct iphdr *header = call->bytes;
   if (call->count < sizeof *header || header->ihl < 5 || header->ihl * 4u > call->count) return -EINVAL;
@@ -70,11 +70,11 @@ static int64_t send_with_header(vt_machine *machine, const virtual_socket *socke
   call->type_of_service = header->tos;
   call->bytes = (char *)call->bytes + size;
   call->count -= size;
-  int64_t result = ask_network(machine, socket, VT_SEND, call);
+  int64_t result = call_network(machine, socket, VT_SEND, call);
   return result < 0 ? result : result + (int64_t)size;
 }
 
-/// Whether a UDP datagram would need fragments, which the program has forbidden.
+/// Whether a UDP datagram exceeds the MTU on a socket that forbids fragmentation.
 static bool is_too_long(const vt_machine *machine, const virtual_socket *socket, uint32_t to, size_t size) {
   int discovery = socket_option(socket, IPPROTO_IP, IP_MTU_DISCOVER);
   const size_t headers = 28;
@@ -87,10 +87,10 @@ static int64_t send_datagram(thread *self, const virtual_socket *socket, const t
   int64_t error =
     transfer->name && transfer->name_size ? read_address(self, socket, transfer->name, transfer->name_size, call) : 0;
   if (error) return error;
-  // A receiver on this machine may have closed its socket in this turn.
+  // A local receiver may have closed its socket during this `vt_run`.
   close_sockets(self->machine);
   vt_socket_call peer = *call;
-  if (!call->has_address) ask_network(self->machine, socket, VT_PEER_ADDRESS, &peer);
+  if (!call->has_address) call_network(self->machine, socket, VT_PEER_ADDRESS, &peer);
   bool is_ipv6 = peer.ip <= VT_IPV6_OTHER && socket->family == AF_INET6;
   int time_to_live = is_ipv6 ? socket_option(socket, IPPROTO_IPV6, IPV6_UNICAST_HOPS)
     : socket_option(socket, IPPROTO_IP, IN_MULTICAST(peer.ip) ? IP_MULTICAST_TTL : IP_TTL);
@@ -101,16 +101,16 @@ static int64_t send_datagram(thread *self, const virtual_socket *socket, const t
   if (error) return error;
   if (is_too_long(self->machine, socket, peer.ip, call->count)) return -EMSGSIZE;
   bool has_header = socket->type == SOCK_RAW && socket_option(socket, IPPROTO_IP, IP_HDRINCL);
-  return has_header ? send_with_header(self->machine, socket, call) : ask_network(self->machine, socket, VT_SEND, call);
+  return has_header ? send_with_header(self->machine, socket, call) : call_network(self->machine, socket, VT_SEND, call);
 }
 
 static int64_t send_message(thread *self, virtual_socket *socket, const transfer *transfer, vt_socket_call *call) {
   if (!read_buffers(self, transfer->data, call->bytes, call->count)) return -EFAULT;
-  if (socket->family == AF_NETLINK) answer_netlink(self, socket, call->bytes, call->count);
+  if (socket->family == AF_NETLINK) handle_netlink(self, socket, call->bytes, call->count);
   if (socket->family == AF_PACKET) announce_address(self->machine, socket, call->bytes, call->count);
   if (socket->family == AF_NETLINK || socket->family == AF_PACKET) return call->count;
   if (socket->type != SOCK_STREAM) return send_datagram(self, socket, transfer, call);
-  int64_t result = ask_network(self->machine, socket, VT_SEND, call);
+  int64_t result = call_network(self->machine, socket, VT_SEND, call);
   if (result == -EPIPE && !self->call.progress && !(transfer->flags & MSG_NOSIGNAL)) {
     syscall(SYS_tgkill, self->process->pid, self->tid, SIGPIPE);
   }
@@ -119,28 +119,28 @@ static int64_t send_message(thread *self, virtual_socket *socket, const transfer
 
 // MARK: Receiving
 
-/// The control messages of a datagram. Linux cuts them off where the program's room ends.
+/// The control messages of a datagram. As on Linux, they are truncated to the program's buffer size.
 typedef struct {
   const virtual_socket *socket;
-  size_t room;
+  size_t capacity;
   buffer bytes;
-  bool is_cut;
+  bool is_truncated;
 } control;
 
-/// Adds a message if the program has set the option that asks for it.
+/// Appends a control message if the program enabled the corresponding socket option.
 static void add_control(control *control, int level, int option, int type, const void *data, size_t size) {
   if (!socket_option(control->socket, level, option)) return;
-  size_t room = control->room - control->bytes.count, space = MIN(CMSG_SPACE(size), room);
-  control->is_cut |= room < CMSG_LEN(size);
-  if (room < sizeof(struct cmsghdr)) return;
+  size_t capacity = control->capacity - control->bytes.count, space = MIN(CMSG_SPACE(size), capacity);
+  control->is_truncated |= capacity < CMSG_LEN(size);
+  if (capacity < sizeof(struct cmsghdr)) return;
   struct cmsghdr *header = memset(extend(&control->bytes, space), 0, space);
-  *header = (struct cmsghdr){.cmsg_len = MIN(CMSG_LEN(size), room), .cmsg_level = level, .cmsg_type = type};
+  *header = (struct cmsghdr){.cmsg_len = MIN(CMSG_LEN(size), capacity), .cmsg_level = level, .cmsg_type = type};
   memcpy(CMSG_DATA(header), data, header->cmsg_len - CMSG_LEN(0));
 }
 
 static void note_timestamp(const thread *self) {
   self->machine->state.reads_wall = true;
-  note_approximation(self, "The timestamp of a datagram is the time at which it is read.");
+  record_approximation(self, "The timestamp of a datagram is the time at which it is read.");
 }
 
 static bool has_nanoseconds(int option) { return option == SO_TIMESTAMPNS_OLD || option == SO_TIMESTAMPNS_NEW; }
@@ -194,7 +194,7 @@ static struct iphdr header_of(const virtual_socket *socket, const vt_socket_call
   uint16_t words[sizeof header / 2];
   memcpy(words, &header, sizeof header);
   uint32_t sum = 0;
-  for (size_t place = 0; place < COUNT(words); place++) sum += words[place];
+  for (size_t index = 0; index < COUNT(words); index++) sum += words[index];
   sum = (sum & 0xFFFF) + (sum >> 16);
   header.check = (uint16_t)~(sum + (sum >> 16));
   return header;
@@ -202,31 +202,31 @@ static struct iphdr header_of(const virtual_socket *socket, const vt_socket_call
 
 static int64_t receive_message(thread *self, virtual_socket *socket, const transfer *transfer, vt_socket_call *call) {
   char *bytes = call->bytes;
-  size_t room = call->count, header_size = socket->type == SOCK_RAW && socket->family == AF_INET ? sizeof(struct iphdr) : 0;
+  size_t capacity = call->count, header_size = socket->type == SOCK_RAW && socket->family == AF_INET ? sizeof(struct iphdr) : 0;
   call->bytes = bytes + header_size;
-  call->count = MIN(room, MOST_BYTES - header_size);
-  // The size of a datagram can be more than there is room for.
-  int64_t size = ask_network(self->machine, socket, transfer->flags & MSG_PEEK ? VT_PEEK : VT_RECEIVE, call);
+  call->count = MIN(capacity, SCRATCH_SIZE - header_size);
+  // The returned datagram size can exceed the buffer size.
+  int64_t size = call_network(self->machine, socket, transfer->flags & MSG_PEEK ? VT_PEEK : VT_RECEIVE, call);
   if (size < 0) return size;
   size += header_size;
   if (header_size) *(struct iphdr *)bytes = header_of(socket, call, size);
-  size_t count = MIN((size_t)size, room);
+  size_t count = MIN((size_t)size, capacity);
   bool discards = transfer->flags & MSG_TRUNC && socket->type == SOCK_STREAM;
   if (!discards && !write_buffers(self, transfer->data, bytes, count)) return -EFAULT;
   if (transfer->name) write_address(self, socket, call, transfer->name, transfer->name_size_at);
   if (transfer->header) {
-    control control = {.socket = socket, .room = transfer->control ? transfer->control_size : 0};
+    control control = {.socket = socket, .capacity = transfer->control ? transfer->control_size : 0};
     if (call->local_ip) describe_datagram(self, call, &control);
     if (control.bytes.count) write_memory(self, transfer->control, control.bytes.bytes, control.bytes.count);
     uint64_t size_and_flags[2] = {
-      control.bytes.count, (count < (size_t)size ? MSG_TRUNC : 0) | (control.is_cut ? MSG_CTRUNC : 0)};
+      control.bytes.count, (count < (size_t)size ? MSG_TRUNC : 0) | (control.is_truncated ? MSG_CTRUNC : 0)};
     write_memory(self, transfer->header + offsetof(struct msghdr, msg_controllen), size_and_flags, sizeof(size_t) + sizeof(int));
     free(control.bytes.bytes);
   }
   return transfer->flags & MSG_TRUNC ? size : (int64_t)count;
 }
 
-// MARK: Both
+// MARK: Entry point
 
 int64_t transfer_on_socket(thread *self, const open_file *file, const transfer *transfer) {
   virtual_socket *socket = file->inode->socket;
@@ -234,14 +234,14 @@ int64_t transfer_on_socket(thread *self, const open_file *file, const transfer *
   // No errors are ever queued.
   if (transfer->flags & MSG_ERRQUEUE && !transfer->writes) return -EAGAIN;
   if (transfer->flags & (MSG_OOB | MSG_FASTOPEN)) {
-    return refuse(self, EOPNOTSUPP, "Sending or receiving with MSG_OOB or MSG_FASTOPEN");
+    return reject_call(self, EOPNOTSUPP, "Sending or receiving with MSG_OOB or MSG_FASTOPEN");
   }
   if (transfer->writes && socket->family != AF_NETLINK && begin_action(self, VT_AT_SEND, NULL, NULL)) return WAITS;
   bool wants_all =
     socket->type == SOCK_STREAM && (transfer->writes || (transfer->flags & (MSG_WAITALL | MSG_PEEK)) == MSG_WAITALL);
   skip_bytes(transfer->data, *progress);
   while (true) {
-    vt_socket_call call = {.bytes = self->machine->scratch, .count = MIN(transfer->data->size, MOST_BYTES)};
+    vt_socket_call call = {.bytes = self->machine->scratch, .count = MIN(transfer->data->size, SCRATCH_SIZE)};
     int64_t result = (transfer->writes ? send_message : receive_message)(self, socket, transfer, &call);
     bool is_partial = result > 0 && wants_all && (size_t)result < transfer->data->size;
     bool may_wait = (is_partial || result == -EAGAIN) && !(transfer->flags & MSG_DONTWAIT) && !is_nonblocking(file);

@@ -1,5 +1,5 @@
-// The host answers netlink in the kernel's place: links, addresses and routes (rtnetlink(7)), and the list of sockets
-// (sock_diag(7)). Programs may add and remove addresses.
+// Netlink emulation: links, addresses and routes (rtnetlink(7)), and socket listings (sock_diag(7)). Programs may
+// add and remove addresses.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -8,19 +8,19 @@
 #include <linux/rtnetlink.h>
 #include <linux/sock_diag.h>
 
-/// The most bytes of a datagram. Some programs read with a buffer of one page.
-#define MOST_IN_DATAGRAM 3072
-#define MOST_ADDRESSES 1024
+/// The size in bytes above which a response continues in a new datagram. Some programs read with a one-page buffer.
+#define DATAGRAM_FLUSH_SIZE 3072
+#define MAX_ADDRESSES 1024
 
-/// The messages for one socket.
+/// A netlink response that is being built for one socket.
 typedef struct {
   vt_machine *machine;
   const virtual_socket *socket;
-  /// The request, whose number and sender each message has.
+  /// The request header, whose sequence number and port ID are copied into each response message.
   struct nlmsghdr request;
   bool is_dump;
   buffer bytes;
-  /// Where the last message begins.
+  /// The offset of the last message in `bytes`.
   size_t start;
 } reply;
 
@@ -28,7 +28,7 @@ typedef struct {
 
 static void deliver(reply *reply) {
   if (!reply->bytes.count) return;
-  ask_network(
+  call_network(
     reply->machine, reply->socket, VT_DELIVER, &(vt_socket_call){.bytes = reply->bytes.bytes, .count = reply->bytes.count});
   reply->bytes.count = 0;
 }
@@ -39,7 +39,7 @@ static void add_bytes(reply *reply, const void *bytes, size_t size) {
 }
 
 static void add_message(reply *reply, int type, const void *body, size_t size) {
-  if (reply->bytes.count > MOST_IN_DATAGRAM) deliver(reply);
+  if (reply->bytes.count > DATAGRAM_FLUSH_SIZE) deliver(reply);
   reply->start = reply->bytes.count;
   struct nlmsghdr header = {
     0, (uint16_t)type, reply->is_dump ? NLM_F_MULTI : 0, reply->request.nlmsg_seq, reply->request.nlmsg_pid};
@@ -55,19 +55,20 @@ static void add_attribute(reply *reply, int type, const void *value, size_t size
 static void add_number(reply *reply, int type, uint32_t number) { add_attribute(reply, type, &number, sizeof number); }
 static void add_text(reply *reply, int type, const char *text) { add_attribute(reply, type, text, strlen(text) + 1); }
 
-/// Copies an attribute of a request whose body has this size. Returns false if there is none.
-static bool find_attribute(const struct nlmsghdr *request, size_t body_size, int type, void *value, size_t room) {
+/// Copies the request attribute `type` to `value`. Attributes start after `body_size` bytes of body. Returns false
+/// if it is absent.
+static bool find_attribute(const struct nlmsghdr *request, size_t body_size, int type, void *value, size_t capacity) {
   int rest = (int)request->nlmsg_len - (int)NLMSG_SPACE(body_size);
   for (const struct rtattr *each = (const void *)((const char *)request + NLMSG_SPACE(body_size)); RTA_OK(each, rest);
        each = RTA_NEXT(each, rest)) {
     if (each->rta_type != type) continue;
-    memcpy(value, RTA_DATA(each), MIN(RTA_PAYLOAD(each), room));
+    memcpy(value, RTA_DATA(each), MIN(RTA_PAYLOAD(each), capacity));
     return true;
   }
   return false;
 }
 
-/// Old programs send shorter bodies.
+/// Copies the body of a request and pads it with zeros, because old programs send shorter bodies.
 static void read_body(const struct nlmsghdr *request, void *body, size_t size) {
   memcpy(memset(body, 0, size), NLMSG_DATA(request), MIN(request->nlmsg_len - NLMSG_HDRLEN, size));
 }
@@ -121,8 +122,8 @@ static void add_address(reply *reply, int type, const interface_address *address
 }
 
 static int get_addresses(reply *reply, int family) {
-  for (size_t place = 0; family != AF_INET6 && place < ELEMENT_COUNT(interface_address, reply->machine->addresses); place++) {
-    add_address(reply, RTM_NEWADDR, &ELEMENTS(interface_address, reply->machine->addresses)[place]);
+  for (size_t position = 0; family != AF_INET6 && position < ELEMENT_COUNT(interface_address, reply->machine->addresses); position++) {
+    add_address(reply, RTM_NEWADDR, &ELEMENTS(interface_address, reply->machine->addresses)[position]);
   }
   if (family == AF_INET) return 0;
   add_message(
@@ -132,7 +133,7 @@ static int get_addresses(reply *reply, int family) {
   return 0;
 }
 
-/// Tells the sockets that have asked for changes of addresses.
+/// Notifies the sockets that subscribed to address changes.
 static void notify(const reply *cause, int type, const interface_address *address) {
   vt_machine *machine = cause->machine;
   for (size_t number = 0; number < ELEMENT_COUNT(void *, machine->sockets); number++) {
@@ -154,20 +155,20 @@ static int change_address(reply *reply, const struct nlmsghdr *request) {
   if (body.ifa_prefixlen > 32 || !find_attribute(request, sizeof body, IFA_LOCAL, &ip, sizeof ip)) return EINVAL;
   interface_address address = {body.ifa_index, ntohl(ip), body.ifa_prefixlen, ""};
   if (!find_attribute(request, sizeof body, IFA_LABEL, address.label, sizeof address.label - 1)) strcpy(address.label, name);
-  size_t count = ELEMENT_COUNT(interface_address, *addresses), place = 0;
-  while (place < count && ELEMENTS(interface_address, *addresses)[place].ip != address.ip) place++;
+  size_t count = ELEMENT_COUNT(interface_address, *addresses), position = 0;
+  while (position < count && ELEMENTS(interface_address, *addresses)[position].ip != address.ip) position++;
   bool adds = request->nlmsg_type == RTM_NEWADDR;
   if (adds) {
-    if (place < count) return request->nlmsg_flags & NLM_F_REPLACE ? 0 : EEXIST;
-    if (count == MOST_ADDRESSES) return ENOBUFS;
+    if (position < count) return request->nlmsg_flags & NLM_F_REPLACE ? 0 : EEXIST;
+    if (count == MAX_ADDRESSES) return ENOBUFS;
     append(addresses, &address, sizeof address);
   } else {
-    // The first two are those that every machine has.
-    if (place == count || place < 2) return place == count ? EADDRNOTAVAIL : EOPNOTSUPP;
-    address = ELEMENTS(interface_address, *addresses)[place];
-    remove_bytes(addresses, place * sizeof address, sizeof address);
+    // The loopback and primary addresses come first and cannot be removed.
+    if (position == count || position < 2) return position == count ? EADDRNOTAVAIL : EOPNOTSUPP;
+    address = ELEMENTS(interface_address, *addresses)[position];
+    remove_bytes(addresses, position * sizeof address, sizeof address);
   }
-  ask_network(reply->machine, NULL, adds ? VT_ADD_ADDRESS : VT_REMOVE_ADDRESS, &(vt_socket_call){.ip = address.ip});
+  call_network(reply->machine, NULL, adds ? VT_ADD_ADDRESS : VT_REMOVE_ADDRESS, &(vt_socket_call){.ip = address.ip});
   notify(reply, request->nlmsg_type, &address);
   return 0;
 }
@@ -208,11 +209,11 @@ static int get_routes(reply *reply, const struct nlmsghdr *request, int family) 
 static int get_sockets(reply *reply, const struct nlmsghdr *request) {
   struct inet_diag_req_v2 wanted;
   read_body(request, &wanted, sizeof wanted);
-  // `ss` then reads `/proc/net/unix`.
+  // `ss` falls back to `/proc/net/unix`.
   if (wanted.sdiag_family == AF_UNIX || !reply->is_dump) return ENOENT;
   SCOPED_BUFFER rows = list_sockets(reply->machine);
-  for (size_t place = 0; place < ELEMENT_COUNT(vt_socket_row, rows); place++) {
-    const vt_socket_row *row = &ELEMENTS(vt_socket_row, rows)[place];
+  for (size_t position = 0; position < ELEMENT_COUNT(vt_socket_row, rows); position++) {
+    const vt_socket_row *row = &ELEMENTS(vt_socket_row, rows)[position];
     bool is_wanted = (row->is_ipv6 ? AF_INET6 : AF_INET) == wanted.sdiag_family && row->protocol == wanted.sdiag_protocol;
     if (!is_wanted || !(wanted.idiag_states >> row->state & 1)) continue;
     struct inet_diag_msg body = {
@@ -247,14 +248,14 @@ int64_t bind_netlink(const thread *self, virtual_socket *socket, uint32_t port, 
   if (!socket->port && port && has_port(self->machine, socket->protocol, port)) return -EADDRINUSE;
   if (!port)
     port =
-      has_port(self->machine, socket->protocol, self->process->shown_pid) ? -4096 - socket->number : self->process->shown_pid;
+      has_port(self->machine, socket->protocol, self->process->virtual_pid) ? -4096 - socket->number : self->process->virtual_pid;
   if (!socket->port) socket->port = port;
   socket->groups = groups;
   return 0;
 }
 
-/// Returns the `errno`.
-static int answer(reply *reply, const struct nlmsghdr *request) {
+/// Handles one netlink request. Returns 0 or an `errno`.
+static int handle_request(reply *reply, const struct nlmsghdr *request) {
   unsigned char family;
   read_body(request, &family, 1);
   if (reply->socket->protocol == NETLINK_SOCK_DIAG) {
@@ -266,23 +267,23 @@ static int answer(reply *reply, const struct nlmsghdr *request) {
   case RTM_GETROUTE: return get_routes(reply, request, family);
   case RTM_NEWADDR:
   case RTM_DELADDR: return change_address(reply, request);
-  // There are no neighbors, rules and the like.
+  // Other tables, such as neighbors and rules, are empty.
   default: return reply->is_dump ? 0 : EOPNOTSUPP;
   }
 }
 
-void answer_netlink(thread *self, virtual_socket *socket, const void *bytes, size_t count) {
+void handle_netlink(thread *self, virtual_socket *socket, const void *bytes, size_t count) {
   if (!socket->port) bind_netlink(self, socket, 0, socket->groups);
   int rest = (int)count;
   for (const struct nlmsghdr *request = bytes; NLMSG_OK(request, rest); request = NLMSG_NEXT(request, rest)) {
     if (!(request->nlmsg_flags & NLM_F_REQUEST) || request->nlmsg_type < NLMSG_MIN_TYPE) continue;
-    // The same flags mean something else in a request that creates.
-    bool only_asks = socket->protocol == NETLINK_SOCK_DIAG || request->nlmsg_type % 4 == RTM_GETLINK % 4;
-    reply reply = {self->machine, socket, *request, only_asks && request->nlmsg_flags & NLM_F_DUMP};
+    // The NLM_F_DUMP bits have a different meaning in a create request.
+    bool is_query = socket->protocol == NETLINK_SOCK_DIAG || request->nlmsg_type % 4 == RTM_GETLINK % 4;
+    reply reply = {self->machine, socket, *request, is_query && request->nlmsg_flags & NLM_F_DUMP};
     reply.request.nlmsg_pid = socket->port;
-    struct nlmsgerr end = {-answer(&reply, request), *request};
+    struct nlmsgerr end = {-handle_request(&reply, request), *request};
     deliver(&reply);
-    if (end.error == -EOPNOTSUPP) note_approximation(self, "The netlink request %d fails with EOPNOTSUPP.", request->nlmsg_type);
+    if (end.error == -EOPNOTSUPP) record_approximation(self, "The netlink request %d fails with EOPNOTSUPP.", request->nlmsg_type);
     if (reply.is_dump && !end.error) {
       add_message(&reply, NLMSG_DONE, &end.error, sizeof end.error);
     } else if (end.error || request->nlmsg_flags & NLM_F_ACK) {

@@ -1,4 +1,5 @@
-// The options of virtual sockets. The host keeps all that a program sets, and tells the network those that it acts on.
+// Options of virtual sockets. The tracer stores every option that a program sets, and forwards the relevant ones to
+// the network.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -20,7 +21,7 @@ typedef struct {
 
 #define NUMBER(level, name, value) {level, name, sizeof(int), {value}}
 static const option zero = NUMBER(0, 0, 0);
-/// The defaults of Linux that are not the integer 0.
+/// The Linux defaults of the socket options whose default is not the integer 0.
 static const option defaults[] = {
   NUMBER(SOL_SOCKET, SO_SNDBUF, 262144), NUMBER(SOL_SOCKET, SO_RCVBUF, 262144), NUMBER(SOL_SOCKET, SO_RCVLOWAT, 1),
   {SOL_SOCKET, SO_LINGER, sizeof(struct linger), {0}}, {SOL_SOCKET, SO_BINDTODEVICE, 0, {0}},
@@ -33,8 +34,8 @@ static const option defaults[] = {
 };
 
 static const option *find_option(const option *options, size_t count, int level, int name) {
-  for (size_t place = 0; place < count; place++) {
-    if (options[place].level == level && options[place].name == name) return &options[place];
+  for (size_t index = 0; index < count; index++) {
+    if (options[index].level == level && options[index].name == name) return &options[index];
   }
   return NULL;
 }
@@ -66,7 +67,7 @@ void pass_options(vt_machine *machine, const virtual_socket *socket) {
     .keep_count = socket_option(socket, IPPROTO_TCP, TCP_KEEPCNT),
     .user_timeout = socket_option(socket, IPPROTO_TCP, TCP_USER_TIMEOUT),
   };
-  ask_network(machine, socket, VT_CONFIGURE, &(vt_socket_call){.options = options});
+  call_network(machine, socket, VT_CONFIGURE, &(vt_socket_call){.options = options});
 }
 
 static bool is_timestamping(int name) { return name == SO_TIMESTAMPING_OLD || name == SO_TIMESTAMPING_NEW; }
@@ -86,14 +87,15 @@ static bool is_supported(const virtual_socket *socket, int level, int name) {
 
 typedef struct {
   int level, name;
-  const char *word;
+  const char *label;
   enum { NO_SOCKETS, IP_DATAGRAMS, ALL_SOCKETS } works_on;
 } known_option;
 
 #define WORKS(level, name) {level, name, #name, ALL_SOCKETS}
 #define DATAGRAMS(level, name) {level, name, #name, IP_DATAGRAMS}
 #define STORED(level, name) {level, name, #name, NO_SOCKETS}
-/// Any other option is only stored too, and is reported by its number.
+/// The support level of each known socket option. Unlisted options are stored without effect and reported by
+/// number.
 static const known_option known_options[] = {
   WORKS(SOL_SOCKET, SO_REUSEADDR), WORKS(SOL_SOCKET, SO_REUSEPORT), WORKS(SOL_SOCKET, SO_KEEPALIVE),
   WORKS(SOL_SOCKET, SO_BROADCAST), WORKS(SOL_SOCKET, SO_LINGER), WORKS(SOL_SOCKET, SO_RCVTIMEO), WORKS(SOL_SOCKET, SO_SNDTIMEO),
@@ -126,32 +128,32 @@ static const known_option known_options[] = {
 };
 
 static const known_option *find_known(int level, int name) {
-  for (size_t place = 0; place < COUNT(known_options); place++) {
-    if (known_options[place].level == level && known_options[place].name == name) return &known_options[place];
+  for (size_t index = 0; index < COUNT(known_options); index++) {
+    if (known_options[index].level == level && known_options[index].name == name) return &known_options[index];
   }
   return NULL;
 }
 
-/// Lists an option as an approximation unless it is known to work.
+/// Records an approximation for a socket option unless it is known to work.
 static void note_ignored(const thread *self, const virtual_socket *socket, const option *new) {
   const known_option *known = find_known(new->level, new->name);
   bool has_ip_datagrams = socket->type != SOCK_STREAM && (socket->family == AF_INET || socket->family == AF_INET6);
   if (!known) {
-    note_approximation(self, "The socket option %d of the level %d has no effect.", new->name, new->level);
+    record_approximation(self, "The socket option %d at level %d has no effect.", new->name, new->level);
   } else if (known->works_on == NO_SOCKETS) {
-    note_approximation(self, "The socket option %s has no effect.", known->word);
+    record_approximation(self, "The socket option %s has no effect.", known->label);
   } else if (known->works_on == IP_DATAGRAMS && !has_ip_datagrams) {
-    note_approximation(self, "The socket option %s has no effect except on datagrams.", known->word);
+    record_approximation(self, "The socket option %s has no effect except on datagrams.", known->label);
   }
   if (new->level == IPPROTO_TCP && new->name == TCP_NODELAY && !new->number) {
-    note_approximation(self, "Turning TCP_NODELAY off has no effect.");
+    record_approximation(self, "Turning TCP_NODELAY off has no effect.");
   }
   if (new->level == SOL_SOCKET && new->name == SO_LINGER && new->linger.l_onoff && new->linger.l_linger) {
-    note_approximation(self, "SO_LINGER with a time does not make close wait.");
+    record_approximation(self, "SO_LINGER with a timeout does not make close block.");
   }
 }
 
-/// Returns NATIVE if the option is not about a group.
+/// Joins or leaves a multicast or netlink group. Returns NATIVE for any other option.
 static int64_t change_membership(vt_machine *machine, virtual_socket *socket, const option *new) {
   if (new->level == SOL_NETLINK && (new->name == NETLINK_ADD_MEMBERSHIP || new->name == NETLINK_DROP_MEMBERSHIP)) {
     uint32_t bit = new->number >= 1 && new->number <= 32 ? 1u << (new->number - 1) : 0;
@@ -164,12 +166,12 @@ static int64_t change_membership(vt_machine *machine, virtual_socket *socket, co
   if (new->size < (is_old ? sizeof(struct ip_mreq) : sizeof new->group)) return -EINVAL;
   uint32_t group = is_old ? (uint32_t)new->number : ((const struct sockaddr_in *)&new->group.gr_group)->sin_addr.s_addr;
   bool joins = new->name == IP_ADD_MEMBERSHIP || new->name == MCAST_JOIN_GROUP;
-  return ask_network(machine, socket, joins ? VT_JOIN_GROUP : VT_LEAVE_GROUP, &(vt_socket_call){.ip = ntohl(group)});
+  return call_network(machine, socket, joins ? VT_JOIN_GROUP : VT_LEAVE_GROUP, &(vt_socket_call){.ip = ntohl(group)});
 }
 
-/// Returns the `errno` with which Linux rejects the value.
+/// Validates an option value as Linux does. Returns 0 or an `errno`.
 static int check_value(const option *new) {
-  // Most options of IP may be a single byte.
+  // Most IP-level options accept a single byte.
   if (new->level == IPPROTO_IP) {
     return new->name == IP_TTL && (new->number < -1 || !new->number || new->number > 255) ? EINVAL : 0;
   }
@@ -185,25 +187,26 @@ static int check_value(const option *new) {
 }
 
 static int64_t reject_option(const thread *self, int level, int name) {
-  note_approximation(self, "The socket option %d of the level %d fails with ENOPROTOOPT.", name, level);
+  record_approximation(self, "The socket option %d at level %d fails with ENOPROTOOPT.", name, level);
   return -ENOPROTOOPT;
 }
 
-/// The kernel implements the options of Unix sockets. These would show the host, or make a thread wait in the kernel.
+/// Passes a Unix socket option to the kernel, with special handling for options that would expose the host or block
+/// a thread in the kernel.
 static int64_t set_unix_option(const thread *self, const open_file *file, int name) {
   if (is_timestamping(name)) return reject_option(self, SOL_SOCKET, name);
   if (is_timestamp(name)) file->inode->has_timestamps = true;
   if (name == SO_PASSCRED && self->machine->is_container) {
-    note_approximation(self, "SO_PASSCRED reports the user and the group %d for every sender.", USER);
+    record_approximation(self, "SO_PASSCRED reports user and group ID %d for every sender.", USER);
   }
-  if (name == SO_PEEK_OFF) note_approximation(self, "With SO_PEEK_OFF, a thread cannot wait for data behind the offset.");
+  if (name == SO_PEEK_OFF) record_approximation(self, "With SO_PEEK_OFF, a thread cannot wait for data beyond the offset.");
   if (name != SO_RCVLOWAT) return NATIVE;
-  note_approximation(self, "The socket option SO_RCVLOWAT has no effect.");
+  record_approximation(self, "The socket option SO_RCVLOWAT has no effect.");
   return 0;
 }
 
 HANDLER(setsockopt, int descriptor, int level, int name, pointer value, int size) {
-  SCOPED_FILE file = borrow(self, descriptor);
+  SCOPED_FILE file = borrow_file(self, descriptor);
   if (file.error) return file.error;
   virtual_socket *socket = file.inode->socket;
   if (!socket) return S_ISSOCK(file.status.st_mode) && level == SOL_SOCKET ? set_unix_option(self, &file, name) : NATIVE;
@@ -228,32 +231,32 @@ HANDLER(setsockopt, int descriptor, int level, int name, pointer value, int size
 }
 
 HANDLER(getsockopt, int descriptor, int level, int name, pointer to, pointer size_at) {
-  SCOPED_FILE file = borrow(self, descriptor);
-  bool asks_for_user = machine->is_container && level == SOL_SOCKET && name == SO_PEERCRED;
-  if (asks_for_user && !file.error && !file.inode->socket) return describe_peer(self, to, size_at);
+  SCOPED_FILE file = borrow_file(self, descriptor);
+  bool is_peer_credentials = machine->is_container && level == SOL_SOCKET && name == SO_PEERCRED;
+  if (is_peer_credentials && !file.error && !file.inode->socket) return describe_peer(self, to, size_at);
   if (file.error || !file.inode->socket) return file.error ?: NATIVE;
   const virtual_socket *socket = file.inode->socket;
   option found = *value_of(socket, level, name);
-  int room;
-  if (!read_memory(self, size_at, &room, sizeof room)) return -EFAULT;
-  if (room < 0 || !is_supported(socket, level, name)) return room < 0 ? -EINVAL : -EOPNOTSUPP;
+  int capacity;
+  if (!read_memory(self, size_at, &capacity, sizeof capacity)) return -EFAULT;
+  if (capacity < 0 || !is_supported(socket, level, name)) return capacity < 0 ? -EINVAL : -EOPNOTSUPP;
   if (value_of(socket, level, name) == &zero && !find_known(level, name)) {
-    note_approximation(self, "The socket option %d of the level %d is read as 0.", name, level);
+    record_approximation(self, "The socket option %d at level %d is read as 0.", name, level);
   }
   switch (level == SOL_SOCKET ? name : 0) {
-  case SO_ERROR: found.number = (int)-ask_network(machine, socket, VT_TAKE_ERROR, NULL); break;
+  case SO_ERROR: found.number = (int)-call_network(machine, socket, VT_TAKE_ERROR, NULL); break;
   case SO_TYPE: found.number = socket->type; break;
   case SO_DOMAIN: found.number = socket->family; break;
   case SO_PROTOCOL: found.number = socket->protocol; break;
   case SO_ACCEPTCONN: found.number = socket->listens; break;
   }
   if (level == IPPROTO_TCP && name == TCP_INFO) {
-    note_approximation(self, "TCP_INFO has only the state of a connection.");
+    record_approximation(self, "TCP_INFO reports only the connection state.");
     int open = socket->events & POLLRDHUP ? TCP_CLOSE_WAIT : TCP_ESTABLISHED;
-    found.number = socket->listens ? TCP_LISTEN : ask_network(machine, socket, VT_PEER_ADDRESS, NULL) ? TCP_CLOSE : open;
+    found.number = socket->listens ? TCP_LISTEN : call_network(machine, socket, VT_PEER_ADDRESS, NULL) ? TCP_CLOSE : open;
   }
-  show_events(machine, &file);
-  socklen_t size = (socklen_t)MIN((size_t)room, found.size);
-  return give(self, to, found.bytes, size) ?: give(self, size_at, &size, sizeof size);
+  update_events(machine, &file);
+  socklen_t size = (socklen_t)MIN((size_t)capacity, found.size);
+  return copy_out(self, to, found.bytes, size) ?: copy_out(self, size_at, &size, sizeof size);
 }
 #endif

@@ -1,21 +1,21 @@
-// The descriptors of virtual sockets. The host answers all reads and writes itself, but `poll`, `epoll`, `dup`, `fork` and
-// `close` need a real descriptor. The program therefore gets one end of a connected Unix socket, and the host uses the other
-// end to give it the events that the simulated socket has:
+// File descriptors for virtual sockets. The tracer emulates all reads and writes, but `poll`, `epoll`, `dup`,
+// `fork` and `close` need a real descriptor. The program therefore gets one end of a connected Unix socket, and the
+// tracer uses the other end to mirror the events of the simulated socket:
 //
-//   POLLIN     The host has written a byte. Each arrival adds one, which wakes an edge-triggered `epoll`.
-//   POLLOUT    The send buffer of the program's end is not filled.
-//   POLLRDHUP  The host has shut down its end for writing.
-//   POLLHUP    The host has closed its end.
-//   POLLERR    The host has closed its end with a byte unread. One such byte is always there.
+//   POLLIN     The tracer wrote a byte. Each arrival adds one, which wakes an edge-triggered `epoll`.
+//   POLLOUT    The send buffer of the program's end is not full.
+//   POLLRDHUP  The tracer shut down its end for writing.
+//   POLLHUP    The tracer closed its end.
+//   POLLERR    The tracer closed its end with unread data. One unread byte is always kept for this purpose.
 
 #include "../host.h"
 #if IS_SUPPORTED
 #include <sys/epoll.h>
 #include <sys/un.h>
 
-/// A Unix socket is writable while at most half of the size that was asked for its send buffer is in use.
+/// The SO_SNDBUF value of the program's end. A Unix socket is writable while at most half of this size is in use.
 #define SEND_BUFFER 4096
-#define MOST_TOKENS 64
+#define MAX_TOKENS 64
 
 virtual_socket *find_socket(const vt_machine *machine, int number) {
   return (size_t)number < ELEMENT_COUNT(void *, machine->sockets) ? ELEMENTS(virtual_socket *, machine->sockets)[number] : NULL;
@@ -43,7 +43,7 @@ static void add_events(vt_machine *machine, virtual_socket *socket, int events) 
   int new = events & ~socket->events;
   socket->events |= events;
   if (new & POLLOUT) take(socket->end, SEND_BUFFER + 1);
-  if (events & POLLIN && socket->tokens < MOST_TOKENS && !(events & POLLRDHUP)) {
+  if (events & POLLIN && socket->tokens < MAX_TOKENS && !(events & POLLRDHUP)) {
     put(socket->end, 1);
     socket->tokens++;
   }
@@ -53,11 +53,11 @@ static void add_events(vt_machine *machine, virtual_socket *socket, int events) 
   close_end(machine, socket);
 }
 
-/// Returns the system call of a thread that has waited for the socket and has not gone on yet; -1 if there is none.
+/// Wakes the threads blocked on the socket. Returns the system call number of one that has not resumed yet, or -1.
 static long wake_threads(vt_machine *machine, const virtual_socket *socket) {
   long call = -1;
-  for (size_t place = 0; place < machine->thread_count; place++) {
-    thread *each = machine->threads[place];
+  for (size_t index = 0; index < machine->thread_count; index++) {
+    thread *each = machine->threads[index];
     if (!each->call.is_pending || each->call.awaited_socket != socket->number + 1) continue;
     call = each->call.number;
     if (each->waits == SOCKET) make_ready(each);
@@ -65,10 +65,10 @@ static long wake_threads(vt_machine *machine, const virtual_socket *socket) {
   return call;
 }
 
-void show_events(vt_machine *machine, const open_file *file) {
+void update_events(vt_machine *machine, const open_file *file) {
   virtual_socket *socket = file->inode->socket;
   int copy = file->copy;
-  int events = (int)ask_network(machine, socket, VT_POLL, NULL), gone = socket->events & ~events, error;
+  int events = (int)call_network(machine, socket, VT_POLL, NULL), gone = socket->events & ~events, error;
   if (gone & POLLERR) getsockopt(copy, SOL_SOCKET, SO_ERROR, &error, &(socklen_t){sizeof error});
   if (gone & POLLOUT) {
     put(copy, SEND_BUFFER);
@@ -87,9 +87,9 @@ void vt_wake_socket(vt_machine *machine, int number) {
   virtual_socket *socket = find_socket(machine, number);
   if (!socket) return;
   machine->changes++;
-  for (vt_program *program = machine->programs; program; program = program->next) program->most_looks = MOST_LOOKS;
-  // A hangup cannot be taken back. A thread that waits in `connect` takes the error itself, and may then try again.
-  if (wake_threads(machine, socket) != SYS_connect) add_events(machine, socket, (int)ask_network(machine, socket, VT_POLL, NULL));
+  for (vt_program *program = machine->programs; program; program = program->next) program->max_polls = MAX_POLLS;
+  // A hangup cannot be undone. A thread blocked in `connect` consumes the error itself, and may then retry.
+  if (wake_threads(machine, socket) != SYS_connect) add_events(machine, socket, (int)call_network(machine, socket, VT_POLL, NULL));
 }
 
 // MARK: Opening and closing
@@ -104,9 +104,9 @@ static void keep(vt_machine *machine, virtual_socket socket) {
 int64_t add_socket(thread *self, virtual_socket socket, int flags) {
   vt_machine *machine = self->machine;
   int64_t descriptor = perform_as(self, SYS_socket, AF_UNIX, SOCK_STREAM | (flags & (SOCK_NONBLOCK | SOCK_CLOEXEC)), 0);
-  SCOPED_FILE file = borrow(self, descriptor < 0 ? -1 : (int)descriptor);
+  SCOPED_FILE file = borrow_file(self, descriptor < 0 ? -1 : (int)descriptor);
   if (file.error) {
-    ask_network(machine, &socket, VT_CLOSE, NULL);
+    call_network(machine, &socket, VT_CLOSE, NULL);
     free(socket.options.bytes);
     return descriptor;
   }
@@ -114,13 +114,13 @@ int64_t add_socket(thread *self, virtual_socket socket, int flags) {
   bool is_connected = !connect(file.copy, (struct sockaddr *)&address, sizeof address)
     && (socket.end = accept4(machine->listener, NULL, NULL, SOCK_CLOEXEC)) >= 0
     && !epoll_ctl(machine->hangups, EPOLL_CTL_ADD, socket.end, &(struct epoll_event){.data.fd = socket.number});
-  if (!is_connected) vt_fail("creating the descriptor of a socket");
+  if (!is_connected) vt_fail("creating a socket descriptor");
   setsockopt(file.copy, SOL_SOCKET, SO_SNDBUF, &(int){SEND_BUFFER}, sizeof(int));
   put(file.copy, 1);
   socket.events = POLLOUT;
   socket.inode = file.inode;
   keep(machine, socket);
-  show_events(machine, &file);
+  update_events(machine, &file);
   return descriptor;
 }
 
@@ -137,18 +137,18 @@ void close_sockets(vt_machine *machine) {
   struct epoll_event events[64];
   buffer closed = {0};
   for (int count; machine->network && (count = epoll_wait(machine->hangups, events, COUNT(events), 0)) > 0;) {
-    for (int place = 0; place < count; place++) {
-      *(int *)extend(&closed, sizeof(int)) = events[place].data.fd;
-      close_end(machine, find_socket(machine, events[place].data.fd));
+    for (int index = 0; index < count; index++) {
+      *(int *)extend(&closed, sizeof(int)) = events[index].data.fd;
+      close_end(machine, find_socket(machine, events[index].data.fd));
     }
   }
   if (!closed.count) return;
-  // The order in which a process that ends closes its descriptors depends on the kernel.
+  // The order in which an exiting process closes its descriptors depends on the kernel.
   int *numbers = (int *)closed.bytes;
   qsort(numbers, closed.count / sizeof(int), sizeof(int), compare_numbers);
-  for (size_t place = 0; place < closed.count / sizeof(int); place++) {
-    ask_network(machine, find_socket(machine, numbers[place]), VT_CLOSE, NULL);
-    free_socket(machine, find_socket(machine, numbers[place]));
+  for (size_t index = 0; index < closed.count / sizeof(int); index++) {
+    call_network(machine, find_socket(machine, numbers[index]), VT_CLOSE, NULL);
+    free_socket(machine, find_socket(machine, numbers[index]));
   }
   free(numbers);
 }

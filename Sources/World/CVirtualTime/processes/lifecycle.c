@@ -1,4 +1,4 @@
-// The calls that start, replace, end and await processes.
+// Process lifecycle system calls: fork, exec, exit and wait.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -11,21 +11,21 @@
 
 // MARK: New threads
 
-static int64_t start_thread(thread *self, uint64_t flags, pointer cleared) {
+static int64_t start_thread(thread *self, uint64_t flags, pointer clear_child_tid) {
   vt_machine *machine = self->machine;
   // A child that is not traced would run on real time, and outlive the run.
-  if (flags & CLONE_UNTRACED) return refuse(self, ENOSYS, "clone with CLONE_UNTRACED");
+  if (flags & CLONE_UNTRACED) return reject_call(self, ENOSYS, "clone with CLONE_UNTRACED");
   const uint64_t namespaces = CLONE_NEWUSER | CLONE_NEWPID | CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWUTS | CLONE_NEWIPC;
-  if (flags & namespaces) return refuse(self, EPERM, "clone into new namespaces");
-  for (int pass = 0; machine->thread_count + ELEMENT_COUNT(zombie, machine->zombies) >= machine->most_threads; pass++) {
+  if (flags & namespaces) return reject_call(self, EPERM, "clone into new namespaces");
+  for (int pass = 0; machine->thread_count + ELEMENT_COUNT(zombie, machine->zombies) >= machine->max_threads; pass++) {
     if (pass) {
       end_program(machine, self->process->program, VT_TOO_MANY_THREADS, 0);
       return GONE;
     }
-    forget_zombies(machine);
+    prune_zombies(machine);
   }
   self->call.clone_flags = flags;
-  self->call.clone_cleared = cleared;
+  self->call.clone_clear_tid = clear_child_tid;
   return NATIVE;
 }
 
@@ -45,7 +45,8 @@ HANDLER(clone3, pointer arguments, size_t size) {
 
 // MARK: New programs
 
-/// Takes the facts that the kernel has put on the stack, behind the arguments and the environment. Returns where the vDSO is.
+/// Processes the auxiliary vector of a new program: patches the executable and replaces the AT_RANDOM bytes.
+/// Returns the vDSO address.
 static pointer read_auxiliary_vector(thread *self) {
   pointer address = self->registers.rsp, vdso = 0;
   uint64_t word = 0, entry[2];
@@ -68,7 +69,7 @@ static pointer read_auxiliary_vector(thread *self) {
 void prepare_image(thread *self) {
   vt_machine *machine = self->machine;
   process *process = self->process;
-  // The thread stops once more at the end of the call that has loaded the program.
+  // The thread stops once more when `execve` returns.
   int status = resume(self, PTRACE_SYSCALL, 0);
   if (status != W_STOPCODE(SIGTRAP | 0x80)) {
     self->missed_stop = status ? status : -1;
@@ -77,19 +78,19 @@ void prepare_image(thread *self) {
   log_result(self, 0);
   trace(PTRACE_GETREGS, self->tid, 0, &self->registers);
   note_started_files(self);
-  self->credentials.keeps_rights = false;
+  self->credentials.keeps_privileges = false;
   process->breakpoints.count = process->goroutine = 0;
   process->probes = (probe_table){0};
-  forget_monitor(process);
+  reset_monitor(process);
   pointer vdso = read_auxiliary_vector(self);
 
-  // The program has no instruction for system calls at a known place, so it gets one for a moment.
+  // The program has no `syscall` instruction at a known address, so insert one temporarily.
   struct user_regs_struct start = self->registers;
   long code = ptrace(PTRACE_PEEKTEXT, self->tid, start.rip, 0);
   trace(PTRACE_POKETEXT, self->tid, start.rip, (void *)((code & ~0xFFFFL) | 0x050F));
   self->registers.rip += 2;
   self->call = (call){.number = SYS_execve, .is_performed = true};
-  // From now on the processor refuses to tell its features, and the host hides its number. Not all processors can do this.
+  // Make `cpuid` trap, so that the tracer can hide the CPU ID. Not all CPUs support this.
   perform_as(self, SYS_arch_prctl, ARCH_SET_CPUID, 0);
   install_clock_page(self, vdso);
   trace(PTRACE_POKETEXT, self->tid, start.rip, (void *)code);
@@ -98,8 +99,8 @@ void prepare_image(thread *self) {
   machine->clock_owner = NULL;
   remove_timers(machine, process, true);
   remove_aio_contexts(machine, process);
-  for (size_t place = 0; place < machine->thread_count; place++) {
-    thread *each = machine->threads[place];
+  for (size_t index = 0; index < machine->thread_count; index++) {
+    thread *each = machine->threads[index];
     if (each->waits == SPAWN && each->child == self->tid) make_ready(each);
   }
 }
@@ -107,12 +108,12 @@ void prepare_image(thread *self) {
 static int64_t load_program(thread *self) {
   vt_machine *machine = self->machine;
   collect_clock_reads(machine);
-  if (is_alone(self)) return NATIVE;
-  // The kernel ends the other threads first, and waits until the host has taken notice of each.
+  if (is_only_thread(self)) return NATIVE;
+  // The kernel terminates the other threads first, and waits until the tracer reaps each one.
   trace(PTRACE_SYSCALL, self->tid, 0, 0);
-  for (size_t place = 0;; place++) {
-    if (place >= machine->thread_count) place = 0;
-    thread *other = machine->threads[place];
+  for (size_t index = 0;; index++) {
+    if (index >= machine->thread_count) index = 0;
+    thread *other = machine->threads[index];
     int status;
     if (other->process != self->process) continue;
     if (other->waits == LAST) {
@@ -121,15 +122,15 @@ static int64_t load_program(thread *self) {
     }
     if (waitpid(other->tid, &status, __WALL | WNOHANG) != other->tid) continue;
     if (status >> 16 == PTRACE_EVENT_EXEC) {
-      // The thread now has the number of the process's first one.
+      // The thread now has the ID of the main thread.
       if (other != self) remove_thread(other);
       self->tid = self->process->pid;
-      self->shown_tid = self->process->shown_pid;
+      self->virtual_tid = self->process->virtual_pid;
       prepare_image(self);
       return DONE;
     }
     if (other == self) {
-      // The call has failed.
+      // The call failed.
       self->missed_stop = status;
       self->call.is_pending = false;
       return DONE;
@@ -145,7 +146,7 @@ static int64_t load_program(thread *self) {
 HANDLER(execve) { return load_program(self); }
 HANDLER(execveat) { return load_program(self); }
 
-// MARK: The end
+// MARK: Exit and wait
 
 HANDLER(exit_group, int code) {
   log_result(self, GONE);
@@ -155,20 +156,21 @@ HANDLER(exit_group, int code) {
   return GONE;
 }
 
-/// The parent has learned of the end of a child. It gets the child's processor time unless it leaves the child as it is.
-static int64_t report_child(thread *self, pid_t child, bool is_left, pointer usage) {
+/// Reports an exited child's resource usage to its parent. Unless `keeps_zombie` is set, removes the zombie and
+/// accounts its CPU time to the parent.
+static int64_t report_child(thread *self, pid_t child, bool keeps_zombie, pointer usage) {
   buffer *zombies = &self->machine->zombies;
   int64_t time = 0;
-  for (size_t place = 0; place < ELEMENT_COUNT(zombie, *zombies); place++) {
-    const zombie *each = &ELEMENTS(zombie, *zombies)[place];
-    if ((self->machine->network ? each->shown_pid : each->pid) != child) continue;
-    time = each->processor_time;
-    if (!is_left) remove_bytes(zombies, place * sizeof *each, sizeof *each);
+  for (size_t index = 0; index < ELEMENT_COUNT(zombie, *zombies); index++) {
+    const zombie *each = &ELEMENTS(zombie, *zombies)[index];
+    if ((self->machine->network ? each->virtual_pid : each->pid) != child) continue;
+    time = each->cpu_time;
+    if (!keeps_zombie) remove_bytes(zombies, index * sizeof *each, sizeof *each);
     break;
   }
-  if (!is_left) self->process->children_time += time;
+  if (!keeps_zombie) self->process->children_time += time;
   struct rusage used = usage_of(time);
-  return usage ? give(self, usage, &used, sizeof used) : 0;
+  return usage ? copy_out(self, usage, &used, sizeof used) : 0;
 }
 
 HANDLER(wait4, pid_t pid, pointer status, int options, pointer usage) {
@@ -181,49 +183,49 @@ HANDLER(wait4, pid_t pid, pointer status, int options, pointer usage) {
 HANDLER(waitid, int kind, pid_t id, pointer information, int options, pointer usage) {
   if (self->call.is_interrupted) return -ERESTARTSYS;
   siginfo_t child = {0};
-  pointer room = information ? information : ARGUMENT_ROOM;
-  int64_t result = perform_as(self, SYS_waitid, kind, id, room, (unsigned)options | WNOHANG);
-  if (result || !read_memory(self, room, &child, offsetof(siginfo_t, si_status))) return result;
+  pointer destination = information ? information : ARGUMENT_AREA;
+  int64_t result = perform_as(self, SYS_waitid, kind, id, destination, (unsigned)options | WNOHANG);
+  if (result || !read_memory(self, destination, &child, offsetof(siginfo_t, si_status))) return result;
   if (child.si_pid) return report_child(self, child.si_pid, options & WNOWAIT, usage);
   return options & WNOHANG ? 0 : wait_for(self, CHILD, NEVER, 0, -ERESTARTSYS);
 }
 
 // MARK: Identity
 
-HANDLER(getpid) { return self->process->shown_pid; }
-HANDLER(gettid) { return self->shown_tid; }
-HANDLER(getppid) { return self->process->parent ? self->process->parent->shown_pid : 1; }
+HANDLER(getpid) { return self->process->virtual_pid; }
+HANDLER(gettid) { return self->virtual_tid; }
+HANDLER(getppid) { return self->process->parent ? self->process->parent->virtual_pid : 1; }
 
 HANDLER(pidfd_open, pid_t pid) {
   const thread *target = find_thread(machine, pid);
   return pid <= 0 ? -EINVAL : target ? perform_with(self, 0, target->tid) : -ESRCH;
 }
 
-HANDLER(sched_yield) { return looks_too_often(self, 5) ? WAITS : finish_and_yield(self, 0); }
+HANDLER(sched_yield) { return throttle_polling(self, 5) ? WAITS : finish_and_yield(self, 0); }
 
-// MARK: Settings that would take a thread out of the host's control
+// MARK: Settings that would bypass the tracer
 
-/// A filter would also see the calls that the host lets a thread make.
-static int64_t leave_out_filter(thread *self, pointer filter) {
+/// Accepts a program's seccomp filter without installing it, because it would also apply to injected system calls.
+static int64_t ignore_filter(thread *self, pointer filter) {
   if (!read_memory(self, filter, &(struct sock_fprog){0}, sizeof(struct sock_fprog))) return -EFAULT;
-  note_approximation(self, "The seccomp filter of a program has no effect.");
+  record_approximation(self, "The seccomp filter of a program has no effect.");
   return 0;
 }
 
 HANDLER(prctl, int option, unsigned long mode, pointer filter) {
-  if (option == PR_SET_TSC) return refuse(self, EINVAL, "prctl with PR_SET_TSC");
+  if (option == PR_SET_TSC) return reject_call(self, EINVAL, "prctl with PR_SET_TSC");
   if (option != PR_SET_SECCOMP) return change_capabilities(self, option, mode);
-  return mode == SECCOMP_MODE_FILTER ? leave_out_filter(self, filter) : -EINVAL;
+  return mode == SECCOMP_MODE_FILTER ? ignore_filter(self, filter) : -EINVAL;
 }
 
 HANDLER(seccomp, unsigned operation, unsigned flags, pointer filter) {
   if (operation != SECCOMP_SET_MODE_FILTER) return NATIVE;
-  if (flags & SECCOMP_FILTER_FLAG_NEW_LISTENER) return refuse(self, EINVAL, "seccomp with a listener");
+  if (flags & SECCOMP_FILTER_FLAG_NEW_LISTENER) return reject_call(self, EINVAL, "seccomp with a listener");
   // Linux 6.1 has six flags.
-  return flags >> 6 ? -EINVAL : leave_out_filter(self, filter);
+  return flags >> 6 ? -EINVAL : ignore_filter(self, filter);
 }
 
-HANDLER(arch_prctl) { return refuse(self, ENODEV, "arch_prctl with ARCH_SET_CPUID"); }
+HANDLER(arch_prctl) { return reject_call(self, ENODEV, "arch_prctl with ARCH_SET_CPUID"); }
 
 HANDLER(personality, unsigned persona) {
   const unsigned query = ~0u, fixed_addresses = 0x0040000;

@@ -1,5 +1,5 @@
-// What programs learn about their machine and their share of it. The real answers differ from run to run, and servers send them
-// to each other. The host answers for a machine with one processor and 8 GiB.
+// System information, resource limits and resource usage. The real values differ between runs, and servers send
+// them to each other, so the tracer reports a machine with one CPU and 8 GiB of memory.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -20,15 +20,16 @@ const struct rlimit initial_limits[RLIM_NLIMITS] = {
   [RLIMIT_SIGPENDING] = {65536, 65536}, [RLIMIT_MSGQUEUE] = {819200, 819200}, [RLIMIT_RTTIME] = UNLIMITED,
 };
 
-/// The kernel would apply these to real time, and to the processes of the real user.
-static bool is_only_shown(int resource) {
+/// Whether a limit is reported but not enforced, because the kernel would apply it to real time or to the host
+/// user's processes.
+static bool is_unenforced(int resource) {
   return resource == RLIMIT_CPU || resource == RLIMIT_RTTIME || resource == RLIMIT_NPROC;
 }
 
 void apply_limit(pid_t pid, int resource, struct rlimit limit) {
   struct rlimit real;
   if (prlimit(pid, resource, NULL, &real)) return;
-  real.rlim_cur = resource == RLIMIT_CORE ? 0 : is_only_shown(resource) ? real.rlim_max : MIN(limit.rlim_cur, real.rlim_max);
+  real.rlim_cur = resource == RLIMIT_CORE ? 0 : is_unenforced(resource) ? real.rlim_max : MIN(limit.rlim_cur, real.rlim_max);
   prlimit(pid, resource, &real, NULL);
 }
 
@@ -41,43 +42,43 @@ static int64_t change_limit(thread *self, pid_t pid, unsigned resource, pointer 
   const struct rlimit before = target->process->limits[resource];
   if (new) {
     if (wanted.rlim_max > before.rlim_max) return -EPERM;
-    if (is_only_shown(resource) && wanted.rlim_cur < before.rlim_cur) {
-      note_approximation(self, "The limits of processor time and of processes that a program sets have no effect.");
+    if (is_unenforced(resource) && wanted.rlim_cur < before.rlim_cur) {
+      record_approximation(self, "CPU time and process count limits set by a program have no effect.");
     }
     target->process->limits[resource] = wanted;
     apply_limit(target->tid, resource, wanted);
   }
-  return old ? give(self, old, &before, sizeof before) : 0;
+  return old ? copy_out(self, old, &before, sizeof before) : 0;
 }
 
 HANDLER(getrlimit, unsigned resource, pointer limit) { return limit ? change_limit(self, 0, resource, 0, limit) : -EFAULT; }
 HANDLER(setrlimit, unsigned resource, pointer limit) { return limit ? change_limit(self, 0, resource, limit, 0) : -EFAULT; }
 HANDLER(prlimit64, pid_t pid, unsigned resource, pointer new, pointer old) { return change_limit(self, pid, resource, new, old); }
 
-// MARK: The processor
+// MARK: CPU
 
-struct rusage usage_of(int64_t processor_time) {
-  return (struct rusage){.ru_utime = to_timeval(processor_time), .ru_maxrss = 65536};
+struct rusage usage_of(int64_t cpu_time) {
+  return (struct rusage){.ru_utime = to_timeval(cpu_time), .ru_maxrss = 65536};
 }
 
 HANDLER(getrusage, int who, pointer usage) {
   if (who != RUSAGE_SELF && who != RUSAGE_CHILDREN && who != RUSAGE_THREAD) return -EINVAL;
   const process *process = self->process;
   struct rusage used = usage_of(
-    who == RUSAGE_SELF       ? process->processor_time
-      : who == RUSAGE_THREAD ? self->processor_time
+    who == RUSAGE_SELF       ? process->cpu_time
+      : who == RUSAGE_THREAD ? self->cpu_time
                              : process->children_time);
-  return give(self, usage, &used, sizeof used);
+  return copy_out(self, usage, &used, sizeof used);
 }
 
 HANDLER(times, pointer to) {
-  struct tms times = {.tms_utime = self->process->processor_time / TICK, .tms_cutime = self->process->children_time / TICK};
-  return (to ? give(self, to, &times, sizeof times) : 0) ?: read_clock(self, CLOCK_MONOTONIC) / TICK;
+  struct tms times = {.tms_utime = self->process->cpu_time / TICK, .tms_cutime = self->process->children_time / TICK};
+  return (to ? copy_out(self, to, &times, sizeof times) : 0) ?: read_clock(self, CLOCK_MONOTONIC) / TICK;
 }
 
 HANDLER(getcpu, pointer processor, pointer node) {
   const unsigned first = 0;
-  return (processor ? give(self, processor, &first, sizeof first) : 0) ?: node ? give(self, node, &first, sizeof first) : 0;
+  return (processor ? copy_out(self, processor, &first, sizeof first) : 0) ?: node ? copy_out(self, node, &first, sizeof first) : 0;
 }
 
 static bool exists(const thread *self, pid_t pid) { return !pid || pid == 1 || find_thread(self->machine, pid); }
@@ -85,7 +86,7 @@ static bool exists(const thread *self, pid_t pid) { return !pid || pid == 1 || f
 HANDLER(sched_getaffinity, pid_t pid, unsigned size, pointer mask) {
   const uint64_t processors = 1;
   if (!size || size % sizeof processors) return -EINVAL;
-  return !exists(self, pid) ? -ESRCH : give(self, mask, &processors, sizeof processors) ?: (int64_t)sizeof processors;
+  return !exists(self, pid) ? -ESRCH : copy_out(self, mask, &processors, sizeof processors) ?: (int64_t)sizeof processors;
 }
 
 HANDLER(sched_setaffinity, pid_t pid, unsigned size, pointer mask) {
@@ -96,10 +97,10 @@ HANDLER(sched_setaffinity, pid_t pid, unsigned size, pointer mask) {
 
 HANDLER(sched_rr_get_interval, pid_t pid, pointer to) {
   const struct timespec slice = to_timespec(4 * MILLISECOND);
-  return pid < 0 ? -EINVAL : !exists(self, pid) ? -ESRCH : give(self, to, &slice, sizeof slice);
+  return pid < 0 ? -EINVAL : !exists(self, pid) ? -ESRCH : copy_out(self, to, &slice, sizeof slice);
 }
 
-/// A group or a user counts as the calling process.
+/// Returns the target of `getpriority` or `setpriority`. A process group or user is treated as the calling process.
 static process *process_with_priority(thread *self, int kind, pid_t pid) {
   const thread *target = kind == PRIO_PROCESS && pid ? find_thread(self->machine, pid) : self;
   return target ? target->process : NULL;
@@ -115,13 +116,13 @@ HANDLER(setpriority, unsigned kind, pid_t pid, int nice) {
   if (kind > PRIO_USER || !target) return target ? -EINVAL : -ESRCH;
   if (nice < target->nice) return -EACCES;
   target->nice = MIN(nice, 19);
-  note_approximation(self, "Priorities are kept for whole processes, and do not change which thread runs.");
+  record_approximation(self, "Priorities are stored per process and do not affect scheduling.");
   return 0;
 }
 
 // MARK: Memory
 
-// A machine has no swap space, so all memory is as good as locked.
+// A machine has no swap space, so all memory is effectively locked.
 HANDLER(mlock) { return 0; }
 HANDLER(mlock2, pointer start, size_t size, int flags) { return flags & ~MLOCK_ONFAULT ? -EINVAL : 0; }
 HANDLER(mlockall, int flags) {
@@ -131,27 +132,27 @@ HANDLER(mlockall, int flags) {
 HANDLER(mincore, pointer start, size_t size, pointer pages) {
   int64_t result = perform(self);
   if (result) return result;
-  note_approximation(self, "mincore reports every page as resident.");
+  record_approximation(self, "mincore reports every page as resident.");
   size_t count = howmany(size, PAGE_SIZE);
-  memset(machine->scratch, 1, MIN(count, MOST_BYTES));
-  for (size_t done = 0; done < count; done += MOST_BYTES) {
-    write_memory(self, pages + done, machine->scratch, MIN(count - done, MOST_BYTES));
+  memset(machine->scratch, 1, MIN(count, SCRATCH_SIZE));
+  for (size_t done = 0; done < count; done += SCRATCH_SIZE) {
+    write_memory(self, pages + done, machine->scratch, MIN(count - done, SCRATCH_SIZE));
   }
   return 0;
 }
 
-// MARK: The machine
+// MARK: System information
 
 HANDLER(sysinfo, pointer to) {
   struct sysinfo information;
-  // The structure has gaps.
+  // Also zero the structure's padding.
   memset(&information, 0, sizeof information);
   information.uptime = read_clock(self, CLOCK_MONOTONIC) / SECOND;
   information.totalram = 8ul << 30;
   information.freeram = 4ul << 30;
   information.procs = machine->thread_count + 1;
   information.mem_unit = 1;
-  return give(self, to, &information, sizeof information);
+  return copy_out(self, to, &information, sizeof information);
 }
 
 HANDLER(uname, pointer to) {
@@ -161,6 +162,6 @@ HANDLER(uname, pointer to) {
   strncpy(names.release, RELEASE, sizeof names.release);
   strncpy(names.version, "#1 SMP", sizeof names.version);
   strncpy(names.domainname, "(none)", sizeof names.domainname);
-  return give(self, to, &names, sizeof names);
+  return copy_out(self, to, &names, sizeof names);
 }
 #endif

@@ -1,15 +1,16 @@
-// Signals. The kernel keeps and delivers them, but a thread that the host has stopped does not notice them. The host
-// therefore ends the wait of a thread for which a signal is pending.
+// Signals. The kernel queues and delivers them, but not to a thread in a ptrace stop. The tracer therefore wakes a
+// blocked thread that has a pending signal.
 
 #include "../host.h"
 #if IS_SUPPORTED
 
 // MARK: Sending
 
-/// Sends a signal to the thread with this number, or to the processes that `kill` means by it.
+/// Sends a signal to the thread with ID `number`, or to the processes that `number` selects in kill(2).
 ///
-/// `place` is that of the number among the arguments. The argument before it is the number of the thread's process.
-static int64_t send_signal(thread *self, pid_t number, int signal, int place) {
+/// `index` is the position of `number` among the call's arguments, or -1. The argument before it, if any, is the
+/// thread's PID.
+static int64_t send_signal(thread *self, pid_t number, int signal, int index) {
   vt_machine *machine = self->machine;
   if (signal < 0 || signal > 64) return -EINVAL;
   const thread *target = number == INT_MIN ? NULL : find_thread(machine, abs(number));
@@ -17,27 +18,28 @@ static int64_t send_signal(thread *self, pid_t number, int signal, int place) {
   int64_t group = number ? -(int64_t)number : (int64_t)status_field(self->tid, "NSpgid:", 10);
   bool is_found = false;
   for (process *each = machine->processes; each; each = each->next) {
-    bool is_meant = number > 0 ? target && each == target->process
+    bool is_target = number > 0 ? target && each == target->process
       : number == -1 ? each != self->process : (int64_t)status_field(each->pid, "NSpgid:", 10) == group;
-    if (!is_meant) continue;
+    if (!is_target) continue;
     is_found = each->has_signals = true;
     each->has_new_signal |= signal && self->call.number != SYS_tgkill;
     if (signal == SIGKILL) each->is_killed = true;
     if (signal == SIGSTOP || signal == SIGCONT) each->is_stopped = signal == SIGSTOP;
   }
-  if (signal == SIGSTOP) note_approximation(self, "SIGSTOP stops a process, but its parent is not told.");
-  // The host kills or stops the processes before any thread goes on, because the sender may be in one of them.
+  if (signal == SIGSTOP) record_approximation(self, "SIGSTOP stops a process, but its parent is not notified.");
+  // The tracer kills or stops the processes before any thread continues, because the sender may belong to one of
+  // them.
   if (is_found && (signal == SIGKILL || signal == SIGSTOP)) return finish_and_yield(self, 0);
-  // The sender would take its own signal at the end of the call.
+  // Yield to the main thread, or the sender would handle its own signal when the call returns.
   bool yields = machine->network && self->process->has_new_signal && self->tid != self->process->pid;
   if (yields) return finish_and_yield(self, perform(self));
-  if (machine->network || place < 0) return NATIVE;
-  // No signal may reach the other processes of the real machine.
+  if (machine->network || index < 0) return NATIVE;
+  // Signals must not reach other processes on the host.
   if (!is_found || number == -1) return -ESRCH;
   uint64_t arguments[6];
   memcpy(arguments, self->call.arguments, sizeof arguments);
-  arguments[place] = number;
-  if (place) arguments[0] = target->process->pid;
+  arguments[index] = number;
+  if (index) arguments[0] = target->process->pid;
   return perform_call(self, self->call.number, arguments);
 }
 
@@ -50,7 +52,7 @@ HANDLER(rt_tgsigqueueinfo, pid_t pid, pid_t tid, int signal) {
 }
 
 HANDLER(pidfd_send_signal, int descriptor, int signal) {
-  SCOPED_FILE file = borrow(self, descriptor);
+  SCOPED_FILE file = borrow_file(self, descriptor);
   if (file.error) return file.error;
   char name[32], text[512];
   snprintf(name, sizeof name, "fdinfo/%d", file.copy);
@@ -58,22 +60,23 @@ HANDLER(pidfd_send_signal, int descriptor, int signal) {
   if (!strstr(text, "\nPid:")) return -EBADF;
   pid_t pid = (pid_t)find_field(text, "\nPid:", 10);
   for (const process *each = machine->processes; each; each = each->next) {
-    if (each->pid == pid) return send_signal(self, each->shown_pid, signal, -1);
+    if (each->pid == pid) return send_signal(self, each->virtual_pid, signal, -1);
   }
   return machine->network ? NATIVE : -ESRCH;
 }
 
-/// The process that an operator means. A shell that has only started the server would die of the signal, and end it at once.
+/// Returns the server process that should receive a signal. Skips wrapper shells, whose death would kill the server
+/// immediately.
 static process *server_of(const vt_machine *machine, process *first, int signal, char name[17]) {
   read_proc_file(first->pid, "comm", name, 17);
   bool is_shell = !strcmp(name, "sh\n") || !strcmp(name, "dash\n") || !strcmp(name, "bash\n");
-  // Shells catch SIGINT only to pass it on to themselves.
+  // Shells catch SIGINT only to re-raise it.
   bool is_caught = signal != SIGINT && status_field(first->pid, "SigCgt:", 16) & SIGNAL_BIT(signal);
   if (!is_shell || is_caught || signal == SIGKILL) return first;
-  // The server is the first of a pipeline, and is started before its helpers.
+  // Assume that the server is the first command of a pipeline and starts before any auxiliary process.
   process *oldest = NULL;
   for (process *each = machine->processes; each; each = each->next) {
-    if (each->parent == first && (!oldest || each->shown_pid < oldest->shown_pid)) oldest = each;
+    if (each->parent == first && (!oldest || each->virtual_pid < oldest->virtual_pid)) oldest = each;
   }
   return oldest ? server_of(machine, oldest, signal, name) : first;
 }
@@ -92,7 +95,7 @@ void vt_signal(vt_machine *machine, vt_program *program, int signal, char *name)
 // MARK: Receiving
 
 static uint64_t pending_in(const char *status) {
-  // SIGSTOP is the watchdog's.
+  // Ignore SIGSTOP, which comes from the watchdog.
   return (find_field(status, "SigPnd:", 16) | find_field(status, "ShdPnd:", 16)) & ~SIGNAL_BIT(SIGSTOP);
 }
 
@@ -117,7 +120,7 @@ uint64_t signals_to_read(const thread *self) {
   return process->read_signals && process->has_signals ? pending_signals(self) & process->read_signals : 0;
 }
 
-/// The signals that end the thread's current call.
+/// Returns the set of signals that interrupt the thread's current call.
 static uint64_t accepted_signals(const thread *self, const char *status) {
   uint64_t blocked = find_field(status, "SigBlk:", 16), awaited = 0;
   if (self->call.is_pending && self->call.blocked_signals) {
@@ -126,7 +129,7 @@ static uint64_t accepted_signals(const thread *self, const char *status) {
   if (self->call.is_pending && self->call.awaited_signals) {
     read_memory(self, self->call.awaited_signals, &awaited, sizeof awaited);
   }
-  // The kernel keeps even ignored signals for a process that is traced.
+  // The kernel queues even ignored signals for a traced process.
   const uint64_t harmless = SIGNAL_BIT(SIGCHLD) | SIGNAL_BIT(SIGURG) | SIGNAL_BIT(SIGWINCH) | SIGNAL_BIT(SIGCONT);
   uint64_t ignored = find_field(status, "SigIgn:", 16) | (harmless & ~find_field(status, "SigCgt:", 16));
   return awaited | ~(blocked | ignored);
@@ -140,8 +143,8 @@ bool has_interrupting_signal(const thread *self) {
 
 static bool deliver_signal_to(vt_machine *machine, process *process) {
   bool is_any_pending = false;
-  for (size_t place = 0; place < machine->thread_count; place++) {
-    thread *each = machine->threads[place];
+  for (size_t index = 0; index < machine->thread_count; index++) {
+    thread *each = machine->threads[index];
     if (each->process != process) continue;
     char status[4096];
     read_proc_file(each->tid, "status", status, sizeof status);
@@ -159,10 +162,10 @@ static bool deliver_signal_to(vt_machine *machine, process *process) {
   return false;
 }
 
-thread *prefer_first_thread(thread *next) {
+thread *prefer_main_thread(thread *next) {
   if (!next->process->has_new_signal) return next;
   next->process->has_new_signal = false;
-  thread *first = find_thread(next->machine, next->process->shown_pid);
+  thread *first = find_thread(next->machine, next->process->virtual_pid);
   if (!first || first == next || first->is_held || first->waits >= SPAWN || !has_interrupting_signal(first)) return next;
   if (first->waits != READY) {
     first->call.is_interrupted = true;
@@ -186,9 +189,9 @@ bool deliver_signal(vt_machine *machine) {
   return false;
 }
 
-/// The kernel carries out the call once a signal is pending, and ends it at once.
+/// Blocks the thread until a signal is pending, then passes the call to the kernel, where it returns immediately.
 static int64_t wait_for_signal(thread *self, int64_t due) {
-  // The kernel itself may have sent one, such as SIGPIPE.
+  // The kernel itself may have sent a signal, such as SIGPIPE.
   self->process->has_signals = true;
   return has_interrupting_signal(self) ? NATIVE : wait_for(self, SLEEP, due, -EAGAIN, NATIVE);
 }
@@ -214,6 +217,6 @@ HANDLER(rt_sigtimedwait, pointer awaited, pointer information, pointer timeout, 
   siginfo_t signal;
   if (result != SIGCHLD || !read_memory(self, information, &signal, sizeof signal)) return result;
   hide_child_time(&signal);
-  return give(self, information, &signal, sizeof signal) ?: result;
+  return copy_out(self, information, &signal, sizeof signal) ?: result;
 }
 #endif

@@ -1,4 +1,4 @@
-// The host's records of threads and processes, from their start to their end.
+// The tracer's records of threads and processes, from creation to exit.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -22,12 +22,12 @@ static process *find_process(const vt_machine *machine, pid_t pid) {
   return found;
 }
 
-void forget_zombies(vt_machine *machine) {
-  for (size_t place = ELEMENT_COUNT(zombie, machine->zombies); place-- > 0;) {
-    // The real number may belong to another process by now.
-    const zombie *each = &ELEMENTS(zombie, machine->zombies)[place];
-    bool is_there = !kill(each->pid, 0) && (!machine->network || (pid_t)status_field(each->pid, "NSpid:", 10) == each->shown_pid);
-    if (!is_there) remove_bytes(&machine->zombies, place * sizeof(zombie), sizeof(zombie));
+void prune_zombies(vt_machine *machine) {
+  for (size_t index = ELEMENT_COUNT(zombie, machine->zombies); index-- > 0;) {
+    // The host PID may have been reused by now.
+    const zombie *each = &ELEMENTS(zombie, machine->zombies)[index];
+    bool still_exists = !kill(each->pid, 0) && (!machine->network || (pid_t)status_field(each->pid, "NSpid:", 10) == each->virtual_pid);
+    if (!still_exists) remove_bytes(&machine->zombies, index * sizeof(zombie), sizeof(zombie));
   }
 }
 
@@ -46,7 +46,7 @@ static void remove_process(vt_machine *machine, process *old) {
   if (machine->clock_owner == old) machine->clock_owner = NULL;
   check_children(machine, old);
   for (process *other = machine->processes; other; other = other->next) {
-    // The kernel has given the orphan to a subreaper, or to the init process.
+    // The kernel reparented the orphan to a subreaper or to the init process.
     if (other->parent == old) other->parent = find_process(machine, (pid_t)status_field(other->pid, "PPid:", 10));
   }
   remove_timers(machine, old, false);
@@ -59,10 +59,10 @@ static void remove_process(vt_machine *machine, process *old) {
 
 thread *add_thread(vt_machine *machine, pid_t tid, process *process) {
   thread *new = allocate(sizeof *new);
-  machine->last_shown_tid = machine->network ? (pid_t)status_field(tid, "NSpid:", 10) : machine->last_shown_tid + 1;
-  *new = (thread){.machine = machine, .process = process, .tid = tid, .shown_tid = machine->last_shown_tid};
+  machine->last_virtual_tid = machine->network ? (pid_t)status_field(tid, "NSpid:", 10) : machine->last_virtual_tid + 1;
+  *new = (thread){.machine = machine, .process = process, .tid = tid, .virtual_tid = machine->last_virtual_tid};
   make_ready(new);
-  if (process->pid == tid) process->shown_pid = new->shown_tid;
+  if (process->pid == tid) process->virtual_pid = new->virtual_tid;
   append(&machine->thread_storage, &new, sizeof new);
   machine->threads = ELEMENTS(thread *, machine->thread_storage);
   machine->thread_count++;
@@ -71,48 +71,48 @@ thread *add_thread(vt_machine *machine, pid_t tid, process *process) {
 
 void remove_thread(thread *old) {
   vt_machine *machine = old->machine;
-  forget_files(old);
+  free_poll_set(old);
   cancel_syncs(machine, old);
-  remove_timers_on(machine, &old->processor_time);
-  size_t place = 0;
-  while (machine->threads[place] != old) place++;
-  remove_bytes(&machine->thread_storage, place * sizeof old, sizeof old);
+  remove_timers_on(machine, &old->cpu_time);
+  size_t index = 0;
+  while (machine->threads[index] != old) index++;
+  remove_bytes(&machine->thread_storage, index * sizeof old, sizeof old);
   machine->thread_count--;
-  if (old->process->monitor == old) forget_monitor(old->process);
+  if (old->process->monitor == old) reset_monitor(old->process);
   if (machine->halted == old) machine->halted = NULL;
-  free(old->place_paths.bytes);
+  free(old->trigger_paths.bytes);
   free(old->logged_call);
   free(old);
 }
 
 thread *find_thread(const vt_machine *machine, pid_t number) {
-  for (size_t place = 0; place < machine->thread_count; place++) {
-    thread *each = machine->threads[place];
-    // On a machine that is not isolated, `fork` returns real numbers.
-    if (each->shown_tid == number || (!machine->network && each->tid == number)) return each;
+  for (size_t index = 0; index < machine->thread_count; index++) {
+    thread *each = machine->threads[index];
+    // On a non-isolated machine, `fork` returns host PIDs.
+    if (each->virtual_tid == number || (!machine->network && each->tid == number)) return each;
   }
   return NULL;
 }
 
-bool is_alone(const thread *self) {
-  for (size_t place = 0; place < self->machine->thread_count; place++) {
-    const thread *other = self->machine->threads[place];
+bool is_only_thread(const thread *self) {
+  for (size_t index = 0; index < self->machine->thread_count; index++) {
+    const thread *other = self->machine->threads[index];
     if (other != self && other->process == self->process) return false;
   }
   return true;
 }
 
-void use_processor(thread *self, int64_t time) {
-  self->processor_time += time;
-  self->process->processor_time += time;
-  self->machine->processor_time += time;
+void charge_cpu_time(thread *self, int64_t time) {
+  self->cpu_time += time;
+  self->process->cpu_time += time;
+  self->machine->cpu_time += time;
 }
 
-// MARK: The end of a process
+// MARK: Process exit
 
-/// The process must not have been reaped yet.
+/// Records that a signal terminated the process, which must not have been reaped yet.
 static void note_death(const process *process, int signal) {
-  vt_death death = {.signal = signal, .is_first = process == process->program->first};
+  vt_death death = {.signal = signal, .is_main = process == process->program->first};
   read_proc_file(process->pid, "comm", death.name, sizeof death.name);
   *strchrnul(death.name, '\n') = 0;
   append(&process->program->deaths, &death, sizeof death);
@@ -129,11 +129,11 @@ void reap(pid_t tid) {
   for (int status = next_stop(tid); WIFSTOPPED(status); status = next_stop(tid)) trace(PTRACE_CONT, tid, 0, 0);
 }
 
-/// The kernel reports the first thread of a process last, once all others have been waited for.
+/// Reaps all threads of a process. The main thread comes last, because the kernel reports it only after all others.
 static void reap_threads(vt_machine *machine, process *process) {
   for (int last = 0; last < 2; last++) {
-    for (size_t place = machine->thread_count; place-- > 0;) {
-      thread *each = machine->threads[place];
+    for (size_t index = machine->thread_count; index-- > 0;) {
+      thread *each = machine->threads[index];
       if (each->process != process || (each->tid == process->pid) != last) continue;
       if (each->waits == LAST || each->missed_stop) trace(PTRACE_CONT, each->tid, 0, 0);
       reap(each->tid);
@@ -142,33 +142,33 @@ static void reap_threads(vt_machine *machine, process *process) {
   }
 }
 
-/// Tells the parent that its child has ended.
-static void tell_parent(vt_machine *machine, process *parent, pid_t child) {
+/// Wakes the parent's threads that wait for a child to exit.
+static void notify_parent(vt_machine *machine, process *parent, pid_t child) {
   parent->has_signals = true;
-  for (size_t place = 0; place < machine->thread_count; place++) {
-    thread *each = machine->threads[place];
+  for (size_t index = 0; index < machine->thread_count; index++) {
+    thread *each = machine->threads[index];
     if (each->process == parent && (each->waits == CHILD || (each->waits == SPAWN && each->child == child))) make_ready(each);
   }
 }
 
 void end_process(vt_machine *machine, process *ended, int exit_code, int signal) {
-  // The host knows of each SIGKILL that comes from within the machine.
+  // The tracer sees every SIGKILL that is sent from within the machine.
   if (signal == SIGKILL && !ended->is_killed) return end_program(machine, ended->program, VT_KILLED_OUTSIDE, 0);
   if (signal) note_death(ended, signal);
   if (ended == ended->program->first) {
     return end_program(machine, ended->program, signal ? VT_KILLED : VT_EXITED, signal ? signal : exit_code);
   }
   reap_threads(machine, ended);
-  zombie rest = {ended->pid, ended->shown_pid, ended->processor_time + ended->children_time};
+  zombie rest = {ended->pid, ended->virtual_pid, ended->cpu_time + ended->children_time};
   append(&machine->zombies, &rest, sizeof rest);
-  // Any ancestor may be a subreaper, which now adopts the children that have ended before.
-  for (process *parent = ended->parent; parent; parent = parent->parent) tell_parent(machine, parent, ended->pid);
+  // Any ancestor may be a subreaper, which now adopts the process's zombie children.
+  for (process *parent = ended->parent; parent; parent = parent->parent) notify_parent(machine, parent, ended->pid);
   bool leaves_orphans = !ended->parent || machine->zombies.count > sizeof rest;
   remove_process(machine, ended);
   wake_for_dead_owners(machine);
   if (!leaves_orphans) return;
   reap_orphans(machine);
-  if (ELEMENT_COUNT(zombie, machine->zombies) < 16) forget_zombies(machine);
+  if (ELEMENT_COUNT(zombie, machine->zombies) < 16) prune_zombies(machine);
 }
 
 void end_program(vt_machine *machine, vt_program *program, vt_condition condition, int number) {
@@ -181,7 +181,7 @@ void end_program(vt_machine *machine, vt_program *program, vt_condition conditio
     remove_process(machine, process);
   }
   reap_orphans(machine);
-  forget_zombies(machine);
+  prune_zombies(machine);
   program->first = NULL;
   program->status.condition = condition;
   program->status.number = number;

@@ -1,5 +1,6 @@
-// Users and groups. The namespace of a machine has only one of each, so the host keeps who each thread seems to be. Only the
-// programs of a container can begin as root. The rules are those of credentials(7), but no access to a file depends on them.
+// Users and groups. A machine's namespace maps only one of each, so the tracer emulates the credentials of each
+// thread. Only programs in a container can start as root. The rules follow credentials(7), but do not affect file
+// access.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -14,12 +15,12 @@ credentials credentials_of(uint32_t user, uint32_t group) {
   return (credentials){.user = {user, user, user}, .group = {group, group, group}};
 }
 
-static bool is_privileged(const thread *self) { return !self->credentials.user.effective || self->credentials.keeps_rights; }
+static bool is_privileged(const thread *self) { return !self->credentials.user.effective || self->credentials.keeps_privileges; }
 
 static int64_t set_all(thread *self, id_set *ids, uint32_t real, uint32_t effective, uint32_t saved) {
   const uint32_t wanted[] = {real, effective, saved};
-  for (size_t place = 0; place < COUNT(wanted) && !is_privileged(self); place++) {
-    uint32_t id = wanted[place];
+  for (size_t index = 0; index < COUNT(wanted) && !is_privileged(self); index++) {
+    uint32_t id = wanted[index];
     if (id != UNCHANGED && id != ids->real && id != ids->effective && id != ids->saved) return -EPERM;
   }
   if (real != UNCHANGED) ids->real = real;
@@ -40,8 +41,8 @@ static int64_t set_two(thread *self, id_set *ids, uint32_t real, uint32_t effect
   return error;
 }
 
-static int64_t give_all(thread *self, id_set ids, pointer real, pointer effective, pointer saved) {
-  return give(self, real, &ids.real, 4) ?: give(self, effective, &ids.effective, 4) ?: give(self, saved, &ids.saved, 4);
+static int64_t copy_out_ids(thread *self, id_set ids, pointer real, pointer effective, pointer saved) {
+  return copy_out(self, real, &ids.real, 4) ?: copy_out(self, effective, &ids.effective, 4) ?: copy_out(self, saved, &ids.saved, 4);
 }
 
 HANDLER(getuid) { return self->credentials.user.real; }
@@ -54,10 +55,10 @@ HANDLER(setreuid, uint32_t real, uint32_t effective) { return set_two(self, &sel
 HANDLER(setregid, uint32_t real, uint32_t effective) { return set_two(self, &self->credentials.group, real, effective); }
 
 HANDLER(getresuid, pointer real, pointer effective, pointer saved) {
-  return give_all(self, self->credentials.user, real, effective, saved);
+  return copy_out_ids(self, self->credentials.user, real, effective, saved);
 }
 HANDLER(getresgid, pointer real, pointer effective, pointer saved) {
-  return give_all(self, self->credentials.group, real, effective, saved);
+  return copy_out_ids(self, self->credentials.group, real, effective, saved);
 }
 HANDLER(setresuid, uint32_t real, uint32_t effective, uint32_t saved) {
   return set_all(self, &self->credentials.user, real, effective, saved);
@@ -66,16 +67,16 @@ HANDLER(setresgid, uint32_t real, uint32_t effective, uint32_t saved) {
   return set_all(self, &self->credentials.group, real, effective, saved);
 }
 
-HANDLER(getgroups, int room, pointer to) {
+HANDLER(getgroups, int capacity, pointer to) {
   int count = self->credentials.group_count;
-  if (room && room < count) return -EINVAL;
-  return room && count ? give(self, to, self->credentials.groups, count * sizeof(gid_t)) ?: count : count;
+  if (capacity && capacity < count) return -EINVAL;
+  return capacity && count ? copy_out(self, to, self->credentials.groups, count * sizeof(gid_t)) ?: count : count;
 }
 
 HANDLER(setgroups, unsigned count, pointer from) {
   credentials *own = &self->credentials;
   if (!is_privileged(self)) return -EPERM;
-  if (count > COUNT(own->groups)) note_approximation(self, "A process has at most 16 further groups.");
+  if (count > COUNT(own->groups)) record_approximation(self, "A process has at most 16 supplementary groups.");
   count = MIN(count, COUNT(own->groups));
   if (count && !read_memory(self, from, own->groups, count * sizeof(gid_t))) return -EFAULT;
   own->group_count = (int)count;
@@ -91,22 +92,22 @@ int64_t describe_peer(thread *self, pointer to, pointer size_at) {
   if (!other) return 0;
   peer.uid = other->credentials.user.effective;
   peer.gid = other->credentials.group.effective;
-  return give(self, to, &peer, sizeof peer);
+  return copy_out(self, to, &peer, sizeof peer);
 }
 
 // MARK: Capabilities
-// Programs have none, so there is nothing to do when they give them up.
+// Programs have no real capabilities, so dropping them is a no-op.
 
 HANDLER(capget, pointer header, pointer to) {
   const struct __user_cap_data_struct first = {.effective = ROOT_CAPABILITIES, .permitted = ROOT_CAPABILITIES};
-  return to && is_privileged(self) ? perform(self) ?: give(self, to, &first, sizeof first) : NATIVE;
+  return to && is_privileged(self) ? perform(self) ?: copy_out(self, to, &first, sizeof first) : NATIVE;
 }
 
 HANDLER(capset) { return is_privileged(self) ? 0 : NATIVE; }
 
 int64_t change_capabilities(thread *self, int option, unsigned long value) {
   if (!is_privileged(self)) return NATIVE;
-  if (option == PR_SET_KEEPCAPS && !self->credentials.user.effective) self->credentials.keeps_rights = value;
+  if (option == PR_SET_KEEPCAPS && !self->credentials.user.effective) self->credentials.keeps_privileges = value;
   return 0;
 }
 #endif

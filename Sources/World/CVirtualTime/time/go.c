@@ -1,19 +1,22 @@
-// The runtime of Go often wakes without anything to do, which causes about half of the stops of a server. The host lets it oversleep
-// at these times, as Linux may.
+// Reduces idle wakeups of the Go runtime, which cause about half of a server's ptrace stops. The tracer extends
+// these sleeps, as Linux is also allowed to.
 //
-// Its monitor thread (`sysmon` in runtime/proc.go) takes the processor from a goroutine that computes or waits in a system call, and looks
-// for one after each event. It sleeps here until a thread of its process waits outside of Go's scheduler.
+// Go's monitor thread (`sysmon` in runtime/proc.go) preempts goroutines that compute or block in a system call, and
+// checks for them after each event. The tracer keeps it asleep until a thread of its process blocks outside the Go
+// scheduler.
 
 #include "../host.h"
 #if IS_SUPPORTED
 #include <linux/futex.h>
 
-/// The sleep with which the monitor begins after each event.
+/// The duration of the monitor thread's first sleep after each event, in nanoseconds.
 #define FIRST_SLEEP 20000
-/// The end of a longer sleep, in case the host has taken a wait of the program for one of the scheduler.
-#define LONGEST_SLEEP (100 * MILLISECOND)
-/// The monitor acts when it has seen the same call twice.
-#define LOOKS 3
+/// The maximum extended sleep of the monitor thread, in case the tracer mistakes an application wait for a
+/// scheduler wait.
+#define MAX_SLEEP (100 * MILLISECOND)
+/// The number of normal sleeps after a thread blocks. The monitor thread acts only after it sees the same system
+/// call twice.
+#define REQUIRED_CHECKS 3
 
 static bool is_in_scheduler(const thread *self) {
   const call *call = &self->call;
@@ -21,14 +24,14 @@ static bool is_in_scheduler(const thread *self) {
   return self->waits == FUTEX && call->arguments[1] == FUTEX_WAIT_PRIVATE && self->futex_value == 0;
 }
 
-int64_t sleep_of_monitor(thread *self, int64_t duration) {
+int64_t monitor_sleep_duration(thread *self, int64_t duration) {
   process *process = self->process;
   if (!process->is_go || self->call.number != SYS_nanosleep) return duration;
   if (!process->monitor && duration == FIRST_SLEEP) process->monitor = self;
   if (process->monitor != self) return duration;
-  process->is_monitor_resting = !process->owed_looks;
-  if (process->is_monitor_resting) return LONGEST_SLEEP;
-  process->owed_looks--;
+  process->is_monitor_resting = !process->required_checks;
+  if (process->is_monitor_resting) return MAX_SLEEP;
+  process->required_checks--;
   return duration;
 }
 
@@ -36,21 +39,21 @@ void alert_monitor(const thread *self) {
   process *process = self->process;
   thread *monitor = process->monitor;
   if (!process->is_go) return;
-  // The monitor waits for a futex only if no goroutine has the processor.
-  if (self == monitor && self->waits == FUTEX) process->owed_looks = 0;
+  // The monitor waits on a futex only if no goroutine is running.
+  if (self == monitor && self->waits == FUTEX) process->required_checks = 0;
   if (self == monitor || is_in_scheduler(self)) return;
-  process->owed_looks = LOOKS;
+  process->required_checks = REQUIRED_CHECKS;
   if (!process->is_monitor_resting || monitor->waits != SLEEP) return;
   process->is_monitor_resting = false;
-  monitor->due = monitor->call.deadline = MIN(monitor->due, moment_after(self->machine, FIRST_SLEEP));
+  monitor->due = monitor->call.deadline = MIN(monitor->due, deadline_after(self->machine, FIRST_SLEEP));
 }
 
-void forget_monitor(process *process) {
+void reset_monitor(process *process) {
   process->monitor = NULL;
   process->is_go = process->is_monitor_resting = false;
 }
 
-int timeout_of_poll(const thread *self, int milliseconds) {
+int adjust_poll_timeout(const thread *self, int milliseconds) {
   // The runtime rounds the time to its next timer down, and would then wait for one more millisecond.
   return self->process->is_go && milliseconds > 1 && milliseconds < INT32_MAX ? milliseconds + 1 : milliseconds;
 }

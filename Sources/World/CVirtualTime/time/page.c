@@ -1,8 +1,8 @@
-// The clock page. The kernel maps functions into each program that read the clock without a system call (the vDSO). They are
-// overwritten with jumps to a page of the host's, which holds the virtual time.
+// The clock page. The kernel maps the vDSO into each program, which reads clocks without a system call. The tracer
+// overwrites its functions with jumps to an injected page that holds the virtual time.
 //
-// Each read advances the time in the page. The host carries that time from one process to the next, so that the clocks of a machine
-// never go backward.
+// Each read advances the time in the page. The tracer propagates that time between processes, so that a machine's
+// clocks never go backward.
 
 #include "../host.h"
 #if IS_SUPPORTED
@@ -15,9 +15,9 @@
 #define PAGE_LENGTH 4096
 #define CODE_OFFSET 128
 
-/// The beginning of the clock page. The code below knows the offsets.
+/// The data at the start of the clock page. The assembly code below hard-codes the field offsets.
 typedef struct {
-  /// The next reading of the monotonic clock, and the one from which on the host has to be asked.
+  /// The next monotonic clock value, and the value at which reads fall back to a system call.
   int64_t now, limit;
   int64_t read_time;
   /// The wall clock minus the monotonic clock.
@@ -26,8 +26,8 @@ typedef struct {
   int64_t reads_wall;
 } clock_page;
 
-// The first argument of each function is in rdi, the second one in rsi. Only registers that a caller expects to change are
-// used. If the page cannot answer, the code makes the system call, which the host then sees.
+// Each function takes its arguments in rdi and rsi, and uses only caller-saved registers. If the page cannot serve
+// a read, the code makes the system call, which the tracer intercepts.
 __asm__(
   ".pushsection .rodata\n"
   ".globl vt_page_code, vt_page_clock, vt_page_day, vt_page_seconds, vt_page_refuse, vt_page_processor, vt_page_end\n"
@@ -107,7 +107,7 @@ __asm__(
   "  syscall\n"
   "  ret\n"
 
-  // getrandom, which is then asked of the kernel
+  // getrandom: returns -ENOSYS, so that the caller falls back to the system call
   "vt_page_refuse:\n"
   "  mov $-38, %eax\n"
   "  ret\n"
@@ -138,12 +138,12 @@ static const struct {
 
 bool is_in_clock_page(pointer address) { return address >= PAGE && address < PAGE + PAGE_LENGTH; }
 
-pointer lend(const thread *self, const void *bytes, size_t count) {
-  write_memory(self, ARGUMENT_ROOM, bytes, count);
-  return ARGUMENT_ROOM;
+pointer stage_argument(const thread *self, const void *bytes, size_t count) {
+  write_memory(self, ARGUMENT_AREA, bytes, count);
+  return ARGUMENT_AREA;
 }
 
-void show_clock(const thread *self) {
+void update_clock_page(const thread *self) {
   vt_machine *machine = self->machine;
   if (machine->clock_owner != self->process) {
     int64_t now = read_clock(self, CLOCK_MONOTONIC);
@@ -163,8 +163,8 @@ void collect_clock_reads(vt_machine *machine) {
   if (!machine->clock_owner || !machine->has_uncollected_reads) return;
   machine->has_uncollected_reads = false;
   clock_page page;
-  struct iovec here = {&page, sizeof page}, there = {(void *)PAGE, sizeof page};
-  if (process_vm_readv(machine->clock_owner->pid, &here, 1, &there, 1, 0) != sizeof page) return;
+  struct iovec local = {&page, sizeof page}, remote = {(void *)PAGE, sizeof page};
+  if (process_vm_readv(machine->clock_owner->pid, &local, 1, &remote, 1, 0) != sizeof page) return;
   if (page.reads_wall) machine->state.reads_wall = true;
   // The program can overwrite the page.
   int64_t start = uptime(machine);
@@ -184,16 +184,16 @@ void count_clock_read(vt_machine *machine) {
 void install_clock_page(thread *self, pointer vdso) {
   const int flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED_NOREPLACE;
   int64_t page = perform_as(self, SYS_mmap, PAGE, PAGE_LENGTH, PROT_READ | PROT_WRITE | PROT_EXEC, flags, -1, 0);
-  // The program may have lowered its own limit of memory, or be 32-bit code. It then has no vDSO that could be called.
+  // The program may have lowered its memory limit, or be 32-bit code. Unmap the vDSO so that it cannot be called.
   if (page != PAGE) return (void)perform_as(self, SYS_munmap, vdso, PAGE_LENGTH);
   write_memory(self, PAGE + CODE_OFFSET, vt_page_code, (size_t)(vt_page_end - vt_page_code));
   // All processes have the same vDSO.
   void *own = dlopen("linux-vdso.so.1", RTLD_NOW | RTLD_NOLOAD);
   if (vdso && !own) vt_fail("finding the vDSO");
-  for (size_t place = 0; vdso && place < COUNT(replacements); place++) {
-    const char *function = dlsym(own, replacements[place].name);
+  for (size_t index = 0; vdso && index < COUNT(replacements); index++) {
+    const char *function = dlsym(own, replacements[index].name);
     if (!function) continue;
-    pointer target = PAGE + CODE_OFFSET + (replacements[place].code - vt_page_code);
+    pointer target = PAGE + CODE_OFFSET + (replacements[index].code - vt_page_code);
     // movabs $target, %rax; jmp *%rax
     unsigned char jump[12] = {0x48, 0xB8, [10] = 0xFF, [11] = 0xE0};
     memcpy(jump + 2, &target, sizeof target);

@@ -2,36 +2,37 @@ import CFaultlineVirtualTime
 import FaultlineSystem
 import Foundation
 
-/// Translates the paths that the programs of one machine use into paths of the host, and adds these to `FileAccessLog`.
+/// Translates the paths that one machine's programs access into host paths, and records them in `FileAccessLog`.
 final class AccessTracker {
-  /// The limits of Linux.
+  /// The Linux limits on the number of symlinks in a lookup and on nested interpreters.
   private static let maximumSymlinks = 40
   private static let maximumInterpreters = 5
-  /// Enough for a `#!` line, and for the program headers of an ELF file with the path that follows them.
+  /// The number of bytes read from an executable: enough for a `#!` line, or the ELF program headers and
+  /// interpreter path.
   private static let headerSize = 4_096
   private static let kernelDirectories = ["/proc", "/sys"]
 
-  /// nil if the machine is not isolated.
+  /// The machine's file system image, or nil if the machine is not isolated.
   private let image: MachineImage?
   private let workingDirectory: String
   private let layout: Int
-  /// The volumes from the host, innermost first.
+  /// The volumes backed by host paths, innermost first.
   private let volumes: [(target: String, source: String)]
   private var root = ""
   private var rootDevice: dev_t?
-  /// The real user of the programs, if it is not that of this process.
+  /// The host user that programs run as, if it differs from the user of this process.
   private var otherUser: uid_t?
 
-  /// Returns nil unless the log is enabled.
+  /// Creates a tracker, or returns nil if `FileAccessLog` is disabled.
   init?(_ image: MachineImage?, workingDirectory: String) {
     guard FileAccessLog.scope != nil else { return nil }
     var image = image
-    // These differ in each run.
+    // Volume paths differ between runs.
     image?.volumePaths = [:]
     self.image = image
     self.workingDirectory = image == nil ? resolvedPath(workingDirectory) ?? workingDirectory : workingDirectory
     layout = image.hashValue
-    let real = (image?.container?.volumes ?? [:]).filter(\.value.isReal)
+    let real = (image?.container?.volumes ?? [:]).filter(\.value.isHostPath)
     volumes = real.sorted { $0.key > $1.key }.map { ($0.key, $0.value.source) }
     if let digest = image?.container?.image?.digest { FileAccessLog.add(.image(digest: digest)) }
   }
@@ -42,7 +43,7 @@ final class AccessTracker {
       context: Unmanaged.passUnretained(self).toOpaque())
   }
 
-  /// - Parameter root: the path under which this process finds the files of the isolated machine.
+  /// Attaches the tracker to an isolated machine whose file system is accessible at `root`.
   func attach(root: String) {
     self.root = root
     let status = FileTree.status(of: root)
@@ -50,9 +51,9 @@ final class AccessTracker {
     if let owner = status?.st_uid, owner != geteuid() { otherUser = owner }
   }
 
-  /// Tracks what Faultline looks up to start a command.
+  /// Records the paths that Faultline looks up to start a command.
   func track(_ command: ProcessCommand) {
-    let program = command.words[0]
+    let program = command.arguments[0]
     // A new file earlier in PATH would shadow the program.
     let name = program.pathParts.last ?? ""
     let candidates = (command.environment["PATH"] ?? "").split(separator: ":").map { "\($0)/\(name)" }
@@ -81,7 +82,7 @@ final class AccessTracker {
     if isStable { FileAccessLog.markResolved(lookup) }
   }
 
-  /// Follows a path as the kernel will, and logs each directory, symlink and file on the way.
+  /// Resolves a path as the kernel will, and logs each directory, symlink and file along the way.
   ///
   /// - Returns: the path without symlinks, or nil if the lookup fails; and whether all runs resolve it the same way.
   private func resolve(_ path: String) -> (target: String?, isStable: Bool) {
@@ -124,7 +125,7 @@ final class AccessTracker {
     let file = HostFile(host)
     guard isAllowed else { return FileAccessLog.add(.denied(host, stamp: file.stamp)) }
     if !file.exists, image?.container != nil {
-      // Programs invent any number of names in their copy of a volume, and one listing covers them all.
+      // Programs can look up arbitrarily many missing names in a volume, and one listing covers them all.
       let parent = host.parentPath
       let lookup = FileAccessLog.Lookup(layout: 0, kind: VT_ACCESS_LIST.rawValue, path: parent)
       guard !FileAccessLog.isResolved(lookup), HostFile(parent).isDirectory else { return }
@@ -144,20 +145,22 @@ final class AccessTracker {
     return status.st_mode & (S_IROTH | S_IXOTH) != 0
   }
 
-  /// - Parameter path: has no symlink, except at its end.
-  /// - Returns: nil for the files that a run creates, and for those of a container image.
+  /// Returns the host path behind a machine path, or nil for files that a run creates or a container image
+  /// provides.
+  ///
+  /// - Parameter path: a path in which only the last component may be a symlink.
   private func hostPath(_ path: String) -> String? {
     guard let image else {
       let isDevice = path.isWithin("/dev") && !path.isWithin("/dev/shm")
       return isDevice || path.isWithin(workingDirectory.parentPath) ? nil : path
     }
     guard image.container != nil else {
-      return path.isWithin("/.etc") ? "/etc" + path.dropFirst("/.etc".count) : image.realPath(of: path)
+      return path.isWithin("/.etc") ? "/etc" + path.dropFirst("/.etc".count) : image.hostPath(of: path)
     }
     guard let (target, source) = volumes.first(where: { path.isWithin($0.target) }) else {
-      return image.isMounted(path) ? image.realPath(of: path) : nil
+      return image.isMounted(path) ? image.hostPath(of: path) : nil
     }
-    // A program may have replaced a symlink in its copy by a directory. The original must not lead out of the volume.
+    // A program may have replaced a symlink in its copy with a directory. The original must not escape the volume.
     let inner = path.pathParts.dropFirst(target.pathParts.count)
     let parent = "/" + inner.dropLast().joined(separator: "/")
     return FileTree(source).resolve(parent) == parent ? ([source] + inner).joined(separator: "/") : nil

@@ -1,22 +1,22 @@
 import Synchronization
 
-/// Something on the host that a run depends on, as it was just before the run used it.
+/// A host resource that a run depends on, with its state just before the run accessed it.
 package enum FileAccess: Hashable, Sendable, Codable {
-  /// A path that was looked up. It need not exist. `stamp` is that of `HostFile`.
+  /// A path that was looked up, whether or not it exists, with its `HostFile.stamp`.
   case file(String, stamp: UInt64)
-  /// The same for a path that programs have no permission to use.
+  /// A path that was looked up, but that programs have no permission to access.
   case denied(String, stamp: UInt64)
   case listing(String, names: [String])
-  /// A path that a program without isolation may have modified.
+  /// A path that a non-isolated program may have modified.
   case write(String)
   case image(digest: String)
 }
 
-/// Collects the accesses of all machines of this process. Only commands that store results enable it.
+/// Collects the file accesses of all machines in this process. Only commands that store results enable it.
 package enum FileAccessLog {
-  /// A path as a program has used it.
+  /// A path lookup by a program, used as a cache key.
   struct Lookup: Hashable {
-    /// Equal for machines with the same files.
+    /// A hash of the machine image, equal for machines with the same files.
     let layout: Int
     let kind: UInt32
     let path: String
@@ -31,10 +31,10 @@ package enum FileAccessLog {
 
   private static let state = Mutex(State())
 
-  /// nil while the log is disabled.
+  /// The name of the current scenario, or nil while the log is disabled.
   static var scope: String? { state.withLock { $0.scope } }
 
-  /// - Parameter scope: the name of the scenario that runs next. Each access is reported once per scope.
+  /// Enables the log for the scenario named `scope`. Each access is reported once per scope.
   package static func enable(scope: String) { state.withLock { $0.scope = scope } }
 
   /// Returns the new accesses since the last call, including those of unfinished runs.
@@ -62,9 +62,9 @@ package enum FileAccessLog {
 /// The inputs of a scenario that system calls do not reveal.
 package struct DeclaredInputs {
   package var imageDigests: Set<String> = []
-  /// Files and directories of the host that count with everything in them, because Faultline reads them itself.
+  /// Host files and directories whose entire content is an input, because Faultline reads them itself.
   package var trees: Set<String> = []
-  /// Parts of `trees` that are mounted, so that only the files that programs use count.
+  /// The mounted parts of `trees`, in which only the files that programs access are inputs.
   package var mounted: Set<String> = []
   package var untracedCommands: Set<ProcessCommand> = []
   /// The names of the environment variables that programs inherit.
@@ -74,13 +74,13 @@ package struct DeclaredInputs {
 
   package mutating func add(_ container: ContainerFiles) {
     if let image = container.image { imageDigests.insert(image.digest) }
-    trees.formUnion(container.volumes.values.filter(\.isReal).map(\.source))
+    trees.formUnion(container.volumes.values.filter(\.isHostPath).map(\.source))
     mounted.formUnion(container.entries.map(\.content))
   }
 }
 
-/// The settings of a program with such inputs.
+/// Program settings that declare inputs which system calls do not reveal.
 package protocol InputDeclaring {
-  /// One element for each kind of machine.
+  /// The declared inputs of each kind of machine.
   var declaredInputs: [DeclaredInputs] { get }
 }

@@ -1,12 +1,13 @@
 import FaultlinePrimitives
 import Foundation
 
-/// The present state of a path on the host. A symlink at its end is not followed.
+/// The current state of a host path. If the path is a symlink, it is not followed.
 package struct HostFile {
   /// The `fingerprint` of a path that does not exist.
   private static let absent = "absent"
-  /// Larger files are identified by their `stamp`, because reading them would delay every command.
-  private static let largestHashedSize = 1 << 30
+  /// The size limit for hashing, in bytes. Larger files are identified by `stamp`, because reading them would slow
+  /// every command.
+  private static let maxHashedSize = 1 << 30
   private static let chunkSize = 1 << 18
 
   private let path: String
@@ -22,8 +23,8 @@ package struct HostFile {
   package var isDirectory: Bool { status?.isDirectory == true }
   package var isSymlink: Bool { status.map { $0.st_mode & S_IFMT } == S_IFLNK }
 
-  /// Changes with every modification, even one that restores the size and the modification time. It does not cover the
-  /// entries of a directory.
+  /// A metadata hash that changes with every modification, even one that restores the size and modification time.
+  /// Does not cover the entries of a directory.
   package var stamp: UInt64 {
     guard let status else { return 0 }
     guard status.isFile || isSymlink else { return UInt64(status.st_mode) }
@@ -36,7 +37,7 @@ package struct HostFile {
     return digest.words.low
   }
 
-  /// The type, the permissions and a hash of the content. It is the same for a copy of the file.
+  /// The file's type, permissions and content hash. Copies of a file have the same fingerprint.
   package var fingerprint: String {
     // A name that is not UTF-8 cannot be looked up after decoding, so that file never counts as unchanged.
     guard let status else { return path.unicodeScalars.contains("\u{FFFD}") ? UUID().uuidString : Self.absent }
@@ -46,13 +47,13 @@ package struct HostFile {
       digest.fold(bytes: Array((FileTree.target(of: path) ?? "").utf8))
     } else if !status.isFile {
       return mode
-    } else if status.st_size > Self.largestHashedSize || !foldContent(into: &digest) {
+    } else if status.st_size > Self.maxHashedSize || !foldContent(into: &digest) {
       digest.fold(stamp)
     }
     return "\(mode) \(Digest.hexadecimal(digest.words.low))"
   }
 
-  /// The first bytes; empty unless it is a readable regular file.
+  /// Returns up to `count` bytes from the start of the file, or none if it is not a readable regular file.
   package func prefix(_ count: Int) -> [UInt8] {
     guard let file = openRegularFile() else { return [] }
     defer { close(file) }
@@ -67,7 +68,8 @@ package struct HostFile {
     return file < 0 ? nil : file
   }
 
-  /// Returns false if the file cannot be read. It is not mapped, because a concurrent truncation would raise SIGBUS.
+  /// Hashes the file's content, or returns false if it is unreadable. Avoids `mmap`, because a concurrent
+  /// truncation would raise SIGBUS.
   private func foldContent(into digest: inout Digest) -> Bool {
     guard let file = openRegularFile() else { return false }
     defer { close(file) }

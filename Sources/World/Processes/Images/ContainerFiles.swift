@@ -5,27 +5,27 @@ import FaultlineSystem
 import Foundation
 import Synchronization
 
-/// A directory or a file of a container that does not belong to its image.
+/// A directory or file that is mounted into a container and is not part of its image.
 package struct Volume: Hashable, Sendable {
-  /// The name of a volume, or an absolute real path; empty for a volume without a name.
+  /// The volume name or an absolute host path. Empty for an anonymous volume.
   package var source = ""
   package var target: String
   package var isReadOnly = false
 
   package init(_ target: String) { self.target = target }
 
-  package var isReal: Bool { source.hasPrefix("/") }
+  package var isHostPath: Bool { source.hasPrefix("/") }
 }
 
-/// Where a machine has each part of a container image and of its volumes.
+/// The layout of a container image and its volumes in a machine's file system.
 ///
-/// Only the files in the root file system of a machine are on its simulated disk, but a copy of a whole image would take too long. So
-/// volumes and small directories are copied there, and each large directory is an overlay.
+/// Only the files in a machine's root file system are on its simulated disk, but copying a whole image would take
+/// too long. Volumes and small directories are therefore copied, and large directories are mounted as overlays.
 package final class ContainerFiles: Hashable, @unchecked Sendable {
-  package struct Order: Hashable, Sendable {
+  package struct LayoutOptions: Hashable, Sendable {
     package let image: ContainerImage
     package var volumes: [Volume] = []
-    /// The sources of the volumes that other machines have too.
+    /// The sources of the volumes that are shared with other machines.
     package var shared: Set<String> = []
     package var temporary: [String] = []
     package var workingDirectory = "/"
@@ -38,84 +38,88 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
     var bytes = 1 << 20
   }
 
-  private static let known = Mutex<[Order: ContainerFiles]>([:])
-  /// Programs create their data there, or the machine has files of its own in them.
-  private static let usualDirectories = ["/etc", "/var/lib", "/var/log", "/tmp", "/run", MachineImage.workingDirectory]
-  /// The machine has these itself, whatever the image has there.
-  static let ownPaths =
+  private static let cache = Mutex<[LayoutOptions: ContainerFiles]>([:])
+  /// Directories that are always on the simulated disk, because programs store data in them or the machine adds its
+  /// own files.
+  private static let defaultDirectories = ["/etc", "/var/lib", "/var/log", "/tmp", "/run", MachineImage.workingDirectory]
+  /// Paths that the machine provides itself, overriding the image.
+  static let reservedPaths =
     [
       "/dev", "/proc", "/sys", "/scenario", VT_LIBRARY_PATH, MachineImage.assertionDirectory, "/etc/hosts",
       "/etc/hostname", "/etc/resolv.conf",
     ]
 
-  /// nil in a probe of the system.
+  /// The container image, or nil when probing the host for overlay support.
   package private(set) var image: ContainerImage?
-  /// A directory comes before what is in it. `RunVolumes` has the real paths of shared and read-only volumes.
+  /// The file system entries, parents first. `RunVolumes` supplies the source paths of shared and read-only
+  /// volumes.
   private(set) var entries: [(kind: vt_entry_kind, path: String, content: String)] = []
-  /// What an empty disk gets.
+  /// The files that are copied to an empty disk.
   private(set) var copies: [NodeDirectory.SavedFile] = []
-  /// The same for each shared volume, by its source.
+  /// The initial files of each shared volume, keyed by source.
   private(set) var sharedCopies: [String: [NodeDirectory.SavedFile]] = [:]
-  /// The same for each read-only volume, by its path. It is a file or a directory with the name `copy`.
+  /// The files of each read-only volume, keyed by target path. Their root is a file or directory named `copy`.
   private(set) var readOnlyCopies: [String: [NodeDirectory.SavedFile]] = [:]
-  /// The paths of read-only volumes in which programs can write all the same.
+  /// The paths of read-only volumes that cannot be protected from writes.
   package private(set) var unprotected: [String] = []
-  /// By their paths without links.
+  /// The volumes, keyed by target path with symlinks resolved.
   private(set) var volumes: [String: Volume] = [:]
   private var temporary: Set<String> = []
   private var shared: Set<String> = []
-  /// The paths that have to be on the disk or be mounted there, and all directories above them.
-  private var needed: Set<String> = []
-  private var left = Budget(files: 50_000, bytes: 512 << 20)
+  /// The paths that must exist on the disk, possibly as mount points, and all their ancestors.
+  private var requiredPaths: Set<String> = []
+  private var remainingBudget = Budget(files: 50_000, bytes: 512 << 20)
 
-  package static func of(_ order: Order) throws -> ContainerFiles {
-    try known.withLock { known in
-      let files = try known[order] ?? ContainerFiles(order)
-      known[order] = files
+  package static func of(_ options: LayoutOptions) throws -> ContainerFiles {
+    try cache.withLock { cache in
+      let files = try cache[options] ?? ContainerFiles(options)
+      cache[options] = files
       return files
     }
   }
 
   init(probing directory: String) { entries = [(VT_OVERLAY, "/probe", directory)] }
 
-  private init(_ order: Order) throws {
+  private init(_ options: LayoutOptions) throws {
     func resolved(_ path: String) throws -> String {
-      guard let plain = order.image.files.resolve(path), plain != "/",
-        !Self.ownPaths.contains(where: plain.isWithin)
+      guard let normalized = options.image.files.resolve(path), normalized != "/",
+        !Self.reservedPaths.contains(where: normalized.isWithin)
       else {
         throw ProcessError(
           description:
-            "no volume can be at \(quoted(path, limit: 200)); expected a path outside of those of the machine itself"
+            "cannot mount a volume at \(quoted(path, limit: 200)); expected a path not reserved by the machine"
         )
       }
-      return plain
+      return normalized
     }
-    (image, shared) = (order.image, order.shared)
-    for volume in order.image.volumes.map(Volume.init) + order.volumes {
+    image = options.image
+    shared = options.shared
+    for volume in options.image.volumes.map(Volume.init) + options.volumes {
       volumes[try resolved(volume.target)] = volume
     }
-    // The machine would write its own files to the real directory of a shared volume.
+    // The machine would write its own files into these directories, so they cannot be shared.
     shared.subtract(["/etc", "/run"].compactMap { volumes[$0]?.source })
-    // Only a directory of the disk can have a volume in it. A real directory with one is usually the source code of a service.
-    shared.subtract(volumes.filter { $1.isReal && hasVolume(below: $0) }.map(\.value.source))
-    temporary = Set(try order.temporary.filter { $0 != "/dev/shm" }.map(resolved).filter { !hasVolume(below: $0) })
-    let directories = Self.usualDirectories + [order.image.files.resolve(order.workingDirectory) ?? "/"]
+    // Only a directory on the disk can contain a nested volume. Such a host directory is usually a service's source
+    // code.
+    shared.subtract(volumes.filter { $1.isHostPath && hasVolume(below: $0) }.map(\.value.source))
+    temporary = Set(try options.temporary.filter { $0 != "/dev/shm" }.map(resolved).filter { !hasVolume(below: $0) })
+    let directories = Self.defaultDirectories + [options.image.files.resolve(options.workingDirectory) ?? "/"]
     for path in directories + volumes.keys + temporary {
-      needed.formUnion(path.pathParts.indices.map { "/" + path.pathParts[...$0].joined(separator: "/") })
+      requiredPaths.formUnion(path.pathParts.indices.map { "/" + path.pathParts[...$0].joined(separator: "/") })
     }
-    try placeEntries(of: order.image.files.root, at: "", in: nil)
+    try layOutEntries(of: options.image.files.root, at: "", in: nil)
   }
 
   package static func == (one: ContainerFiles, other: ContainerFiles) -> Bool { one === other }
   package func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
 
-  /// Where the real machine has a file as the machine starts with it.
-  package func realPath(of shown: String) -> String? {
-    guard let files = image?.files, let path = files.resolve(shown) else { return nil }
-    let outer = volumes.filter { $0.value.isReal && path.isWithin($0.key) }.max { $0.key.count < $1.key.count }
+  /// Returns the host path that provides the initial content of a path in the machine.
+  package func hostPath(of machinePath: String) -> String? {
+    guard let files = image?.files, let path = files.resolve(machinePath) else { return nil }
+    let outer = volumes.filter { $0.value.isHostPath && path.isWithin($0.key) }.max { $0.key.count < $1.key.count }
     guard let (target, volume) = outer else { return files.root + path }
     return path == target
-      ? volume.source : FileTree(volume.source).realPath(of: String(path.dropFirst(target.count)))
+      ? volume.source : FileTree(volume.source).hostPath(of: String(path.dropFirst(target.count)))
   }
 
   package func shares(_ source: String) -> Bool { shared.contains(source) }
@@ -123,50 +127,51 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
   /// The names that volumes add to a directory.
   func addedNames(in directory: String) -> [String] {
     let outer = directory.pathParts
-    return needed.map(\.pathParts).filter { $0.dropLast() == outer[...] }.compactMap(\.last)
+    return requiredPaths.map(\.pathParts).filter { $0.dropLast() == outer[...] }.compactMap(\.last)
   }
 
   private func hasVolume(below path: String) -> Bool { volumes.keys.contains { $0 != path && $0.isWithin(path) } }
 
-  /// Whether the machine needs nothing of its own at the path or below it.
+  /// Whether `path` can be a mount point, because nothing at or below it must be on the disk.
   private func canMount(at path: String) -> Bool {
-    addedNames(in: path).isEmpty && !Self.usualDirectories.contains(path)
+    addedNames(in: path).isEmpty && !Self.defaultDirectories.contains(path)
   }
 
-  // MARK: Placing
+  // MARK: Layout
 
-  /// - Parameter real: nil if only the directories for volumes are there.
-  private func placeEntries(of real: String?, at path: String, in volume: Volume?) throws {
+  /// Lays out the entries of the host directory `real` at `path`. If `real` is nil, adds only the required
+  /// directories and volumes.
+  private func layOutEntries(of real: String?, at path: String, in volume: Volume?) throws {
     for name in Set((real.map(Self.names) ?? []) + addedNames(in: path)).sorted()
-    where !Self.ownPaths.contains("\(path)/\(name)") {
-      try place(real.map { "\($0)/\(name)" }, at: "\(path)/\(name)", in: volume)
+    where !Self.reservedPaths.contains("\(path)/\(name)") {
+      try layOut(real.map { "\($0)/\(name)" }, at: "\(path)/\(name)", in: volume)
     }
   }
 
-  private func place(_ found: String?, at path: String, in outer: Volume?) throws {
+  private func layOut(_ found: String?, at path: String, in outer: Volume?) throws {
     let own = volumes[path]
     let volume = volumes[path] ?? outer
-    let real = (own?.isReal == true ? own?.source : found) ?? ""
+    let real = (own?.isHostPath == true ? own?.source : found) ?? ""
     let status = FileTree.status(of: real)
     let isDirectory = status?.isDirectory == true
     if temporary.contains(path) || shared.contains(own?.source ?? "") {
       guard !hasVolume(below: path) else {
-        throw ProcessError(description: "no volume can be inside of \(path), which is shared")
+        throw ProcessError(description: "cannot mount a volume inside the shared or temporary path \(path)")
       }
       guard let own, !temporary.contains(path) else { return entries.append((VT_TEMPORARY, path, "")) }
       sharedCopies[own.source] = isDirectory ? Array(try copy(real, to: "").dropFirst()) : []
       return entries.append((own.isReadOnly ? VT_MOUNT : VT_SHARED, path, ""))
     }
-    // Programs may have no right to read the real files, so the mount is that of a copy.
+    // Mount a copy, because programs may lack permission to read the host files.
     if own?.isReadOnly == true, status != nil, canMount(at: path), Self.isSmall(real) {
       readOnlyCopies[path] = try copy(real, to: "copy")
       return entries.append((VT_MOUNT, path, ""))
     }
-    if needed.contains(path), own?.isReal != true || status?.isFile != true {
+    if requiredPaths.contains(path), own?.isHostPath != true || status?.isFile != true {
       if own?.isReadOnly == true { unprotected.append(path) }
       entries.append((VT_DIRECTORY, path, ""))
       copies.append(.init(path, mode: isDirectory ? (status?.st_mode ?? 0) | 0o700 : S_IFDIR | 0o755, SparseBytes()))
-      return try placeEntries(of: isDirectory ? real : nil, at: path, in: volume)
+      return try layOutEntries(of: isDirectory ? real : nil, at: path, in: volume)
     }
     guard canMount(at: path) else {
       throw ProcessError(description: "the volume at \(path) is the file \(real); expected a directory")
@@ -175,12 +180,12 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
     entries.append((isDirectory && volume == nil ? VT_OVERLAY : VT_MOUNT, path, real))
   }
 
-  /// A project's history and Faultline's results in it change from run to run.
+  /// Lists a host directory, excluding `.git` and Faultline's results, which change between runs.
   private static func names(in real: String) -> [String] {
     FileTree.names(in: real).filter { name in
       name != ".git"
         && (name != "results"
-          || !["runs", "hunts", "sweeps"].contains { CommandWords.exists("\(real)/results/\($0)") })
+          || !["runs", "hunts", "sweeps"].contains { CommandResolver.exists("\(real)/results/\($0)") })
     }
   }
 
@@ -198,7 +203,7 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
   }
 
   private func copy(_ real: String, to path: String) throws -> [NodeDirectory.SavedFile] {
-    guard Self.fits(real, &left) else {
+    guard Self.fits(real, &remainingBudget) else {
       throw ProcessError(
         description:
           "with \(real), each run would copy more than 512 MiB or 50,000 files; make its volume read-only")
@@ -206,7 +211,7 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
     return try Self.read(real, as: path)
   }
 
-  /// Devices, pipes and sockets are left out.
+  /// Reads a host file or directory tree into memory, skipping devices, pipes and sockets.
   private static func read(_ real: String, as path: String) throws -> [NodeDirectory.SavedFile] {
     guard let status = FileTree.status(of: real) else { return [] }
     if status.isDirectory {
@@ -223,7 +228,7 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
     }
     defer { close(file) }
     var copy = NodeDirectory.SavedFile(path, mode: status.st_mode & ~0o6000, NodeDirectory.content(of: file))
-    // Python's bytecode is valid only while its source keeps its time.
+    // Python bytecode is valid only while its source keeps the same modification time.
     if real.hasSuffix(".py"),
       FileTree.status(of: (real as NSString).deletingLastPathComponent + "/__pycache__") != nil
     {

@@ -12,11 +12,12 @@ package struct ContainerImage: Hashable, Sendable {
     package fileprivate(set) var home = "/"
   }
 
-  private static let known = Mutex<[String: Result<ContainerImage, ProcessError>]>([:])
+  private static let cache = Mutex<[String: Result<ContainerImage, ProcessError>]>([:])
 
-  /// The SHA-256 of its configuration, which has the digests of its layers.
+  /// The SHA-256 of the image configuration, which includes the layer digests.
   package let digest: String
-  /// A real file that is named after its source, and whose SHA-256 is the digest that this source has at present.
+  /// The path of a cache file that is named after the image source, and whose SHA-256 is that source's current
+  /// digest.
   package let record: String
   let files: FileTree
   package let entrypoint: [String]
@@ -25,32 +26,32 @@ package struct ContainerImage: Hashable, Sendable {
   package let user: String
   package let directory: String
   package let volumes: [String]
-  /// `CMD` or `CMD-SHELL` with its words; empty if it has no health check.
+  /// The health check: `CMD` or `CMD-SHELL` followed by arguments. Empty if the image has none.
   package let healthTest: [String]
   package let stopSignal: String
 
-  /// Fetches and unpacks the image unless the cache has it.
+  /// Returns the image, fetching and unpacking it if it is not cached.
   ///
   /// - Parameter source: a reference, or the absolute path of an OCI directory, an archive or a root directory.
   package static func at(_ source: String) throws(ProcessError) -> ContainerImage {
-    try known.withLock { known in
+    try cache.withLock { cache in
       let result =
-        known[source] ?? Result { try ImageCache(source).load() }.mapError { ImageCache.explain($0, source) }
-      known[source] = result
+        cache[source] ?? Result { try ImageCache(source).load() }.mapError { ImageCache.explain($0, source) }
+      cache[source] = result
       return result
     }.get()
   }
 
-  /// - Parameter place: its directory in the cache.
-  init(in place: URL, record: String) throws {
-    let settings = try Value(json: [UInt8](Data(contentsOf: place.appending(path: "config.json"))))["config"]
-    func texts(_ key: String) -> [String] { settings?[key]?.list?.compactMap(\.text) ?? [] }
+  /// Loads an unpacked image from its directory in the cache.
+  init(in cacheEntry: URL, record: String) throws {
+    let settings = try Value(json: [UInt8](Data(contentsOf: cacheEntry.appending(path: "config.json"))))["config"]
+    func strings(_ key: String) -> [String] { settings?[key]?.list?.compactMap(\.text) ?? [] }
     self.record = record
-    digest = place.lastPathComponent
-    files = FileTree(place.path + "/rootfs")
-    entrypoint = texts("Entrypoint")
-    command = texts("Cmd")
-    let variables = texts("Env").map { line in
+    digest = cacheEntry.lastPathComponent
+    files = FileTree(cacheEntry.path + "/rootfs")
+    entrypoint = strings("Entrypoint")
+    command = strings("Cmd")
+    let variables = strings("Env").map { line in
       let name = line.prefix { $0 != "=" }
       return (String(name), String(line.dropFirst(name.count + 1)))
     }
@@ -59,12 +60,13 @@ package struct ContainerImage: Hashable, Sendable {
     directory = "/" + (settings?["WorkingDir"]?.text ?? "").trimmingPrefix("/")
     volumes = settings?["Volumes"]?.map?.keys.sorted() ?? []
     stopSignal = settings?["StopSignal"]?.text ?? "SIGTERM"
-    let original = try? Value(json: [UInt8](Data(contentsOf: place.appending(path: "original.json"))))
+    let original = try? Value(json: [UInt8](Data(contentsOf: cacheEntry.appending(path: "original.json"))))
     let test = original?["config"]?["Healthcheck"]?["Test"]?.list?.compactMap(\.text) ?? []
     healthTest = test.first == "NONE" ? [] : test
   }
 
-  /// - Parameter name: `user` or `user:group`, each a name or a number; empty for root.
+  /// Resolves `user` or `user:group` in the image. Each part is a name or a numeric ID, and an empty string means
+  /// root.
   package func account(_ name: String) throws(ProcessError) -> Account {
     func find(_ key: Substring, in file: String) throws(ProcessError) -> (id: UInt32, row: [Substring]) {
       let rows = files.text(of: file).split(separator: "\n").map {
@@ -79,7 +81,10 @@ package struct ContainerImage: Hashable, Sendable {
     let parts = name.split(separator: ":")
     let (user, row) = try find(parts.first ?? "0", in: "/etc/passwd")
     var account = Account(user: user)
-    if row.count > 5 { (account.group, account.home) = (UInt32(row[3]) ?? 0, String(row[5])) }
+    if row.count > 5 {
+      account.group = UInt32(row[3]) ?? 0
+      account.home = String(row[5])
+    }
     if parts.count > 1 { account.group = try find(parts[1], in: "/etc/group").id }
     return account
   }

@@ -1,46 +1,47 @@
 import FaultlineSystem
 import Foundation
 
-/// A real directory that programs see as their root. Its links cannot be trusted, and never lead out of it.
+/// A host directory that programs see as their root. Its symlinks are untrusted and always resolve inside it.
 package struct FileTree: Hashable, Sendable {
   let root: String
 
   package init(_ root: String) { self.root = root }
 
-  /// The absolute path without links, as programs see it. Its end need not exist. Returns nil for a loop of links or a zero byte.
+  /// Resolves the symlinks in a path as programs would. Trailing components need not exist. Returns nil for a
+  /// symlink loop or a NUL byte.
   func resolve(_ path: String) -> String? {
     guard !path.utf8.contains(0) else { return nil }
-    var done = [String]()
-    var left = path.pathParts[...]
-    var links = 0
-    while let name = left.popFirst() {
-      if name == ".." { _ = done.popLast() }
+    var resolved = [String]()
+    var remaining = path.pathParts[...]
+    var symlinkCount = 0
+    while let name = remaining.popFirst() {
+      if name == ".." { _ = resolved.popLast() }
       guard name != ".", name != ".." else { continue }
-      guard let target = Self.target(of: root + "/" + (done + [name]).joined(separator: "/")) else {
-        done.append(name)
+      guard let target = Self.target(of: root + "/" + (resolved + [name]).joined(separator: "/")) else {
+        resolved.append(name)
         continue
       }
-      links += 1
-      guard links <= 40 else { return nil }
-      if target.utf8.first == UInt8(ascii: "/") { done = [] }
-      left = target.pathParts[...] + left
+      symlinkCount += 1
+      guard symlinkCount <= 40 else { return nil }
+      if target.utf8.first == UInt8(ascii: "/") { resolved = [] }
+      remaining = target.pathParts[...] + remaining
     }
-    return "/" + done.joined(separator: "/")
+    return "/" + resolved.joined(separator: "/")
   }
 
-  package func realPath(of path: String) -> String? { resolve(path).map { root + $0 } }
+  package func hostPath(of path: String) -> String? { resolve(path).map { root + $0 } }
 
-  /// Empty unless it is a regular file of at most 1 MiB.
+  /// Returns the content of a regular file of at most 1 MiB, or an empty string for any other path.
   func text(of path: String) -> String {
-    guard let real = realPath(of: path), let status = Self.status(of: real), status.isFile,
+    guard let real = hostPath(of: path), let status = Self.status(of: real), status.isFile,
       status.st_size <= 1 << 20
     else { return "" }
     return String(decoding: FileManager.default.contents(atPath: real) ?? Data(), as: UTF8.self)
   }
 
-  // MARK: Real paths
+  // MARK: Host paths
 
-  /// It does not follow a link at the end of the path.
+  /// Returns the `lstat` result for a host path, or nil on failure.
   static func status(of real: String) -> stat? {
     var status = stat()
     return lstat(real, &status) == 0 ? status : nil
@@ -52,7 +53,7 @@ package struct FileTree: Hashable, Sendable {
     return count < 0 ? nil : String(decoding: bytes[..<count], as: UTF8.self)
   }
 
-  /// In alphabetical order; empty if it is no directory.
+  /// Returns the sorted entry names of a host directory, or none if the path is not a directory.
   package static func names(in real: String) -> [String] {
     ((try? FileManager.default.contentsOfDirectory(atPath: real)) ?? []).sorted()
   }

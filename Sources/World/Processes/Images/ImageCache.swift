@@ -4,19 +4,19 @@ import FaultlineNode
 import FaultlineSystem
 import Foundation
 
-/// Brings one image into the cache, with skopeo and umoci.
+/// Fetches and unpacks one image into the cache, using skopeo and umoci.
 ///
-///     verified/DIGEST/   config.json, original.json and rootfs; it appears in one step, and never changes
-///     sources/NAME       a link to the config.json of the image that this source had when it was last used
-///     stamps/NAME        what the source looked like then
-///     work/              belongs to whoever holds the lock on the cache
+///     verified/DIGEST/   config.json, original.json and rootfs; created atomically and never modified
+///     sources/NAME       a symlink to the config.json of the image last loaded from this source
+///     stamps/NAME        a fingerprint of the source at that time
+///     work/              scratch space for the holder of the cache lock
 package struct ImageCache {
   private enum Kind { case reference, engine, archive, layout, root }
 
   package static var directory: String {
     let variables = ProcessInfo.processInfo.environment.filter { !$0.value.isEmpty }
-    let usual = variables["XDG_CACHE_HOME"] ?? (variables["HOME"] ?? NSHomeDirectory()) + "/.cache"
-    return absolutePath(variables["FAULTLINE_CACHE"] ?? usual + "/faultline", in: "")
+    let cacheHome = variables["XDG_CACHE_HOME"] ?? (variables["HOME"] ?? NSHomeDirectory()) + "/.cache"
+    return absolutePath(variables["FAULTLINE_CACHE"] ?? cacheHome + "/faultline", in: "")
   }
 
   private let source: String
@@ -29,16 +29,17 @@ package struct ImageCache {
   init(_ source: String) throws {
     self.source = source
     guard let path = imagePath(of: source) else {
-      // An image that was built on this machine is in no registry.
+      // A locally built image is not in any registry.
       let local = try? Self.run(["docker", "image", "inspect", "--format", "{{.Id}}", "--", source])
-      (kind, stamp) = (local == nil ? .reference : .engine, source + (local ?? ""))
+      kind = local == nil ? .reference : .engine
+      stamp = source + (local ?? "")
       return
     }
-    guard CommandWords.exists(path) else { throw ProcessError(description: "there is no such file or directory") }
-    kind = CommandWords.exists(path + "/oci-layout") ? .layout : CommandWords.exists(path + "/.") ? .root : .archive
-    // skopeo would end the path at the colon, and open one that has not been authorized.
+    guard CommandResolver.exists(path) else { throw ProcessError(description: "no such file or directory") }
+    kind = CommandResolver.exists(path + "/oci-layout") ? .layout : CommandResolver.exists(path + "/.") ? .root : .archive
+    // skopeo would truncate the path at the colon, and open a path that was not authorized.
     guard kind == .root || !path.utf8.contains(UInt8(ascii: ":")) else {
-      throw ProcessError(description: "its path has a colon; expected one without")
+      throw ProcessError(description: "found a colon in the path; expected a path without colons")
     }
     if kind == .layout {
       do { try ConfinedPath("", below: path).rejectSymlinksRecursively() } catch {
@@ -70,10 +71,10 @@ package struct ImageCache {
     defer { Self.remove(work) }
     try makeDirectory(work)
     if isatty(2) == 1 {
-      FileHandle.standardError.write(Data("Unpacking the image \(quoted(source, limit: 200)), once.\n".utf8))
+      FileHandle.standardError.write(Data("Unpacking and caching image \(quoted(source, limit: 200)).\n".utf8))
     }
     let digest = try kind == .root ? copyRoot() : unpack()
-    // Two sources can have the same name. After an interruption, the stamp of one must not vouch for the image of the other.
+    // Two sources can map to the same name. After an interruption, one's stamp must not validate the other's image.
     unlink(stampFile)
     _ = try tool("ln", "-sfn", "../verified/\(digest)/config.json", record)
     try stamp.write(toFile: stampFile, atomically: false, encoding: .utf8)
@@ -82,7 +83,7 @@ package struct ImageCache {
 
   // MARK: Unpacking
 
-  /// Returns the digest.
+  /// Copies a root directory into the cache as a single-layer image, and returns its digest.
   private func copyRoot() throws -> String {
     _ = try tool(
       "tar", "-cf", "\(work)/layer", "--sort=name", "--owner=0", "--group=0", "--numeric-owner",
@@ -97,7 +98,7 @@ package struct ImageCache {
     }
   }
 
-  /// Returns the digest.
+  /// Fetches, validates and unpacks the image into the cache, and returns its digest.
   private func unpack() throws -> String {
     func blob(_ descriptor: Value?) -> String {
       "\(work)/layout/blobs/sha256/\((descriptor?["digest"]?.text ?? "").suffix(64).filter(\.isHexDigit))"
@@ -110,23 +111,23 @@ package struct ImageCache {
     let configuration = try json(blob(manifest["config"]))
     let platform = ["os", "architecture"].map { configuration[$0]?.text ?? "" }.joined(separator: "/")
     guard platform == "linux/amd64" else {
-      throw ProcessError(description: "it is for \(quoted(platform)); expected linux/amd64")
+      throw ProcessError(description: "found platform \(quoted(platform)); expected linux/amd64")
     }
     // umoci compares each layer of the manifest with its digest in the configuration, but does not notice missing ones.
     let layerCount = manifest["layers"]?.list?.count ?? 0
     let expectedCount = configuration["rootfs"]?["diff_ids"]?.list?.count ?? 0
     guard layerCount == expectedCount else {
       throw ProcessError(
-        description: "the number of its layers is \(layerCount); expected \(expectedCount), as in its configuration"
+        description: "found a layer count of \(layerCount); expected \(expectedCount), as in the configuration"
       )
     }
     return try store(blob(manifest["config"])) {
-      // umoci would put such a file inside of the root, and say nothing.
+      // umoci would silently extract a path with `..` inside the root.
       for layer in manifest["layers"]?.list ?? [] {
         let paths = try tool("tar", "-tPf", blob(layer)).split(separator: "\n")
         guard let path = paths.first(where: { $0.split(separator: "/").contains("..") }) else { continue }
         throw ProcessError(
-          description: "a layer has the path \(quoted(String(path))), which points outside of its root")
+          description: "a layer has the path \(quoted(String(path))), which points outside the image root")
       }
       try makeDirectory("\(work)/bundle")
       try original.write(toFile: "\(work)/bundle/original.json", atomically: false, encoding: .utf8)
@@ -135,7 +136,8 @@ package struct ImageCache {
     }
   }
 
-  /// Returns the configuration as the source has it. The format of OCI has no place for Docker's health check.
+  /// Copies the image into an OCI layout. Returns its original configuration, because the OCI format drops Docker's
+  /// health check.
   private func fetch() throws -> String {
     var address = kind == .layout ? "oci:\(source)" : "docker://\(source)"
     if kind == .engine {
@@ -145,41 +147,41 @@ package struct ImageCache {
     if kind == .archive {
       let names = (try? tool("tar", "-tf", source))?.split(separator: "\n").map { $0.trimmingPrefix("./") } ?? []
       guard names.contains("manifest.json") || names.contains("oci-layout") else {
-        throw ProcessError(description: "it is damaged or no image; expected an archive as `docker save` writes it")
+        throw ProcessError(description: "the file is corrupt or not an image; expected a `docker save` archive")
       }
-      // skopeo unpacks an OCI archive, and would follow its symlinks to files of the host.
+      // skopeo unpacks an OCI archive, and would follow its symlinks to host files.
       if !names.contains("manifest.json"),
         try tool("tar", "-tvf", source).split(separator: "\n").contains(where: { !"-d".contains($0.prefix(1)) })
       {
-        throw ProcessError(description: "it contains a link or a special file; expected only files and directories")
+        throw ProcessError(description: "found a link or special file; expected only files and directories")
       }
       address = (names.contains("manifest.json") ? "docker-archive:" : "oci-archive:") + source
     }
-    // skopeo calls each layer of Docker's format a compressed one, so it has to be one.
+    // skopeo labels every Docker-format layer as compressed, so the layers must actually be compressed.
     let compression = kind == .layout ? "--dest-oci-accept-uncompressed-layers" : "--dest-compress-level=1"
-    // Docker does not ask for TLS on loopback either.
+    // Docker does not require TLS on loopback either.
     let isLoopback = source.hasPrefix("localhost:") || source.hasPrefix("127.0.0.1:")
     _ = try tool(
-      "skopeo", "--insecure-policy=\(!CommandWords.exists("/etc/containers/policy.json"))", "--tmpdir", work,
+      "skopeo", "--insecure-policy=\(!CommandResolver.exists("/etc/containers/policy.json"))", "--tmpdir", work,
       "copy",
       "--quiet", "--remove-signatures", "--src-tls-verify=\(!isLoopback)", compression,
       address,
       "oci:\(work)/layout:image")
-    // Only whole lines of the output are read, and this one has no end.
+    // Append a newline, because only complete output lines are read.
     return try tool(
       "sh", "-c", #""$0" "$@" && echo"#, "skopeo", "--tmpdir", work, "inspect", "--config", "--raw",
       "--tls-verify=\(!isLoopback)", address)
   }
 
-  /// Returns the digest.
+  /// Stores an unpacked image in the cache, and returns its digest.
   ///
-  /// - Parameter unpack: makes `bundle/rootfs` in the working directory. That verifies the layers, so it is also called if the
-  ///   cache has the image: a configuration alone must not give access to another source's files.
+  /// - Parameter unpack: creates `bundle/rootfs` in the work directory. Unpacking verifies the layers, so it runs
+  ///   even if the image is cached: a configuration alone must not grant access to another source's files.
   private func store(_ configuration: String, unpack: () throws -> Void) throws -> String {
     let digest = try hash(configuration)
     try unpack()
-    guard !CommandWords.exists("\(directory)/verified/\(digest)") else { return digest }
-    // Programs have one real user, who needs the access that root has.
+    guard !CommandResolver.exists("\(directory)/verified/\(digest)") else { return digest }
+    // All programs run as one host user, which needs the same access as root.
     _ = try tool("chmod", "-R", "u+rwX,a-s", "\(work)/bundle")
     if geteuid() == 0 { _ = try? tool("chown", "-hR", "\(VT_NOBODY):\(VT_NOBODY)", "\(work)/bundle/rootfs") }
     _ = try tool("install", "-m", "644", configuration, "\(work)/bundle/config.json")
@@ -194,30 +196,31 @@ package struct ImageCache {
     String(try tool("sh", "-c", #"sha256sum <"$0""#, path).prefix(64))
   }
 
-  /// skopeo keeps notes about layers in `XDG_DATA_HOME`.
-  private func tool(_ words: String...) throws -> String {
-    try Self.run(words, environment: ["TMPDIR": work, "XDG_DATA_HOME": work])
+  /// Runs a tool and returns its output. Redirects temporary files and skopeo's layer cache (`XDG_DATA_HOME`) to
+  /// the work directory.
+  private func tool(_ arguments: String...) throws -> String {
+    try Self.run(arguments, environment: ["TMPDIR": work, "XDG_DATA_HOME": work])
   }
 
-  /// A directory may lack the permission for that.
+  /// Removes a directory tree, first granting any permissions that removal requires.
   static func remove(_ path: String) { _ = try? run(["sh", "-c", #"chmod -R u+rwX "$0"; rm -rf "$0""#, path]) }
 
-  private static func run(_ words: [String], environment: [String: String?] = [:]) throws -> String {
-    guard let program = CommandWords.resolve([words[0]], in: "/dev") else {
+  private static func run(_ arguments: [String], environment: [String: String?] = [:]) throws -> String {
+    guard let program = CommandResolver.resolve([arguments[0]], in: "/dev") else {
       throw ProcessError(
-        description: "that needs \(words[0]); install it (on Debian: sudo apt-get install skopeo umoci)")
+        description: "\(arguments[0]) is required; install it (on Debian: sudo apt-get install skopeo umoci)")
     }
-    // The tool has its own process group, and would otherwise go on after Ctrl-C.
-    let guardian = CommandWords.resolve(["setpriv", "--pdeathsig=KILL"], in: "/dev") ?? []
+    // The tool has its own process group, and would otherwise keep running after Ctrl-C.
+    let wrapper = CommandResolver.resolve(["setpriv", "--pdeathsig=KILL"], in: "/dev") ?? []
     let child = try ChildProcess(
-      guardian + program + words.dropFirst(), errors: .kept,
+      wrapper + program + arguments.dropFirst(), errors: .kept,
       environment: environment.merging(["LC_ALL": "C"]) { $1 })
     let output = child.rest()
     guard child.wait().status != 0 else { return output }
-    let lines = child.said.split(separator: "\n").filter { !$0.contains("level=warning") && !$0.contains("•") }
-    let line = String(lines.first ?? "no reason")
+    let lines = child.errorOutput.split(separator: "\n").filter { !$0.contains("level=warning") && !$0.contains("•") }
+    let line = String(lines.first ?? "no error message")
     let reason = line.firstMatch(of: /msg="(.*)"/).map { $0.1.replacing("\\", with: "") } ?? line[...]
-    throw ProcessError(description: "\(words[0]) says \(quoted(String(reason.drop { !$0.isLetter }), limit: 600))")
+    throw ProcessError(description: "\(arguments[0]) failed: \(quoted(String(reason.drop { !$0.isLetter }), limit: 600))")
   }
 
   static func explain(_ error: any Error, _ source: String) -> ProcessError {

@@ -2,13 +2,14 @@ import CFaultlineVirtualTime
 import FaultlineStorage
 import Foundation
 
-/// A volume of several machines. They see each other's changes at once, as containers with one page cache do.
+/// A volume shared by several machines. Changes are visible immediately, as with containers that share a page
+/// cache.
 package final class SharedVolume {
   fileprivate let name: String
-  /// Its path in the store.
+  /// The volume's path in the volume store.
   fileprivate let location: String
   package let disk: HostedDisk
-  /// Whether a program has synced one of its files.
+  /// Whether a program synced any file in the volume.
   var hasData = false
   private var wasSpared = false
   private var hasLostPower = false
@@ -19,12 +20,13 @@ package final class SharedVolume {
     self.disk = disk
   }
 
-  /// Whether each loss of power so far has left it alone, although one could have changed its data.
+  /// Whether the volume had unsynced changes at a power loss, but was spared by every power loss so far.
   fileprivate var isUntested: Bool { hasData && wasSpared && !hasLostPower }
 
-  /// One of its machines has lost its power. Returns a sentence for each loss.
+  /// Handles a power loss on one of the volume's machines. Returns a description of each loss.
   ///
-  /// - Parameter isInUse: whether another one still runs. That one may have read the unsynced changes, so they have to stay.
+  /// - Parameter isInUse: whether another machine that mounts the volume is still running. If so, the unsynced
+  ///   changes are kept, because that machine may have read them.
   package func losePower(keeping survival: Survival, isInUse: Bool, mayLose: ((String) -> Bool)? = nil) -> [String]
   {
     guard !isInUse else {
@@ -40,26 +42,27 @@ package final class SharedVolume {
   }
 }
 
-/// The volumes of one run that are in no machine's root file system: shared ones, and copies of read-only ones.
+/// The volumes of a run that are stored outside the machines' root file systems: shared volumes and copies of
+/// read-only volumes.
 package final class RunVolumes {
-  /// Its disk has the volumes; nil until there is one. Unlike a directory of the host, that disk has the same size and mount options
-  /// everywhere, reuses no inode, and disappears however the run ends.
+  /// The machine whose disk stores the volumes, created on first use. Unlike a host directory, that disk has the
+  /// same size and mount options everywhere, never reuses inode numbers, and is removed however the run ends.
   package private(set) var store: VirtualMachine?
   private var shared: [String: SharedVolume] = [:]
   private var directories = 0
 
   package init() {}
 
-  package var doubts: [String] {
+  package var inconclusiveReasons: [String] {
     shared.values.filter(\.isUntested).map(\.name).sorted().map {
-      "no loss of power has reached the volume \($0), because another node that has it was running"
+      "no power loss affected the volume \($0), because another node that mounts it was running"
     }
   }
 
-  /// Gives the image the paths of these volumes in the store, and returns the shared ones. An empty one gets the files that the image has in
-  /// its place.
+  /// Sets the image's `volumePaths` and returns its shared volumes. An empty volume is populated with the image's
+  /// files at its mount point.
   ///
-  /// - Parameter model: as for `HostedDisk`.
+  /// - Parameter model: an empty file system model, or nil if the run has no power loss.
   package func attach(to image: inout MachineImage, model: FileSystem?) throws -> [SharedVolume] {
     guard let files = image.container else { return [] }
     for (path, copies) in files.readOnlyCopies.sorted(by: { $0.key < $1.key }) {

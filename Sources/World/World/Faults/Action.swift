@@ -1,29 +1,29 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// What an operator does to real servers. It is a fault of several steps, each of which begins when the one before it is done. The
-/// fault ends with its last step, and its duration is the time limit.
+/// An operator action on real servers, modeled as a fault with sequential steps. The fault ends after its last
+/// step; its duration serves as a timeout.
 package protocol Action: HostFault {
   var steps: [ActionStep] { get }
-  /// Whether the hosts take all steps one after another, instead of each step together.
-  var takesTurns: Bool { get }
-  /// Whether the fault lasts for its whole duration, so that stopped servers stay so.
+  /// Whether the hosts run the whole sequence one host at a time, instead of running each step together.
+  var isRolling: Bool { get }
+  /// Whether the fault stays active for its full duration, keeping stopped servers stopped.
   var lasts: Bool { get }
 }
 
 package struct ActionStep: Sendable {
   package enum Kind: Sendable {
-    /// The host gets it in an `Order`, and reports its end.
+    /// Sends the host an `ActionCommand`. The step completes when the host reports the result.
     case order(any AdministratorCommand, endsServer: Bool)
     case stop(ServerStop)
-    /// It is done when the server is ready.
+    /// Starts the server. The step completes when the server is ready.
     case start(variant: Int?)
     case retire
     case wait(Nanoseconds)
   }
 
   let kind: Kind
-  /// nil for the hosts whose turn it is.
+  /// The hosts that run the step; nil for the action's current target hosts.
   let hosts: Selector?
 
   package init(_ kind: Kind, on hosts: Selector?) {
@@ -32,10 +32,10 @@ package struct ActionStep: Sendable {
   }
 }
 
-/// How a server is stopped while its machine goes on.
+/// Specifies how to stop a server while its host keeps running.
 package struct ServerStop: Hashable, Sendable {
   package let signal: Int32
-  /// After this time, the server is killed.
+  /// The grace period after which the server is killed.
   package let within: Nanoseconds
 
   package init(signal: Int32, within: Nanoseconds) {
@@ -44,38 +44,38 @@ package struct ServerStop: Hashable, Sendable {
   }
 }
 
-/// A step of an action, as the input of a host.
-package struct Order: AdministratorCommand {
-  /// That of the occurrence of the fault.
+/// The input that tells a host to run one step of an action.
+package struct ActionCommand: AdministratorCommand {
+  /// The number of the fault occurrence that issued the command.
   package let number: UInt32
-  /// The first of the hosts whose turn it is.
+  /// The first of the action's current target hosts.
   package let subject: NodeID
-  /// nil cancels the order with this number.
+  /// The task to run; nil cancels the running command with the same `number`.
   package let task: (any AdministratorCommand)?
 
   package var summary: String { task?.summary ?? "cancel a command" }
   package func fold(into digest: inout Digest) { task?.fold(into: &digest) }
 }
 
-/// How far an action has come.
+/// The execution state of a multi-step action.
 struct ActionProgress: Hashable, Sendable {
-  /// The hosts whose turn it is, followed by those of the later turns.
+  /// The remaining batches of target hosts, starting with the current batch.
   var turns: [[NodeID]]
   /// The index of the current step; -1 before the first one.
   var step = -1
-  /// The hosts that have not finished it, each with the incarnation in which it began.
+  /// The hosts that are still running the current step, each with its incarnation when the step began.
   var pending: [NodeID: UInt32] = [:]
   var resumesAt = Instant.zero
-  /// Whether a host has received an order. A command that fails may still have had its effect.
-  var hasGivenOrder = false
-  /// Whether the action was resumed, and waits until the servers that it had stopped have stopped again.
+  /// Whether any host received a command. Even a failed command may have taken effect.
+  var hasSentCommand = false
+  /// Whether the action was resumed and is waiting for the servers that it stopped earlier to stop again.
   var awaitsStop = false
 }
 
 extension Action {
-  /// Whether it changes which nodes belong to the cluster.
+  /// Whether the action retires a node, changing the cluster's membership.
   package var retires: Bool { steps.contains { if case .retire = $0.kind { true } else { false } } }
-  /// Whether a server ends by it, and may so lose what it has not stored.
+  /// Whether the action terminates a server, which may then lose unpersisted state.
   package var endsServers: Bool {
     steps.contains { step in
       switch step.kind {
@@ -84,18 +84,21 @@ extension Action {
       }
     }
   }
-  /// Later steps choose hosts of their own.
+  /// Whether any step selects its own hosts, which may involve a random choice.
   package var makesChoices: Bool { steps.contains { $0.hosts != nil } }
-  package var preferredPlaces: [FaultPlace.Event?] { [] }
+  package var preferredTriggers: [FaultTrigger.Event?] { [] }
 
-  /// The fault acts only on the hosts whose servers it has stopped.
+  /// Keeps the server stopped. This applies only to the hosts whose servers the action stopped.
   package func change(_ host: inout HostState) {
     for step in steps { if case .stop(let stop) = step.kind { host.stop = stop } }
   }
 
   package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
-    let progress = ActionProgress(turns: takesTurns ? fault.hosts.map { [$0] } : [fault.hosts])
-    simulation.changeFault(fault.number) { ($0.progress, $0.hosts) = (progress, []) }
+    let progress = ActionProgress(turns: isRolling ? fault.hosts.map { [$0] } : [fault.hosts])
+    simulation.changeFault(fault.number) {
+        $0.progress = progress
+        $0.hosts = []
+    }
     simulation.continueActions()
   }
 
@@ -112,8 +115,8 @@ extension FaultRecord.Occurrence {
 }
 
 extension Recording {
-  /// One sentence for each fault with an action that never succeeded. That of a repeating fault is excused if another fault was
-  /// active during each attempt.
+  /// One error message per fault with an action that never succeeded. A repeating fault is exempt if another fault
+  /// was active during every attempt.
   package var failedActions: [String] {
     let all = faults.flatMap(\.occurrences)
     return faults.compactMap { fault in
@@ -127,14 +130,14 @@ extension Recording {
 }
 
 extension Simulation {
-  /// Takes all steps that are due.
+  /// Starts all action steps that are due.
   mutating func continueActions() {
     for fault in faults.active where fault.progress != nil {
       while continueAction(fault.number) {}
     }
   }
 
-  /// Returns whether a step has begun.
+  /// Advances an action if its current step is complete. Returns true if a new step started.
   private mutating func continueAction(_ number: UInt32) -> Bool {
     guard let fault = faults.active.first(where: { $0.number == number }), var progress = fault.progress,
       let action = fault.action.fault as? any Action, now >= progress.resumesAt
@@ -170,17 +173,17 @@ extension Simulation {
       fail(number, on: subjects[0], "step \(progress.step + 1) found no host")
       return false
     }
-    // A command is meant to run once, on any of the others.
+    // A command for `others` runs only once, on one of those hosts.
     let isOnce = if case .order = step.kind { step.hosts == .others } else { false }
     for host in isOnce ? [hosts.first { isUp($0.index) } ?? hosts[0]] : hosts {
-      guard let obstacle = begin(step.kind, on: host, for: subjects[0], by: fault) else { continue }
-      fail(number, on: host, obstacle)
+      guard let failureReason = begin(step.kind, on: host, for: subjects[0], by: fault) else { continue }
+      fail(number, on: host, failureReason)
       return false
     }
     return true
   }
 
-  /// Returns why the step is impossible; nil if it has begun.
+  /// Starts a step on a host. Returns nil on success, or the reason why the step cannot run.
   private mutating func begin(_ step: ActionStep.Kind, on host: NodeID, for subject: NodeID, by fault: ActiveFault)
     -> String?
   {
@@ -195,8 +198,8 @@ extension Simulation {
       return nil
     case .order(let task, _):
       guard unavailable == nil else { return unavailable }
-      changeFault(fault.number) { $0.progress?.hasGivenOrder = true }
-      give(Order(number: fault.number, subject: subject, task: task), to: host, by: fault, hasEffect: false)
+      changeFault(fault.number) { $0.progress?.hasSentCommand = true }
+      dispatch(ActionCommand(number: fault.number, subject: subject, task: task), to: host, by: fault, hasEffect: false)
     case .stop:
       guard unavailable == nil else { return unavailable }
       changeFault(fault.number) { $0.hosts.append(host) }
@@ -204,7 +207,7 @@ extension Simulation {
     case .start(let variant):
       guard isAbsent || fault.hosts.contains(host) else { return "it is neither absent nor stopped by this action" }
       if let variant { reconfigure(host, as: variant, by: fault) }
-      // The host takes the program only when it starts its server.
+      // The new program takes effect only when the host starts its server.
       processes[index].program = plan.program(of: index, variant: processes[index].variant)
       absent.removeAll { $0 == host }
       changeFault(fault.number) { $0.hosts.removeAll { $0 == host } }
@@ -223,8 +226,8 @@ extension Simulation {
     return nil
   }
 
-  /// A host has carried out its order.
-  mutating func finishOrder(of number: UInt32, on host: NodeID, failure: String?) {
+  /// Records that a host finished an action's command, and fails the action if the command failed.
+  mutating func finishCommand(of number: UInt32, on host: NodeID, failure: String?) {
     guard let fault = changeFault(number, { $0.progress?.pending[host] = nil }) else { return }
     if let failure { return fail(number, on: host, failure) }
     faults.credit(.commandsGiven, fault: Int32(fault.index))
@@ -237,7 +240,7 @@ extension Simulation {
     endFault(number)
   }
 
-  /// The time of an action is over before its last step.
+  /// Fails an action that timed out before completing its last step.
   mutating func abandon(_ fault: ActiveFault) {
     guard let progress = fault.progress, let action = fault.action.fault as? any Action else { return }
     let host = progress.pending.keys.min() ?? progress.turns[0][0]
@@ -255,7 +258,7 @@ extension Simulation {
 
   private mutating func noteFailure(of fault: ActiveFault, on host: NodeID, _ reason: String) {
     for other in fault.progress?.pending.keys.sorted() ?? [] {
-      give(Order(number: fault.number, subject: other, task: nil), to: other, by: fault, hasEffect: false)
+      dispatch(ActionCommand(number: fault.number, subject: other, task: nil), to: other, by: fault, hasEffect: false)
     }
     faults.credit(.actionsFailed, fault: Int32(fault.index))
     // A resumed action that fails again keeps its first reason.

@@ -4,16 +4,16 @@ import FaultlinePrimitives
 
 /// A kind of fault: how scenarios express it, which hosts or links it affects, and what it changes.
 ///
-/// What a host or a link is like at any moment is derived from the faults that act on it at that moment, so a fault
-/// undoes nothing when it ends. A new kind is a type in a file of its own, and a line in `FaultContext.kinds`.
+/// The state of a host or link is always derived from the currently active faults, so a fault has nothing to undo
+/// when it ends. To add a kind, define a type in its own file and list it in `FaultContext.kinds`.
 package protocol Fault: Hashable, Sendable {
   /// The key in scenarios, such as `crash`.
   static var key: String { get }
-  /// The settings before any of `keys` is read.
+  /// The initial value that `keys` are parsed into.
   static var blank: Self { get }
-  /// The key with the fault's settings, followed by those that may stand beside it.
+  /// Returns the fault's main scenario key, followed by its optional sibling keys.
   static func keys(_ context: FaultContext) -> [Key<Self>]
-  /// Rejects a fault that the scenario's program or hosts cannot have. Called before its settings are read.
+  /// Rejects the fault if the scenario's program or hosts do not support it. Called before the settings are parsed.
   static func check(_ field: Field, _ context: FaultContext) throws(ScenarioError)
   /// Rejects a duration that is too short for the fault.
   func check(lasting length: Nanoseconds, _ field: Field, _ context: FaultContext) throws(ScenarioError)
@@ -22,35 +22,35 @@ package protocol Fault: Hashable, Sendable {
   func name(_ hosts: Hosts) -> String
   /// Whether reports show all settings of the fault instead of its name.
   static var showsSettings: Bool { get }
-  /// What a fault that is over at once is called in errors, such as "a restart"; nil for a fault that lasts.
+  /// The name of an instantaneous fault in error messages, such as "a restart"; nil for a fault with a duration.
   var instantName: String? { get }
-  /// Whether the fault makes random choices besides that of its hosts.
+  /// Whether the fault makes random choices other than selecting its hosts.
   var makesChoices: Bool { get }
-  /// Where a repeating fault lets it begin in a real program. One of them is drawn; nil stands for no particular place.
-  var preferredPlaces: [FaultPlace.Event?] { get }
+  /// The triggers from which a repeating fault on a real program picks at random. A nil element means no trigger.
+  var preferredTriggers: [FaultTrigger.Event?] { get }
 
-  /// The same fault with each selector replaced. It is nil if `other` returns nil for a selector that it needs.
-  func mapSelectors(_ other: (Selector) -> Selector?) -> Self?
-  /// The same fault with each host replaced that it names without a selector; nil if too few are left.
-  func mapNamedHosts(_ other: (NodeID) -> NodeID?) -> Self?
+  /// Returns a copy with each selector transformed, or nil if the transform returns nil for a required selector.
+  func mapSelectors(_ transform: (Selector) -> Selector?) -> Self?
+  /// Returns a copy with the hosts listed outside of selectors transformed, or nil if too few hosts remain.
+  func mapNamedHosts(_ transform: (NodeID) -> NodeID?) -> Self?
   /// Finds the hosts or links that the fault affects now; nil if there are none.
-  func resolved(by targets: TargetChoice) -> ResolvedFault?
+  func resolved(by targets: TargetResolver) -> ResolvedFault?
 
-  /// What happens at once when the fault begins. What it changes while it lasts is in `change`.
+  /// Applies the fault's immediate effects. Ongoing effects belong in `change`.
   func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P
-  /// The current phase of a fault with several phases is over.
+  /// Called when the current phase of a multi-phase fault ends.
   func endPhase<P, J>(of fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P
   func change(_ host: inout HostState)
   func change(_ link: inout LinkProfile)
-  /// Whether the fault changes links after all faults that do not, even if it began before them.
+  /// Whether the fault's link changes are applied after those of other faults, regardless of start order.
   var changesLast: Bool { get }
-  /// What the fault does with messages on its links; nil if it only changes the links' behavior.
+  /// Whether the fault drops or holds the messages on its links; nil if it only changes the link profile.
   var cut: LinkCut? { get }
-  /// The kinds of messages that the fault affects, one bit for each.
+  /// A bit mask of the message kinds that the fault affects.
   var messageKinds: UInt16 { get }
-  /// Whether the fault acts only on the processes that run when it begins, and not on their later incarnations.
+  /// Whether the fault affects only the processes running when it begins, and not their later incarnations.
   var endsWithProcess: Bool { get }
-  /// The effects with which the fault is credited when they happen on its hosts while it acts.
+  /// The effects that are attributed to the fault if they occur on its hosts while it is active.
   var effects: [FaultRecord.Effect] { get }
   var scope: FaultScope { get }
 }
@@ -61,8 +61,8 @@ extension Fault {
   package static var showsSettings: Bool { false }
   package var instantName: String? { nil }
   package var makesChoices: Bool { false }
-  package var preferredPlaces: [FaultPlace.Event?] { [] }
-  package func mapNamedHosts(_ other: (NodeID) -> NodeID?) -> Self? { self }
+  package var preferredTriggers: [FaultTrigger.Event?] { [] }
+  package func mapNamedHosts(_ transform: (NodeID) -> NodeID?) -> Self? { self }
   package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {}
   package func endPhase<P, J>(of fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {}
   package func change(_ host: inout HostState) {}
@@ -74,7 +74,7 @@ extension Fault {
   package var effects: [FaultRecord.Effect] { [] }
   package var scope: FaultScope { .program }
 
-  /// The key of a fault whose value is a map of settings.
+  /// Builds the scenario key for a fault whose value is a map of settings.
   package static func settings(
     _ explanation: String, @KeyList<Self> keys: () -> [Key<Self>],
     check: @escaping @Sendable (inout Self, FieldReader) throws(ScenarioError) -> Void = { _, _ in }
@@ -83,8 +83,8 @@ extension Fault {
   }
 }
 
-/// A fault that affects hosts, which one selector finds. For a fault that affects links, `resolved(by:)` has to return
-/// them.
+/// A fault that targets the hosts matched by one selector. A conforming fault that affects links must return them
+/// from `resolved(by:)`.
 package protocol HostFault: Fault {
   var hosts: Selector { get set }
 }
@@ -92,37 +92,37 @@ package protocol HostFault: Fault {
 extension HostFault {
   package func name(_ hosts: Hosts) -> String { "\(Self.key) \(hosts.name(self.hosts))" }
 
-  /// The key of a fault whose only setting is its hosts.
+  /// Builds the scenario key for a fault whose only setting is its host selector.
   static func onlyHosts(_ explanation: String, _ context: FaultContext) -> [Key<Self>] {
     [Key(key, \.hosts, .selector(context), explanation)]
   }
 
-  /// The key `nodes` in the settings of a fault.
+  /// Builds the required `nodes` key of a fault's settings.
   static func nodes(_ explanation: String, _ context: FaultContext) -> Key<Self> {
     Key("nodes", \.hosts, .selector(context), explanation).required
   }
 
-  package func mapSelectors(_ other: (Selector) -> Selector?) -> Self? {
-    guard let hosts = other(hosts) else { return nil }
+  package func mapSelectors(_ transform: (Selector) -> Selector?) -> Self? {
+    guard let hosts = transform(hosts) else { return nil }
     var fault = self
     fault.hosts = hosts
     return fault
   }
 
-  package func resolved(by targets: TargetChoice) -> ResolvedFault? {
+  package func resolved(by targets: TargetResolver) -> ResolvedFault? {
     guard let hosts = targets.hosts(hosts) else { return nil }
     return mapSelectors { _ in .hosts(hosts) }.map { ResolvedFault(FaultAction($0), hosts: hosts) }
   }
 }
 
-/// What a partition does with messages on a cut link.
+/// Specifies how a partition treats messages on a cut link.
 package enum LinkCut: Hashable, Sendable {
   case lost
-  /// They wait until the partition ends.
+  /// Messages are held until the partition ends.
   case held
 }
 
-/// A fault whose selectors are replaced by the hosts that they found.
+/// A fault whose selectors are resolved to specific hosts.
 package struct ResolvedFault {
   package let action: FaultAction
   package let hosts: [NodeID]
@@ -136,7 +136,7 @@ package struct ResolvedFault {
   }
 }
 
-/// A fault of any kind, as a value.
+/// A type-erased, hashable `Fault`.
 @usableFromInline package struct FaultAction: Hashable, Sendable {
   package let fault: any Fault
 
@@ -150,26 +150,27 @@ package struct ResolvedFault {
   @usableFromInline package func hash(into hasher: inout Hasher) { fault.hash(into: &hasher) }
 
   package var kind: String { type(of: fault).key }
-  /// Whether the fault takes effect at one moment and does not last.
+  /// Whether the fault is instantaneous and has no duration.
   package var isInstant: Bool { fault.instantName != nil }
 
-  /// The same action with each selector replaced; nil if `other` returns nil for one that it needs.
-  package func mapSelectors(_ other: (Selector) -> Selector?) -> FaultAction? {
-    func map<F: Fault>(_ fault: F) -> FaultAction? { fault.mapSelectors(other).map { FaultAction($0) } }
+  /// Returns a copy with each selector transformed, or nil if the transform returns nil for a required selector.
+  package func mapSelectors(_ transform: (Selector) -> Selector?) -> FaultAction? {
+    func map<F: Fault>(_ fault: F) -> FaultAction? { fault.mapSelectors(transform).map { FaultAction($0) } }
     return map(fault)
   }
 
-  /// The same action without the hosts for which `other` returns nil; nil if no host or partition is left.
-  package func mapHosts(_ other: (NodeID) -> NodeID?) -> FaultAction? {
-    func map<F: Fault>(_ fault: F) -> FaultAction? { fault.mapNamedHosts(other).map { FaultAction($0) } }
+  /// Returns a copy with each host transformed, dropping hosts that map to nil. Returns nil if no host or partition
+  /// remains.
+  package func mapHosts(_ transform: (NodeID) -> NodeID?) -> FaultAction? {
+    func map<F: Fault>(_ fault: F) -> FaultAction? { fault.mapNamedHosts(transform).map { FaultAction($0) } }
     return map(fault)?.mapSelectors { selector in
       guard case .hosts(let hosts) = selector else { return selector }
-      let rest = hosts.compactMap(other)
+      let rest = hosts.compactMap(transform)
       return rest.isEmpty ? nil : .hosts(rest)
     }
   }
 
-  /// The hosts that each selector names; none for a selector that is resolved when the fault begins.
+  /// The explicit hosts of each selector; empty for a selector that is resolved when the fault begins.
   package var sides: [[NodeID]] {
     var sides: [[NodeID]] = []
     _ = mapSelectors { selector in
@@ -179,15 +180,15 @@ package struct ResolvedFault {
     return sides
   }
 
-  /// Variants of this action with one host removed: one variant for each host of each side that has several.
+  /// The candidates for shrinking this action. Each omits one host from a selector that lists several.
   package var smaller: [FaultAction] {
     sides.enumerated().flatMap { side, hosts -> [FaultAction] in
       guard hosts.count > 1 else { return [] }
       return hosts.compactMap { host in
-        var place = -1
+        var position = -1
         return mapSelectors { selector in
-          place += 1
-          return place == side ? .hosts(hosts.filter { $0 != host }) : selector
+          position += 1
+          return position == side ? .hosts(hosts.filter { $0 != host }) : selector
         }
       }
     }

@@ -1,17 +1,18 @@
 import FaultlineLanguage
 import FaultlinePrimitives
 
-/// What is needed to read a fault: the hosts, links and resources that it may change, and when it may act.
+/// The context for parsing a fault: the hosts, links and resources that it may change, and its allowed time range.
 package struct FaultContext: Sendable {
   package let hosts: Hosts
-  /// The profiles of the links that a fault may change. Only `LinkFault` may read them, since sweeps reuse the other faults.
+  /// The profiles of the links that a fault may change. Only `LinkFault` may depend on them, because sweeps reuse
+  /// all other parsed faults.
   package let links: [LinkProfile]
   package let resources: ResourceProfile
   package let span: FaultSpan
 
   package init(
     hosts: Hosts, links: [LinkProfile] = [.standard], resources: ResourceProfile = ResourceProfile(),
-    span: FaultSpan = FaultSpan(duration: Units.longestDuration, healAt: .never)
+    span: FaultSpan = FaultSpan(duration: Units.maxDuration, healAt: .never)
   ) {
     self.hosts = hosts
     self.links = links
@@ -19,7 +20,7 @@ package struct FaultContext: Sendable {
     self.span = span
   }
 
-  /// The kinds of faults that every program can have.
+  /// The fault kinds that are not specific to one program.
   package static let kinds: [any Fault.Type] = [
     Crash.self, Restart.self, Pause.self, Partition.self, LinkFault.self, DiskFault.self, Damage.self, Wipe.self,
     ClockFault.self, Slow.self, PowerLoss.self, RollingRestart.self, Reconfiguration.self, Load.self, Leak.self,
@@ -38,7 +39,7 @@ package struct FaultSpan: Equatable, Sendable {
 }
 
 extension Fault {
-  /// Reads the fault from a map that has its key, and possibly others that may stand beside it.
+  /// Parses the fault from a map that contains its key and any sibling keys.
   package static func read(_ fields: FieldReader, _ context: FaultContext) throws(ScenarioError) -> FaultAction {
     if let field = fields.optional(key) { try check(field, context) }
     var fault = blank
@@ -49,14 +50,14 @@ extension Fault {
       let named = FaultAction(fault).sides.joined().map(context.hosts.name(of:))
       if let name = named.first(where: context.hosts.companions.contains) {
         throw try fields.required(key).error(
-          "this fault cannot act on '\(name)'; expected a host that runs the program")
+          "this fault cannot target '\(name)'; expected a host that runs the program")
       }
     }
     return FaultAction(fault)
   }
 
   /// Returns the keys of the fault with their values as YAML.
-  package func written(_ context: FaultContext) -> Spelling.Pairs {
+  package func written(_ context: FaultContext) -> CanonicalYAML.Pairs {
     Self.keys(context).compactMap { key in key.write(self).map { (key.name, $0) } }
   }
 }

@@ -1,35 +1,36 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// What the active faults make of a host. Each changes a part of it, in the order in which the faults began.
+/// The combined effect of the active faults on a host. Faults are applied in the order in which they began.
 package struct HostState: Hashable, Sendable {
-  /// Whether a fault keeps the process down, or paused.
+  /// Whether a fault keeps the process down.
   package var isDown = false
   package var isPaused = false
-  /// The time that each input takes; nil for no time.
+  /// The processing time per input; nil if processing is instantaneous.
   package var service: Distribution?
   package var disk = DiskProfile.standard
-  /// How fast the host's clocks run, and how fast the wall clock runs in addition, both in parts per million.
+  /// The drift of both clocks, in parts per million. `slew` is the wall clock's additional drift.
   package var drift: Int64 = 0
   package var slew: Int64 = 0
   package var clocksAreFrozen = false
-  /// The share of the processor that other load takes, in millionths.
+  /// The CPU fraction consumed by background load, in parts per million.
   package var load: UInt64 = 0
   /// The memory that the process leaks, in bytes per second.
   package var leak: UInt64 = 0
-  /// The usage of the processor and of the memory that the process reads, in millionths; nil for the true one.
-  package var shownCPU, shownMemory: UInt64?
-  /// Of a real program: whether threads that a fault has stopped stay so, and the calls that fail.
+  /// The false CPU and memory utilization reported to the process, in parts per million; nil reports the true
+  /// value.
+  package var reportedCPU, reportedMemory: UInt64?
+  /// Whether the threads that a fault suspended in a real program stay suspended.
   package var holdsThreads = false
   package var callErrors: [CallError] = []
-  /// Of a real server: how it is stopped; nil if it is to run.
+  /// The way to stop a real server; nil if the server should run.
   package var stop: ServerStop?
   package var isAbsent = false
 
   package init() {}
 }
 
-/// A fault that acts at the moment, with its selectors resolved to hosts.
+/// A currently active fault, with its selectors resolved to hosts.
 package struct ActiveFault: Hashable, Sendable {
   package internal(set) var number: UInt32
   /// The index of the fault in the plan.
@@ -39,33 +40,33 @@ package struct ActiveFault: Hashable, Sendable {
   package let choiceKey: PlannedFault.ChoiceKey
   package let action: FaultAction
   package internal(set) var hosts: [NodeID]
-  /// For a fault that ends with the process: the incarnation of each host's process that it affects; `none` if the
-  /// process was down when the fault began.
+  /// The affected incarnation of each host's process, or `none` if it was down when the fault began. Empty unless
+  /// the fault ends with the process.
   var incarnations: [UInt32]
   package internal(set) var links: LinkPattern?
-  /// The number of phases that are over, for a fault with several phases.
+  /// The number of completed phases of a multi-phase fault.
   var phases: UInt32 = 0
-  /// Whether the current phase is one in which the fault does nothing, such as that in which flapping links are up.
-  var rests = false
+  /// Whether the fault is in an idle phase, such as when flapping links are up.
+  var isIdle = false
   var rolling: RollingRestart.Progress?
-  /// nil unless it is an action with steps left.
+  /// The progress of a multi-step action; nil for other faults and after the last step.
   var progress: ActionProgress?
-  /// The effects with which the fault is credited, as a set of raw values.
+  /// The effects attributed to the fault, as a bit mask indexed by raw value.
   let effects: UInt64
 
   static let none = UInt32.max
 
   func acts(on host: NodeID, incarnation: UInt32) -> Bool {
-    guard links == nil, !rests, let place = hosts.firstIndex(of: host) else { return false }
-    return incarnations.isEmpty || incarnations[place] == incarnation
+    guard links == nil, !isIdle, let position = hosts.firstIndex(of: host) else { return false }
+    return incarnations.isEmpty || incarnations[position] == incarnation
   }
 
-  func acts(from: NodeID, to: NodeID) -> Bool { !rests && (links?.matches(from: from, to: to) ?? false) }
+  func acts(from: NodeID, to: NodeID) -> Bool { !isIdle && (links?.matches(from: from, to: to) ?? false) }
 
   func causes(_ effect: FaultRecord.Effect) -> Bool { effects >> UInt64(effect.rawValue) & 1 == 1 }
 }
 
-/// The active faults of a run, those that wait for a target, and the effects of each.
+/// Tracks a run's active and waiting faults, and the effects of each fault.
 @usableFromInline struct FaultTracker: Sendable {
   /// A fault whose selector has not found a target yet.
   struct Waiting: Hashable, Sendable {
@@ -75,15 +76,15 @@ package struct ActiveFault: Hashable, Sendable {
     let choiceKey: PlannedFault.ChoiceKey
     var action: FaultAction
     var until: Instant
-    /// A repeating fault must begin before this moment, or is dropped.
+    /// The deadline by which an occurrence of a repeating fault must begin; otherwise it is dropped.
     let expires: Instant
     var trigger: FaultRecord.Trigger?
   }
 
-  /// A fault that waits for a place in a real program.
+  /// A fault that is waiting for its trigger in a real program.
   struct Armed: Sendable {
     let fault: Waiting
-    let place: FaultPlace
+    let trigger: FaultTrigger
     let since: Instant
   }
 
@@ -92,17 +93,17 @@ package struct ActiveFault: Hashable, Sendable {
   var waiting: [Waiting] = []
   var armed: [Armed] = []
   var interrupted: [InterruptedAction] = []
-  /// No fault begins before this moment.
+  /// The time before which no new fault may begin.
   var stoppedUntil = Instant.zero
   private var nextNumber: UInt32 = 0
   /// The last fault that was credited with an effect on a link; -1 for none. Used by the `EventTrace`.
   @usableFromInline var lastCredited: Int32 = -1
-  /// How often each fault has begun, including attempts without a target.
+  /// The number of times each fault began, including attempts that found no target.
   var begun: [UInt64]
   @usableFromInline var unreadClocks: ContiguousArray<UnreadClock> = []
-  /// By fault: the hosts on which it has damaged the disk, and those on which the disk budget has prevented damage.
+  /// For each fault, the hosts whose disks it damaged and the hosts that the disk budget protected.
   var disks: [(damaged: Set<NodeID>, spared: Set<NodeID>)]
-  /// The hosts of real programs whose files were damaged. Nothing shows whether they have repaired them.
+  /// The hosts of real programs whose files were damaged. The simulator cannot tell whether they were repaired.
   var damagedHosts: Set<Int> = []
 
   init(_ planned: [PlannedFault]) {
@@ -114,30 +115,30 @@ package struct ActiveFault: Hashable, Sendable {
     }
   }
 
-  /// Returns the number of a new occurrence.
+  /// Allocates a number for a new fault occurrence.
   mutating func takeNumber() -> UInt32 {
     nextNumber += 1
     return nextNumber - 1
   }
 
-  /// Whether an occurrence of this fault is active, or waits for a target or a place.
+  /// Whether an occurrence of the fault is active or is waiting for a target or trigger.
   func isBusy(_ fault: Int) -> Bool {
     active.contains { $0.index == fault } || waiting.contains { $0.fault == fault }
       || armed.contains { $0.fault.fault == fault }
   }
 
-  /// Drops waiting faults that have not found a target in time, and counts them.
+  /// Drops and counts the waiting faults that did not find a target in time.
   mutating func dropWaiting(where isOver: (Waiting) -> Bool) {
     for fault in waiting where isOver(fault) { records[fault.fault].withoutTarget += 1 }
     waiting.removeAll(where: isOver)
   }
 
-  @usableFromInline var someAct: Bool { !active.isEmpty }
-  @usableFromInline var someWait: Bool { !waiting.isEmpty }
+  @usableFromInline var hasActiveFaults: Bool { !active.isEmpty }
+  @usableFromInline var hasWaitingFaults: Bool { !waiting.isEmpty }
 
   // MARK: Links
 
-  /// Cuts or holds a link, if an active fault does so.
+  /// Updates the link's `isCut` and `isHeld` flags from the active faults.
   func cut(_ link: inout Link) {
     link.isCut = false
     link.isHeld = false
@@ -147,7 +148,7 @@ package struct ActiveFault: Hashable, Sendable {
     }
   }
 
-  /// Gives a link its profile with all active changes, in the order in which the faults began.
+  /// Recomputes the link's profile by applying the active faults in the order in which they began.
   func change(_ link: inout Link, _ network: NetworkPlan) {
     let changes = active.filter { $0.action.fault.cut == nil && $0.acts(from: link.from, to: link.to) }
     link.isChanged = !changes.isEmpty
@@ -155,7 +156,8 @@ package struct ActiveFault: Hashable, Sendable {
     link.profile = profile(from: link.from, to: link.to, network)
   }
 
-  /// The profile of a link with all active changes for this `kind` of messages, or only those for all kinds.
+  /// Returns a link's profile for one message kind, with active faults applied. If `kind` is nil, kind-specific
+  /// faults are ignored.
   @usableFromInline func profile(
     from: NodeID, to: NodeID, _ network: NetworkPlan, kind: UInt8? = nil
   ) -> LinkProfile {
@@ -172,10 +174,10 @@ package struct ActiveFault: Hashable, Sendable {
   }
 }
 
-/// Accounting for the effects of faults. Some effects show only later, or never: a clock that no program reads, a lost
-/// sync that no crash reveals, and damage that the disk budget prevented.
+/// Attributes effects to faults. Some effects appear late or never: a changed clock that no program reads, a lost
+/// sync that no crash reveals, or damage that the disk budget prevented.
 extension FaultTracker {
-  /// A clock that a fault has changed, and that the program on its host has not used since.
+  /// A clock that a fault changed and that the host's program has not used since.
   @usableFromInline typealias UnreadClock = (host: NodeID, fault: Int32, affectsTimers: Bool)
 
   @usableFromInline mutating func credit(_ effect: FaultRecord.Effect, fault: Int32, count: UInt64 = 1) {
@@ -203,8 +205,8 @@ extension FaultTracker {
 
   // MARK: Links
 
-  /// Credits the faults that affect a message on this link. Of several cuts or holds only the first is credited,
-  /// because the others change nothing then; filters and corruption are all credited.
+  /// Credits the faults that affect a message on this link. Only the first cut or hold is credited, because further
+  /// ones have no effect. All filter and corruption faults are credited.
   mutating func credit(_ effect: FaultRecord.Effect, from: NodeID, to: NodeID, kind: UInt8 = 0) {
     for each in active {
       let fault = each.action.fault
@@ -222,17 +224,17 @@ extension FaultTracker {
   @usableFromInline mutating func creditChanges(
     from: NodeID, to: NodeID, kind: UInt8, isLost: Bool = false, _ network: NetworkPlan
   ) {
-    let usual = network.profile(from: from, to: to)
+    let baseProfile = network.profile(from: from, to: to)
     for each in active {
       let fault = each.action.fault
       guard fault.cut == nil, fault.messageKinds >> UInt16(kind) & 1 == 1, each.acts(from: from, to: to) else {
         continue
       }
-      var changed = usual
+      var changed = baseProfile
       fault.change(&changed)
-      let loses = !changed.loss.isZero && changed.loss != usual.loss
-      changed.loss = usual.loss
-      guard isLost ? loses : changed != usual else { continue }
+      let loses = !changed.loss.isZero && changed.loss != baseProfile.loss
+      changed.loss = baseProfile.loss
+      guard isLost ? loses : changed != baseProfile else { continue }
       credit(.messagesAffected, fault: Int32(each.index))
       lastCredited = Int32(each.index)
     }
@@ -245,14 +247,14 @@ extension FaultTracker {
     active.last { $0.causes(effect) && $0.hosts.contains(host) }.map { Int32($0.index) } ?? -1
   }
 
-  /// Records that the fault has cost this host data that was durable, or had been reported as durable.
+  /// Records that the fault destroyed data on `host` that was durable or reported as durable.
   mutating func noteDamage(to host: NodeID, by fault: Int32) {
     guard fault >= 0 else { return }
     disks[Int(fault)].damaged.insert(host)
     countSparedDisks(of: fault)
   }
 
-  /// Records that the disk budget has prevented the fault from damaging this number of the host's records.
+  /// Records that the disk budget prevented the fault from damaging `records` records on `host`.
   mutating func noteSpared(_ records: Int, of host: NodeID, by fault: Int32) {
     guard fault >= 0, records > 0 else { return }
     credit(.recordsSpared, fault: fault, count: UInt64(records))
@@ -272,7 +274,7 @@ extension FaultTracker {
     unreadClocks += hosts.map { ($0, Int32(fault), affectsTimers) }
   }
 
-  /// The program on this host has taken a step. Credits the faults that changed a clock which the program now uses.
+  /// Credits the faults that changed a clock used by the step that just ran on `host`.
   @usableFromInline mutating func noteStep(on host: NodeID, readsWall: Bool) {
     func isRead(_ clock: UnreadClock) -> Bool { clock.host == host && (readsWall || clock.affectsTimers) }
     guard unreadClocks.contains(where: isRead) else { return }
@@ -280,10 +282,11 @@ extension FaultTracker {
     unreadClocks.removeAll(where: isRead)
   }
 
-  /// The clock runs at its own rate again, but the wall clock keeps its error, so reading that still counts.
+  /// Records that a clock fault no longer affects timers. The wall clock keeps its offset, so reading it is still
+  /// credited.
   mutating func endClockChange(by fault: Int) {
-    for place in unreadClocks.indices where unreadClocks[place].fault == fault {
-      unreadClocks[place].affectsTimers = false
+    for position in unreadClocks.indices where unreadClocks[position].fault == fault {
+      unreadClocks[position].affectsTimers = false
     }
   }
 }

@@ -1,18 +1,18 @@
 import FaultlineLanguage
 import FaultlinePrimitives
 
-/// What the language of scenarios needs to know about a program.
+/// The properties of a program that the scenario parser depends on.
 package struct ProgramTraits: Equatable, Sendable {
   package let name: String
-  /// The words that select nodes by their tags.
+  /// The selector keywords that match nodes by tag.
   package let roles: [Role]
-  /// The role words of other programs, which are not available here.
+  /// The role keywords that only other programs support.
   package let otherRoles: [String]
-  /// The names of the kinds of messages, by number.
+  /// The names of the message kinds, indexed by kind.
   package let messageKinds: [String]
   /// The purposes for which the program's processes choose random durations.
   package let lengths: [Purpose]
-  /// Whether the nodes use processor time and memory.
+  /// Whether the nodes consume simulated CPU time and memory.
   package let usesResources: Bool
   /// Whether the nodes are real processes.
   package let isReal: Bool
@@ -20,7 +20,7 @@ package struct ProgramTraits: Equatable, Sendable {
   package struct Role: Hashable, Sendable {
     package let word: String
     package let tag: String
-    /// Whether the word selects all nodes with the tag, and not only the one with the highest epoch.
+    /// Whether the keyword selects all nodes with the tag, instead of only the one with the highest epoch.
     package let selectsAll: Bool
 
     package init(_ word: String, tag: String, selectsAll: Bool = false) {
@@ -44,7 +44,7 @@ package struct ProgramTraits: Equatable, Sendable {
   }
 }
 
-/// A zone or a rack, with its nodes in the order of their numbers.
+/// A zone or a rack, with its nodes sorted by ID.
 package struct HostGroup: Hashable, Sendable {
   package var name: String
   package var hosts: [NodeID]
@@ -55,16 +55,16 @@ package struct HostGroup: Hashable, Sendable {
   }
 }
 
-/// The hosts that a scenario may name: its nodes, followed by its clients, and by what else its program needs.
+/// The hosts that a scenario can reference: nodes, then clients, then auxiliary services.
 package struct Hosts: Equatable, Sendable {
   package let nodes: [String]
   package let clients: Int
-  /// The names of hosts that are neither.
+  /// The names of the hosts that are neither nodes nor clients.
   package let services: [String]
-  /// The last of the services: the hosts on which only the companion runs.
+  /// The hosts that run only the companion. They come last in `services`.
   package let companions: [String]
   package let program: ProgramTraits
-  /// The names of the program's variants. The first one is that with which every node starts.
+  /// The names of the program's variants. Every node starts with the first variant.
   package let variants: [String]
   private let groups: [FailureDomain: [HostGroup]]
   private let numbers: [String: UInt32]
@@ -91,31 +91,31 @@ package struct Hosts: Equatable, Sendable {
   package func groups(_ domain: FailureDomain) -> [HostGroup] { groups[domain] ?? [] }
 
   package func number(of name: String) -> NodeID? {
-    // The table has no clients, because each point of a sweep would have to enter thousands of them.
+    // Clients are not in the table, because every sweep point would have to insert thousands of them.
     if let client = Int(name.dropFirst()), client > 0, client <= clients, name == "c\(client)" {
       return NodeID(UInt32(nodes.count + client - 1))
     }
     return numbers[name].map(NodeID.init)
   }
 
-  /// The role of a node is its name without the number at its end.
+  /// Returns a node's role, which is its name without the trailing number.
   package static func role(of node: String) -> String {
     String(node.dropLast(node.reversed().prefix(while: \.isNumber).count))
   }
 
-  /// In the order of their first nodes.
+  /// Returns the distinct roles of `nodes` in order of first appearance.
   package static func roles(of nodes: [String]) -> [String] {
     var seen: Set<String> = []
     return nodes.map(role(of:)).filter { seen.insert($0).inserted }
   }
 
-  /// nil if there is no such role. Only real programs have roles.
+  /// Returns the nodes with `role`, or nil if there are none. Only real programs have roles.
   package func nodes(ofRole role: String) -> [NodeID]? {
     let members = nodes.indices.filter { Self.role(of: nodes[$0]) == role }
     return members.isEmpty || !program.isReal ? nil : members.map { NodeID(UInt32($0)) }
   }
 
-  /// The names of all hosts, in the order of their numbers.
+  /// The names of all hosts, indexed by ID.
   package var names: [String] { nodes + (0..<clients).map { "c\($0 + 1)" } + services }
 
   package func name(of host: NodeID) -> String {
@@ -124,9 +124,9 @@ package struct Hosts: Equatable, Sendable {
     return client < 0 ? nodes[host.index] : "c\(client + 1)"
   }
 
-  /// Reads one name, or a list of names without duplicates.
+  /// Parses a host name or a list of distinct host names.
   package func hosts(_ field: Field, nodesOnly: Bool = false) throws(ScenarioError) -> [NodeID] {
-    let expected = nodesOnly ? "the name of a node or a list of names" : "the name of a host or a list of names"
+    let expected = nodesOnly ? "a node name or a list of names" : "a host name or a list of names"
     var hosts: [NodeID] = []
     var seen: Set<NodeID> = []
     for element in try field.oneOrMore(expected) {
@@ -135,7 +135,7 @@ package struct Hosts: Equatable, Sendable {
         throw unknown(name, element, nodesOnly: nodesOnly)
       }
       guard seen.insert(host).inserted else {
-        throw element.error("\(quoted(name)) is there twice; expected it once")
+        throw element.error("\(quoted(name)) is listed twice; expected it once")
       }
       hosts.append(host)
     }
@@ -144,16 +144,16 @@ package struct Hosts: Equatable, Sendable {
 
   private func unknown(_ name: String, _ field: Field, nodesOnly: Bool) -> ScenarioError {
     let known = nodesOnly ? nodes : names
-    let offer = suggestion(for: name, among: known)
+    let hint = suggestion(for: name, among: known)
     let sample = known.count > 8 ? "\(known[0]) to \(known[nodes.count - 1])" : alternatives(known)
     return field.error(
-      "there is no \(nodesOnly ? "node" : "host") \(quoted(name))"
-        + (offer.isEmpty ? "; expected \(sample)" : offer))
+      "unknown \(nodesOnly ? "node" : "host") \(quoted(name))"
+        + (hint.isEmpty ? "; expected \(sample)" : hint))
   }
 }
 
-extension Spelling {
-  /// Returns the name of one host, or a list of names.
+extension CanonicalYAML {
+  /// Serializes hosts as a single name or a list of names.
   package static func hosts(_ members: [NodeID], _ hosts: Hosts) -> String {
     let names = members.map { word(hosts.name(of: $0)) }
     return names.count == 1 ? names[0] : list(names)
@@ -161,14 +161,14 @@ extension Spelling {
 }
 
 extension Format where Value == [NodeID] {
-  /// The names of nodes, stored as ascending numbers. With `expected`, the value must be a list that is not empty.
+  /// A list of node names, stored as sorted IDs. If `expected` is set, the value must be a non-empty list.
   package static func nodes(_ names: [String], atLeastOne expected: String? = nil) -> Format {
     Format(
       read: { field throws(ScenarioError) in
         if let expected, try field.list("a list of nodes").isEmpty { throw field.mismatch(expected: expected) }
         return try Hosts(nodes: names).hosts(field, nodesOnly: true).sorted()
       },
-      write: { Spelling.list($0.map { Spelling.word(names[$0.index]) }) },
+      write: { CanonicalYAML.list($0.map { CanonicalYAML.word(names[$0.index]) }) },
       schema: ScenarioSchema.reference("hosts"))
   }
 }

@@ -1,31 +1,32 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// An action that failed after it had begun to change the cluster, such as one that removed a member and did not add it again.
+/// An action that failed after partially changing the cluster, for example after removing a member but before
+/// re-adding it.
 package struct InterruptedAction: Sendable {
-  /// The action as it was when it failed.
+  /// The state of the action when it failed.
   let fault: ActiveFault
   let progress: ActionProgress
-  /// Whether it has several steps, and the remaining ones do more than restart a server. A stopped server starts by itself when the
-  /// action ends.
+  /// Whether the action has several steps and the remaining ones do more than restart a server. Stopped servers
+  /// restart automatically when the action ends.
   let isResumable: Bool
-  /// `“steps on n1” failed on n2: it is down`
+  /// The failure message, such as `“steps on n1” failed on n2: it is down`.
   package let sentence: String
 
-  /// The hosts for which it has completed some steps, but not all.
-  package var halfChangedHosts: [NodeID] { isResumable && progress.step > 0 ? progress.turns[0] : [] }
+  /// The hosts for which the action completed some but not all steps.
+  package var partiallyChangedHosts: [NodeID] { isResumable && progress.step > 0 ? progress.turns[0] : [] }
 }
 
 extension Simulation {
   package var interruptedActions: [InterruptedAction] { faults.interrupted }
   package var canResumeActions: Bool { faults.interrupted.contains(where: \.isResumable) }
 
-  /// Remembers a failed action, unless it cannot have left the cluster half changed.
+  /// Records a failed action if it may have left the cluster partially changed.
   mutating func noteInterruption(of fault: ActiveFault, failure: String) {
     guard var progress = fault.progress, let action = fault.action.fault as? any Action else { return }
-    // A resumed action that still waits for its servers to stop has not begun its step.
+    // A resumed action that is still waiting for its servers to stop has not started its step.
     if progress.awaitsStop { progress.step += 1 }
-    guard progress.step > 0 || progress.hasGivenOrder else { return }
+    guard progress.step > 0 || progress.hasSentCommand else { return }
     let hasWorkLeft = action.steps[progress.step...].contains { step in
       switch step.kind {
       case .order, .retire: true
@@ -39,15 +40,15 @@ extension Simulation {
       InterruptedAction(fault: fault, progress: progress, isResumable: action.steps.count > 1, sentence: sentence))
   }
 
-  /// Continues the oldest interrupted action at its failed step. Hosts whose turn had not come are left alone.
+  /// Resumes the oldest interrupted action at its failed step. Hosts that the action had not reached are skipped.
   ///
-  /// - Parameter limit: the time after which the action fails again.
+  /// - Parameter limit: the timeout for the resumed action.
   package mutating func resumeAction(within limit: Nanoseconds) {
     guard let position = faults.interrupted.firstIndex(where: \.isResumable) else { return }
     let interrupted = faults.interrupted.remove(at: position)
     var progress = ActionProgress(turns: [interrupted.progress.turns[0]])
     progress.step = interrupted.progress.step - 1
-    progress.hasGivenOrder = true
+    progress.hasSentCommand = true
     progress.awaitsStop = true
     var fault = interrupted.fault
     fault.number = faults.takeNumber()

@@ -1,21 +1,22 @@
 import FaultlinePrimitives
 
-/// The directed links that a fault affects. One mark for each host takes less memory than one for each link.
+/// The set of directed links that a fault affects, encoded as a rule and one mark per host to avoid per-link
+/// storage.
 package struct LinkPattern: Hashable, Sendable {
   enum Rule: UInt64, Hashable, Sendable {
-    /// Links between hosts with different marks, both at least 0.
+    /// Matches links between hosts with different non-negative marks.
     case apart
-    /// Links from hosts whose mark has bit 0 to other hosts whose mark has bit 1.
+    /// Matches links from hosts with mark bit 0 set to other hosts with mark bit 1 set.
     case directed
-    /// Links between hosts whose marks, both at least 0, are not adjacent on a circle.
+    /// Matches links between hosts whose non-negative marks are not adjacent in a ring.
     case notRingNeighbors
   }
 
   let rule: Rule
   let marks: [Int32]
-  /// The number of hosts on the circle.
+  /// The number of hosts in the ring.
   let size: Int32
-  /// If set, links between two of these hosts are not affected.
+  /// Optional per-host flags. Links between two flagged hosts are exempt from the fault.
   var spared: ContiguousArray<Bool>?
 
   fileprivate init(_ rule: Rule, marks: [Int32], size: Int = 0) {
@@ -60,7 +61,7 @@ package struct LinkPattern: Hashable, Sendable {
 
 // MARK: - Patterns of partitions and link faults
 
-extension TargetChoice {
+extension TargetResolver {
   func pattern(_ shape: PartitionShape) -> LinkPattern? {
     switch shape {
     case .halves:
@@ -96,7 +97,7 @@ extension TargetChoice {
     return LinkPattern(.notRingNeighbors, marks: marks, size: order.count)
   }
 
-  /// `rest`: whether the nodes in no group form another group.
+  /// Returns a pattern that separates `groups`. If `rest` is true, the remaining nodes form one more group.
   private func apart(groups: [[NodeID]], rest: Bool) -> LinkPattern {
     var marks = [Int32](repeating: -1, count: processes.count)
     if rest { for node in 0..<nodes { marks[node] = Int32(groups.count) } }

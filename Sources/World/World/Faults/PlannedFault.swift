@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 
 extension Distribution {
-  /// The longest time for which a fault lasts. A distribution without an upper bound is cut at its 99th percentile.
+  /// The maximum fault duration for this distribution. Unbounded distributions are capped at their 99th percentile.
   package var limit: Nanoseconds {
     switch self {
     case .constant(let length), .uniform(_, let length), .truncatedNormal(_, _, _, let length): length
@@ -11,23 +11,25 @@ extension Distribution {
   }
 }
 
-/// A fault of a scenario. Its id stays the same when other faults are added or removed.
+/// A fault declared in a scenario. Its ID is stable when other faults are added or removed.
 @usableFromInline package struct PlannedFault: Hashable, Sendable {
   package enum Schedule: Hashable, Sendable {
     case once(at: Instant, until: Instant, FaultAction)
-    /// Repeatedly, like a nemesis in Jepsen.
+    /// Injects faults repeatedly, like a Jepsen nemesis.
     case repeating(Nemesis)
   }
 
-  /// Injects a fault after each interval from `every`, within `from..<to`, with a branch that is drawn by weight.
+  /// A repeating schedule that injects a weighted random branch at intervals sampled from `every`, within
+  /// `from..<to`.
   package struct Nemesis: Hashable, Sendable {
     package var every: Distribution
     package var from: Instant
     package var to: Instant
     package var branches: [Branch]
-    /// Whether each seed leaves out some of the branches at random, so that the others act without interference.
+    /// Whether each seed disables a random subset of the branches (swarm testing), so that the rest run without
+    /// interference.
     package var swarms: Bool
-    /// Whether an occurrence is skipped if an earlier one of this fault is still active or waits for a target.
+    /// Whether an occurrence is skipped while an earlier one is still active or waiting for a target.
     package var oneAtATime: Bool
 
     package init(
@@ -46,9 +48,9 @@ extension Distribution {
   package struct Branch: Hashable, Sendable {
     package var action: FaultAction
     package var length: Distribution
-    /// The longest that it can last.
+    /// The branch's maximum duration.
     package var duration: Nanoseconds { length.limit }
-    /// How often the branch is drawn in relation to the others; at least 1.
+    /// The branch's relative probability; at least 1.
     package var weight: UInt64
 
     package init(action: FaultAction, duration: Nanoseconds, weight: UInt64 = 1) {
@@ -58,8 +60,7 @@ extension Distribution {
     }
   }
 
-  /// Identifies one occurrence of a fault, on which its random choices depend. A fault with the same value repeats
-  /// them.
+  /// The key of a fault occurrence's random choices. Occurrences with equal keys make the same choices.
   @usableFromInline package struct ChoiceKey: Hashable, Sendable {
     package var fault: UInt32
     package var number: UInt32
@@ -71,37 +72,40 @@ extension Distribution {
   }
 
   package var id: UInt32
-  /// The random choices of another fault, if this fault reproduces a single occurrence of it.
+  /// The choice key of the occurrence that this fault reproduces, if it was extracted from another fault.
   package var choiceKey: ChoiceKey?
   /// The name in reports, such as `partition leader→others at 10s`.
   package var name: String
   package var schedule: Schedule { didSet { length = nil } }
-  /// How long a fault that happens once lasts, if that is random. Its schedule has the latest end.
+  /// The duration distribution of a one-time fault; nil if the duration is fixed. `schedule` holds the latest
+  /// possible end.
   package var length: Distribution?
-  /// If a fault that happens once has a place, it waits for it from its time on, and then lasts as long as it would have.
-  package var place: FaultPlace?
+  /// The trigger of a one-time fault. It is armed at the scheduled time, and the fault's duration starts when it
+  /// fires.
+  package var trigger: FaultTrigger?
 
-  package init(id: UInt32, name: String, schedule: Schedule, place: FaultPlace? = nil) {
-    self.place = place
+  package init(id: UInt32, name: String, schedule: Schedule, trigger: FaultTrigger? = nil) {
+    self.trigger = trigger
     self.id = id
     self.name = name
     self.schedule = schedule
   }
 
-  /// The same fault at a later time.
+  /// Returns a copy of the fault scheduled `delay` later.
   package func delayed(by delay: Nanoseconds) -> PlannedFault {
     var fault = self
     switch schedule {
     case .once(let at, let until, let action): fault.schedule = .once(at: at + delay, until: until + delay, action)
     case .repeating(var nemesis):
-      (nemesis.from, nemesis.to) = (nemesis.from + delay, nemesis.to + delay)
+      nemesis.from = nemesis.from + delay
+      nemesis.to = nemesis.to + delay
       fault.schedule = .repeating(nemesis)
     }
     fault.length = length
     return fault
   }
 
-  /// What the fault does, one action for each branch.
+  /// The fault's actions, one per branch.
   package var actions: [FaultAction] {
     switch schedule {
     case .once(_, _, let action): [action]

@@ -3,31 +3,31 @@ import FaultlinePrimitives
 
 /// Selects the hosts that a fault affects. It is resolved when the fault begins, and the hosts are fixed from then on.
 package enum Selector: Hashable, Sendable {
-  /// These hosts, nodes or clients, by number.
+  /// An explicit list of nodes or clients.
   case hosts([NodeID])
   /// The live node that carries the tag at the highest epoch.
   case tagged(String)
   /// Every live node that carries the tag.
   case allTagged(String)
   case random
-  /// This number of live nodes, at random.
+  /// The given number of randomly chosen live nodes.
   case several(Int)
-  /// ⌊n/2⌋ + 1 nodes at random.
+  /// A random majority of ⌊n/2⌋ + 1 nodes.
   case majority
-  /// ⌊(n − 1)/2⌋ nodes at random.
+  /// A random minority of ⌊(n − 1)/2⌋ nodes.
   case minority
   /// A random number of random nodes, from one to ⌊(n − 1)/2⌋, so that the others still form a quorum.
   case some
   case all
-  /// Every node that the other side of the fault does not name.
+  /// Every node that the opposite side of the fault does not select.
   case others
   case clients
   /// The nodes of a zone or a rack.
   case domain(FailureDomain, DomainChoice)
-  /// Another selector, which finds only the nodes of one role.
+  /// A selector restricted to the nodes of one role.
   indirect case among([NodeID], Selector)
 
-  /// The words in scenarios for selectors without a value.
+  /// The scenario keywords for selectors that take no argument.
   package static let words: KeyValuePairs<String, Selector> = [
     "random": .random, "majority": .majority, "minority": .minority, "some": .some, "all": .all,
     "clients": .clients,
@@ -44,9 +44,9 @@ package enum Selector: Hashable, Sendable {
 package enum DomainChoice: Hashable, Sendable {
   /// The zone or rack with this index in the plan.
   case number(Int)
-  /// A random one that has a live node.
+  /// A random zone or rack that has a live node.
   case random
-  /// The one with the live node that has the tag at the highest epoch.
+  /// The zone or rack of the live node that has the tag at the highest epoch.
   case ofTagged(String)
 }
 
@@ -66,16 +66,16 @@ package enum DomainChoice: Hashable, Sendable {
 // MARK: - Scenarios
 
 extension Format<Selector> {
-  /// - Parameter hasOtherSide: whether the selector is a `from` or a `to`, in which `others` is allowed.
+  /// Returns the format of a host selector. Set `hasOtherSide` for `from` and `to`, which also accept `others`.
   package static func selector(_ context: FaultContext, hasOtherSide: Bool = false) -> Format {
     let hosts = context.hosts
     return Format(
       read: { field throws(ScenarioError) in try hosts.selector(field, hasOtherSide: hasOtherSide) },
-      write: { Spelling.selector($0, hosts) }, schema: ScenarioSchema.reference("selector"))
+      write: { CanonicalYAML.selector($0, hosts) }, schema: ScenarioSchema.reference("selector"))
   }
 }
 
-extension Spelling {
+extension CanonicalYAML {
   package static func selector(_ selector: Selector, _ hosts: Hosts) -> String {
     switch selector {
     case .hosts(let members): self.hosts(members, hosts)
@@ -90,7 +90,7 @@ extension Spelling {
 }
 
 extension Hosts {
-  /// The words that select hosts and that apply to this program.
+  /// The selector keywords that are valid for this program.
   private var words: [String] {
     program.roles.map(\.word) + Selector.words.map(\.key).filter { $0 != "clients" || clients > 0 }
   }
@@ -110,17 +110,17 @@ extension Hosts {
     let word = try field.text("a host, a list of hosts, or \(alternatives(words))")
     if let host = number(of: word) { return .hosts([host]) }
     if !words.contains(word), let group = nodes(ofRole: word) { return .among(group, .all) }
-    guard words.contains(word) else { throw refusal(of: word, field, words) }
+    guard words.contains(word) else { throw rejection(of: word, field, words) }
     if let role = program.roles.first(where: { $0.word == word }) {
       return role.selectsAll ? .allTagged(role.tag) : .tagged(role.tag)
     }
     if word == "minority", nodes.count < 3 {
-      throw field.mismatch(expected: "another selector: a minority is nobody in fewer than 3 nodes")
+      throw field.mismatch(expected: "another selector: a minority requires at least 3 nodes")
     }
     return Selector.words.first { $0.key == word }?.value ?? .random
   }
 
-  /// Reads `{role: db, select: leader}`.
+  /// Parses a role-restricted selector, such as `{role: db, select: leader}`.
   private func selector(inRole field: Field, hasOtherSide: Bool) throws(ScenarioError) -> Selector {
     let fields = try FieldReader(field.value, name: field.name, keys: ["role", "select"])
     let name = try fields.required("role")
@@ -128,26 +128,26 @@ extension Hosts {
     let group = nodes(ofRole: try name.word(of: Self.roles(of: nodes))) ?? []
     guard let select = fields.optional("select") else { return .among(group, .all) }
     switch try selector(select, hasOtherSide: hasOtherSide) {
-    case .hosts, .clients, .among: throw select.mismatch(expected: "a word such as leader, random or minority")
+    case .hosts, .clients, .among: throw select.mismatch(expected: "a selector such as leader, random or minority")
     case .minority where group.count < 3:
-      throw select.mismatch(expected: "another selector: a minority is nobody in fewer than 3 nodes")
+      throw select.mismatch(expected: "another selector: a minority requires at least 3 nodes")
     case let inner: return .among(group, inner)
     }
   }
 
-  private func refusal(of word: String, _ field: Field, _ words: [String]) -> ScenarioError {
+  private func rejection(of word: String, _ field: Field, _ words: [String]) -> ScenarioError {
     let expected = "a host name or \(alternatives(words))"
     if word == "others" {
-      return field.mismatch(expected: "\(expected): 'others' needs another side to differ from")
+      return field.mismatch(expected: "\(expected): 'others' is valid only in 'from' or 'to'")
     }
     if word == "clients" { return field.mismatch(expected: "\(expected): without a workload there are no clients") }
     if program.otherRoles.contains(word) {
-      return field.mismatch(expected: "\(expected): '\(word)' is for other programs than '\(program.name)'")
+      return field.mismatch(expected: "\(expected): '\(word)' is not supported by '\(program.name)'")
     }
     return field.mismatch(expected: expected + suggestion(for: word, among: words + names))
   }
 
-  /// Reads `{random: 3}`, or a zone or rack, such as `{zone: east}`, `{rack: random}` or `{zone: leader}`.
+  /// Parses `{random: 3}`, or a zone or rack selector such as `{zone: east}`, `{rack: random}` or `{zone: leader}`.
   private func group(_ field: Field) throws(ScenarioError) -> Selector {
     let keys = FailureDomain.allCases.map(\.rawValue) + ["random"]
     let fields = try FieldReader(field.value, name: field.name, keys: keys)
@@ -155,7 +155,7 @@ extension Hosts {
     guard let domain = FailureDomain(rawValue: key) else {
       return .several(Int(try inner.integer(in: 1...UInt64(max(1, nodes.count)))))
     }
-    try refuseWithout(domain, inner)
+    try requireDomains(domain, inner)
     let role = program.roles.first
     var words: [String] { groups(domain).map(\.name) + ["random"] + (role.map { [$0.word] } ?? []) }
     let name = try inner.text(alternatives(words))
@@ -167,17 +167,17 @@ extension Hosts {
     return .domain(domain, .number(number))
   }
 
-  /// - Throws: if the cluster has fewer than `least` zones or racks.
-  func refuseWithout(_ domain: FailureDomain, _ field: Field, atLeast least: Int = 1) throws(ScenarioError) {
+  /// Throws if the cluster has fewer than `minimum` zones or racks.
+  func requireDomains(_ domain: FailureDomain, _ field: Field, atLeast minimum: Int = 1) throws(ScenarioError) {
     let count = groups(domain).count
-    guard count < least else { return }
+    guard count < minimum else { return }
     let there = count == 0 ? "no \(domain.rawValue)s" : "one \(domain.rawValue)"
-    let number = least == 1 ? "some" : "several"
-    throw field.keyError("the cluster has \(there); expected 'cluster.\(domain.rawValue)s' to name \(number)")
+    let number = minimum == 1 ? "at least one" : "several"
+    throw field.keyError("the cluster has \(there); expected \(number) in 'cluster.\(domain.rawValue)s'")
   }
 
-  /// The largest number of hosts that a selector can find.
-  func mostHosts(_ selector: Selector) -> Int {
+  /// Returns the maximum number of hosts that a selector can match.
+  func maxHosts(_ selector: Selector) -> Int {
     let count = nodes.count
     switch selector {
     case .hosts(let members): return members.count
@@ -186,7 +186,7 @@ extension Hosts {
     case .majority: return count / 2 + 1
     case .minority, .some: return max(1, (count - 1) / 2)
     case .allTagged, .all, .others: return count
-    case .among(let group, let inner): return min(group.count, mostHosts(inner))
+    case .among(let group, let inner): return min(group.count, maxHosts(inner))
     case .clients: return clients
     case .domain(let domain, .number(let number)): return groups(domain)[number].hosts.count
     case .domain(let domain, _): return groups(domain).map(\.hosts.count).max() ?? 0

@@ -1,17 +1,17 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// When faults begin and end, and what hosts and links are like meanwhile.
+/// Starts and ends faults, and applies their effects to hosts and links.
 extension Simulation {
   mutating func scheduleFaults() {
     for (index, fault) in plan.faults.enumerated() {
       switch fault.schedule {
-      // Programs start at once, and their first events count too.
-      case .once(now, _, _) where fault.place != nil: beginFault(index, occurrence: 0)
+      // Arm the trigger before the programs start, so that their first events count.
+      case .once(now, _, _) where fault.trigger != nil: beginFault(index, occurrence: 0)
       case .once(let at, _, _): queue.push(.faultBegins(Int32(index), occurrence: 0), at: at)
       case .repeating(let nemesis):
         scheduleNext(of: index, nemesis, occurrence: 0, after: nemesis.from)
-        armFollower(of: index, after: nil)
+        armFollowUp(of: index, after: nil)
       }
     }
   }
@@ -42,19 +42,19 @@ extension Simulation {
     case .repeating(let nemesis):
       scheduleNext(of: index, nemesis, occurrence: occurrence + 1, after: now)
       if nemesis.oneAtATime, faults.isBusy(index) { return }
-      // Drops an earlier occurrence that still waits for a target, so that occurrences do not accumulate.
+      // Drop any earlier occurrence that is still waiting for a target, so that occurrences do not accumulate.
       faults.dropWaiting { $0.fault == index }
       branch = self.branch(of: nemesis, fault.id, occurrence)
       action = nemesis.branches[branch].action
       until = now + length(nemesis.branches[branch].length, for: key)
       expires = nemesis.to
     }
-    // A fault that takes effect at one moment, such as a restart, may wait for a target for this long.
+    // An instantaneous fault, such as a restart, waits up to one second for a target.
     if action.isInstant { until = now + .seconds(1) }
     let waiting = FaultTracker.Waiting(
       number: faults.takeNumber(), fault: index, branch: branch, choiceKey: key, action: action, until: until,
       expires: expires)
-    if let place = fault.place { return arm(waiting, at: place) }
+    if let trigger = fault.trigger { return arm(waiting, at: trigger) }
     if case .repeating(let nemesis) = fault.schedule, armAtRandom(waiting, of: nemesis) { return }
     start(waiting)
   }
@@ -71,19 +71,20 @@ extension Simulation {
     queue.push(.faultEnds(fault.number), at: fault.until)
   }
 
-  /// Draws a branch by weight, from those that this seed uses.
+  /// Picks a weighted random branch from those enabled for this seed.
   private func branch(of nemesis: PlannedFault.Nemesis, _ fault: UInt32, _ occurrence: UInt32) -> Int {
     let weights = nemesis.branches.indices.map { uses($0, of: nemesis, fault) ? nemesis.branches[$0].weight : 0 }
-    var place = choices.choose(
+    var remaining = choices.choose(
       .faultBranch, Entities(UInt64(fault)), UInt64(occurrence), below: weights.reduce(0, +))
     for (branch, weight) in weights.enumerated() {
-      if place < weight { return branch }
-      place -= weight
+      if remaining < weight { return branch }
+      remaining -= weight
     }
-    preconditionFailure("a draw lies below the sum of the weights")
+    preconditionFailure("the random value must be less than the total weight")
   }
 
-  /// With `swarms`, a seed uses one random branch in any case, and each other one with a probability of one half.
+  /// Whether this seed enables a branch. With `swarms`, one random branch is always enabled, and each other with
+  /// probability 1/2.
   private func uses(_ branch: Int, of nemesis: PlannedFault.Nemesis, _ fault: UInt32) -> Bool {
     guard nemesis.swarms else { return true }
     let certain = choices.choose(.swarm, Entities(UInt64(fault)), 0, below: UInt64(nemesis.branches.count))
@@ -91,7 +92,7 @@ extension Simulation {
       || choices.choose(.swarm, Entities(UInt64(fault), UInt64(branch + 1)), 0, below: 2) == 1
   }
 
-  /// The tags of a process have changed, so a waiting fault may find its target now.
+  /// Retries the faults that are waiting for a target. Called when a process's tags change.
   @usableFromInline mutating func resolveWaitingFaults() {
     let now = now
     faults.dropWaiting { $0.expires <= now }
@@ -129,11 +130,11 @@ extension Simulation {
       faults.active.append(fault)
     }
     if acts { found.action.fault.begin(fault, in: &self) }
-    // An action brings its hosts up to date step by step.
+    // Multi-step actions update their hosts as each step runs.
     if !isInstant, !(found.action.fault is any Action) { update(fault) }
   }
 
-  /// Memory that has leaked so far is accounted for before the set of faults that leak it changes.
+  /// Accounts for the memory leaked so far. Must be called before the set of active leak faults changes.
   mutating func advanceLeaks(of fault: ActiveFault) {
     guard fault.causes(.memoryLeaked) else { return }
     for host in fault.hosts { advanceLeak(of: host.index) }
@@ -142,24 +143,25 @@ extension Simulation {
   // MARK: Ending
 
   @usableFromInline mutating func endFault(_ number: UInt32) {
-    // Events of one moment may come in any order, so this one may come before `.heal`.
+    // Simultaneous events may run in any order, so this one may precede `.heal`.
     guard !healsCore else { return healCore() }
-    if let place = faults.waiting.firstIndex(where: { $0.number == number }) {
-      let fault = faults.waiting.remove(at: place)
+    if let position = faults.waiting.firstIndex(where: { $0.number == number }) {
+      let fault = faults.waiting.remove(at: position)
       faults.records[fault.fault].withoutTarget += 1
       return
     }
-    guard let place = faults.active.firstIndex(where: { $0.number == number }) else { return }
+    guard let position = faults.active.firstIndex(where: { $0.number == number }) else { return }
     changeCompanion { $0.endFault(number) }
-    advanceLeaks(of: faults.active[place])
-    abandon(faults.active[place])
-    let ended = endFault(at: place)
+    advanceLeaks(of: faults.active[position])
+    abandon(faults.active[position])
+    let ended = endFault(at: position)
     update(ended)
-    armFollower(of: ended.index, after: ended)
+    armFollowUp(of: ended.index, after: ended)
     if ended.causes(.clocksChanged) { faults.endClockChange(by: ended.index) }
   }
 
-  /// An operator's action goes on, because the cluster would otherwise stay half changed.
+  /// Ends the active faults and suppresses new ones for `length`. Operator actions continue, so that the cluster is
+  /// not left partially changed.
   mutating func stopFaults(for length: Nanoseconds) {
     faults.stoppedUntil = max(faults.stoppedUntil, now + length)
     faults.dropWaiting { _ in true }
@@ -170,30 +172,30 @@ extension Simulation {
 
   /// Removes an active fault and records its end.
   @discardableResult
-  mutating func endFault(at place: Int) -> ActiveFault {
-    let ended = faults.active.remove(at: place)
+  mutating func endFault(at position: Int) -> ActiveFault {
+    let ended = faults.active.remove(at: position)
     faults.records[ended.index].occurrences[ended.occurrence].until = now
     return ended
   }
 
-  /// A phase of a fault with several phases is over, or the time for which a fault waits for its place.
+  /// Handles the end of a fault's phase, or the timeout of a fault that is waiting for its trigger.
   @usableFromInline mutating func endPhase(of number: UInt32) {
     release(number, reachedBy: nil)
     guard let fault = faults.active.first(where: { $0.number == number }) else { return }
     fault.action.fault.endPhase(of: fault, in: &self)
   }
 
-  /// Changes an active fault, and returns it; nil if it is no longer active.
+  /// Modifies and returns an active fault. Returns nil if the fault is no longer active.
   @discardableResult
   mutating func changeFault(_ number: UInt32, _ change: (inout ActiveFault) -> Void) -> ActiveFault? {
-    guard let place = faults.active.firstIndex(where: { $0.number == number }) else { return nil }
-    change(&faults.active[place])
-    return faults.active[place]
+    guard let position = faults.active.firstIndex(where: { $0.number == number }) else { return nil }
+    change(&faults.active[position])
+    return faults.active[position]
   }
 
   // MARK: Updating hosts and links
 
-  /// Brings the hosts or links of a fault that has begun, changed or ended in line with the faults that act now.
+  /// Recomputes the state of a fault's hosts or links after the fault began, changed or ended.
   mutating func update(_ fault: ActiveFault) {
     if let links = fault.links {
       update(links, fault.action.fault.cut)
@@ -217,12 +219,14 @@ extension Simulation {
     updateBehavior(of: host, state)
   }
 
-  /// What the active faults make of a host at this moment.
+  /// Returns the state of a host with all active faults applied.
   func state(of host: NodeID) -> HostState {
     let index = host.index
     var state = HostState()
-    (state.disk, state.drift) = (plan.disks[index], clocks[index].ownDrift)
-    (state.isAbsent, state.isDown) = (absent.contains(host), absent.contains(host))
+    state.disk = plan.disks[index]
+    state.drift = clocks[index].baselineDrift
+    state.isAbsent = absent.contains(host)
+    state.isDown = state.isAbsent
     for fault in faults.active where fault.acts(on: host, incarnation: processes[index].incarnation) {
       fault.action.fault.change(&state)
     }
@@ -240,7 +244,7 @@ extension Simulation {
     if state.isPaused { pause(index) } else { resume(index) }
   }
 
-  /// Changes how fast the process, its disk and its clocks are, and what other load and leaks leave to it.
+  /// Applies `state` to the host's disk, service time, CPU load, memory leak and clocks.
   mutating func updateBehavior(of host: NodeID, _ state: HostState) {
     let index = host.index
     disks[index] = state.disk
@@ -250,7 +254,7 @@ extension Simulation {
     if state.service != processes[index].service { setServiceTime(index, state.service) }
     changeLoad(of: index, to: state.load)
     changeLeak(of: index, to: state.leak)
-    runClocks(of: index, state)
+    updateClocks(of: index, state)
   }
 
   // MARK: Crashes
@@ -259,18 +263,18 @@ extension Simulation {
   mutating func crash(_ host: NodeID, by fault: ActiveFault, losesPower: Bool = false) {
     let index = host.index
     guard processes[index].state != .down else { return }
-    let remains = crash(index, losesPower ? "lost power" : "crashed", keepsSectors: !losesPower)
+    let crashOutcome = crash(index, losesPower ? "lost power" : "crashed", keepsSectors: !losesPower)
     let number = Int32(fault.index)
     faults.credit(.processesCrashed, fault: number)
-    // The records of a real program only stand for its syncs.
+    // A real program's records are only placeholders for its syncs.
     guard !hasSystem else { return }
-    faults.credit(.recordsLost, fault: number, count: UInt64(remains.lost))
-    faults.credit(.recordsTorn, fault: number, count: UInt64(remains.torn))
-    faults.credit(.recordsSurvived, fault: number, count: UInt64(remains.survived))
-    faults.credit(.recordsSpared, fault: number, count: UInt64(remains.spared))
+    faults.credit(.recordsLost, fault: number, count: UInt64(crashOutcome.lost))
+    faults.credit(.recordsTorn, fault: number, count: UInt64(crashOutcome.torn))
+    faults.credit(.recordsSurvived, fault: number, count: UInt64(crashOutcome.survived))
+    faults.credit(.recordsSpared, fault: number, count: UInt64(crashOutcome.spared))
   }
 
-  /// Crashes the process and starts it again at once.
+  /// Crashes the process and restarts it immediately.
   mutating func restart(_ host: NodeID, by fault: ActiveFault) {
     guard processes[host.index].state != .down else { return }
     crash(host, by: fault)
@@ -279,8 +283,8 @@ extension Simulation {
 
   // MARK: Commands
 
-  /// Gives an administrator's command to a process, as an input.
-  package mutating func give(
+  /// Delivers an administrative command to a process as an input.
+  package mutating func dispatch(
     _ command: any AdministratorCommand, to host: NodeID, by fault: ActiveFault, hasEffect: Bool = true
   ) {
     if hasEffect { faults.credit(.commandsGiven, fault: Int32(fault.index)) }

@@ -1,16 +1,16 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// Messages on links that are cut or held.
+/// Handles messages on cut or held links.
 extension Simulation {
-  /// Whether a message that is sent now can continue. A cut loses it; a hold keeps it for later.
+  /// Applies partitions to an outgoing message. Returns false if the message is dropped or held.
   @usableFromInline mutating func passesPartitions(_ delivery: Delivery<P.Message>, kind: UInt8) -> Bool {
     let number = Int(delivery.link)
     let link = links.links[number]
     if link.isChanged { faults.creditChanges(from: link.from, to: link.to, kind: kind, plan.network) }
     if link.isCut {
       drop(.cut)
-      // A process that is down would not have received it anyway.
+      // Credit the fault only if the receiver is up; otherwise the message would be lost anyway.
       if processes[Int(delivery.to)].state != .down { faults.credit(.messagesCut, from: link.from, to: link.to) }
       if link.profile.transport == .stream { reset(number, .cut) }
       return false
@@ -40,12 +40,12 @@ extension Simulation {
     guard heldDeliveries.contains(where: { !links.links[Int($0.delivery.link)].isHeld }) else { return }
     var held = ContiguousArray<HeldDelivery<P.Message>>()
     swap(&held, &heldDeliveries)
-    let late = late { lane in
+    let dueEvents = dueEvents { lane in
       held.contains { UInt32($0.delivery.from) == lane.from && UInt32($0.delivery.to) == lane.to }
     }
-    // First the messages that were in flight when the hold began, then those that were sent during it.
+    // Release the messages that were in flight when the hold began before those sent during it.
     for each in held where each.wasInFlight { release(each) }
-    putBehind(late)
+    requeueLast(dueEvents)
     for each in held where !each.wasInFlight { release(each) }
   }
 
@@ -56,13 +56,13 @@ extension Simulation {
       return
     }
     var arrives = now
-    // A sender that has ended opens no connection. A message of an ended connection is lost when it arrives.
+    // A terminated sender opens no connection. A message from a closed connection is dropped on arrival.
     let isAlive = processes[Int(held.delivery.from)].incarnation == held.incarnation
     let isPresent = held.delivery.connection == links.links[number].connection
     if links.links[number].profile.transport == .stream, !held.wasInFlight, isAlive, isPresent {
       guard prepare(held.delivery, number) else { return }
-      // It arrives after everything that was sent before it, and before everything that is sent from now on.
-      arrives = max(now, links.links[number].dialling.readyAt, links.links[number].lastArrival)
+      // Preserve stream order: the message arrives after all earlier messages and before all later ones.
+      arrives = max(now, links.links[number].dialState.readyAt, links.links[number].lastArrival)
     }
     links.links[number].lastArrival = max(links.links[number].lastArrival, arrives)
     queue.push(.delivery(held.delivery), at: arrives)

@@ -1,19 +1,21 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// Faults that begin at a place in a real program. The operating system halts the program there, and the fault begins after the
-/// step in which that has happened. So the packets of that step have left, and nothing else has happened.
+/// Handles faults that are triggered by an event in a real program. The operating system halts the program at the
+/// trigger, and the fault begins right after that step: the step's packets are sent, but nothing else happens
+/// first.
 extension Simulation {
-  /// Lets a fault wait for its place.
-  mutating func arm(_ fault: FaultTracker.Waiting, at place: FaultPlace) {
-    faults.armed.append(FaultTracker.Armed(fault: fault, place: place, since: now))
-    plan.system?.watch(place, for: fault.number)
+  /// Arms a fault so that it begins when its trigger fires.
+  mutating func arm(_ fault: FaultTracker.Waiting, at trigger: FaultTrigger) {
+    faults.armed.append(FaultTracker.Armed(fault: fault, trigger: trigger, since: now))
+    plan.system?.watch(trigger, for: fault.number)
   }
 
-  /// Lets most injections of a repeating fault wait for one of the next system calls, because nothing can happen between two of
-  /// them at a random time. If no such call comes in the shortest interval, the fault begins then. Returns false if it begins now.
+  /// Arms most occurrences of a repeating fault on one of the next system calls, because a random time never falls
+  /// between two consecutive calls. If the trigger does not fire within the minimum interval, the fault begins
+  /// anyway. Returns false if no trigger was armed.
   mutating func armAtRandom(_ fault: FaultTracker.Waiting, of nemesis: PlannedFault.Nemesis) -> Bool {
-    let events = fault.action.fault.preferredPlaces
+    let events = fault.action.fault.preferredTriggers
     guard hasSystem, !events.isEmpty, let found = fault.action.fault.resolved(by: targets(fault.choiceKey)) else {
       return false
     }
@@ -21,20 +23,20 @@ extension Simulation {
     guard let event = events[draw(0, for: fault.choiceKey, below: events.count)], !nodes.isEmpty else {
       return false
     }
-    var place = FaultPlace(event, on: nodes, nth: [1, 1, 2, 3, 5][draw(1, for: fault.choiceKey, below: 5)])
-    place.needsUnsynced = found.action.fault is PowerLoss
+    var trigger = FaultTrigger(event, on: nodes, nth: [1, 1, 2, 3, 5][draw(1, for: fault.choiceKey, below: 5)])
+    trigger.needsUnsynced = found.action.fault is PowerLoss
     var resolved = fault
     resolved.action = found.action
-    arm(resolved, at: place)
+    arm(resolved, at: trigger)
     queue.push(.faultPhaseEnds(fault.number), at: min(now + nemesis.every.minimum, nemesis.to) - Nanoseconds(1))
     return true
   }
 
-  /// In some of the cases, lets a repeating fault crash a real program while it starts, or take its power right after its disk has
-  /// failed. Both windows are too short for a random time to hit them.
+  /// Randomly arms an extra occurrence of a repeating fault that crashes a real program during startup, or cuts its
+  /// power right after a disk failure. Both windows are too short to hit with a random time.
   ///
-  /// - Parameter ended: the injection that has just ended; nil at the start of the run.
-  mutating func armFollower(of index: Int, after ended: ActiveFault?) {
+  /// - Parameter ended: the occurrence that just ended; nil at the start of the run.
+  mutating func armFollowUp(of index: Int, after ended: ActiveFault?) {
     guard hasSystem, case .repeating(let nemesis) = plan.faults[index].schedule,
       (nemesis.from..<nemesis.to).contains(now)
     else { return }
@@ -52,7 +54,7 @@ extension Simulation {
         || next is PowerLoss && (previous is DiskFault || previous is CallError)
       return follows && (previous as? any HostFault)?.hosts == next.hosts
     }
-    // These injections have numbers of their own, so that they do not change the choices of the others.
+    // These occurrences use a separate number range, so that they do not change other occurrences' choices.
     let key = PlannedFault.ChoiceKey(
       fault: plan.faults[index].id, number: (ended?.choiceKey.number ?? 1 << 20) &+ 1 << 21)
     guard !branches.isEmpty, draw(2, for: key, below: ended == nil ? 2 : 3) == 0 else { return }
@@ -67,21 +69,21 @@ extension Simulation {
   }
 
   private func draw(_ part: UInt64, for key: PlannedFault.ChoiceKey, below bound: Int) -> Int {
-    Int(choices.choose(.faultPlace, Entities(UInt64(key.fault), part), UInt64(key.number), below: UInt64(bound)))
+    Int(choices.choose(.faultTrigger, Entities(UInt64(key.fault), part), UInt64(key.number), below: UInt64(bound)))
   }
 
-  /// Begins a fault that waits for a place; does nothing for any other.
+  /// Disarms and begins a fault that is waiting for its trigger. Does nothing if the fault is not armed.
   ///
-  /// - Parameter host: the host that has reached the place; nil if none has in time.
+  /// - Parameter host: the host on which the trigger fired; nil if the wait timed out.
   mutating func release(_ number: UInt32, reachedBy host: NodeID?) {
     guard let position = faults.armed.firstIndex(where: { $0.fault.number == number }) else { return }
     let armed = faults.armed.remove(at: position)
     plan.system?.unwatch(number)
-    if let patience = armed.place.patience, now - armed.since > patience { return }
+    if let timeout = armed.trigger.timeout, now - armed.since > timeout { return }
     var fault = armed.fault
     fault.until = now + (fault.until - armed.since)
     if let host {
-      fault.trigger = FaultRecord.Trigger(place: armed.place, since: armed.since)
+      fault.trigger = FaultRecord.Trigger(definition: armed.trigger, since: armed.since)
       fault.action = fault.action.mapSelectors { $0 == .random ? .hosts([host]) : $0 } ?? fault.action
     }
     start(fault)
@@ -91,15 +93,15 @@ extension Simulation {
     for armed in exchange(&faults.armed, with: []) { plan.system?.unwatch(armed.fault.number) }
   }
 
-  /// Takes what the last step of a real program means for the faults.
-  @usableFromInline mutating func followSystem(of index: Int) {
-    for news in plan.system?.takeNews(of: index) ?? [] {
-      switch news {
+  /// Handles the operating system's notifications from a real program's last step.
+  @usableFromInline mutating func handleSystemNotifications(of index: Int) {
+    for notification in plan.system?.takeNotifications(of: index) ?? [] {
+      switch notification {
       case .reached(let number): release(number, reachedBy: processes[index].endpoint.host)
       case .callFailed: credit(.callsFailed, on: index)
       case .damaged(let fault): faults.credit(.damageFound, fault: Int32(fault))
       case .finished(let number, let failure):
-        finishOrder(of: number, on: processes[index].endpoint.host, failure: failure)
+        finishCommand(of: number, on: processes[index].endpoint.host, failure: failure)
       case .killed:
         for fault in faults.active
         where fault.action.fault is any Action && fault.hosts.contains(NodeID(UInt32(index))) {

@@ -3,15 +3,15 @@ import FaultlinePrimitives
 import FaultlineStorage
 import FaultlineTelemetry
 
-/// A simulation whose events come from the recordings of real processes, in the order of their times. It has no queue, network
-/// or disks. The checker, the history, the telemetry and the trace see each step as in any other run.
+/// A simulation that replays the recordings of real processes in chronological order, without an event queue,
+/// network or disks. The checker, history, telemetry and trace observe each step as in any other run.
 package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
-  /// Recordings do not say which send belongs to a received message, so the content decides.
+  /// Matches a received message to its send by content, because recordings do not link the two.
   private struct MessageKey: Hashable {
-    /// nil for all clients, since a server knows them only by their connections.
+    /// The sending node; nil for any client, because a server identifies clients only by connection.
     let sender: Int?
     let receiver: Int
-    let mark: UInt64
+    let fingerprint: UInt64
   }
 
   private struct Sent {
@@ -28,7 +28,7 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
   private var now = Instant.zero
   private var recorded: Set<Int> = []
 
-  /// The last process of the plan also stands for all clients without a recording.
+  /// Creates the simulation. The plan's last process also represents all clients that have no recording.
   package init(_ plan: SimulationPlan<P>, checker: J) {
     simulation = Simulation(plan, checker: checker)
     callers = plan.names.map { _ in [:] }
@@ -41,14 +41,14 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
 
   // MARK: Processes
 
-  /// Prepares an incarnation, whose first input is `started`.
+  /// Installs the program for a new incarnation of a process, whose first input is `started`.
   package mutating func load(_ program: P, into index: Int) {
     simulation.processes[index].program = program
     simulation.setState(of: index, to: .up)
     if !recorded.insert(index).inserted { simulation.processes[index].restarts += 1 }
   }
 
-  /// - Returns: whether a sync was in progress.
+  /// Terminates a process. Returns true if a sync was in progress.
   package mutating func kill(_ index: Int) -> Bool {
     let wasWriting = !simulation.processes[index].disk.journal.syncs.isEmpty
     begin(.other, of: index)
@@ -65,13 +65,13 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
     end(index)
   }
 
-  /// Repeats a step, and returns its effects.
+  /// Replays a step and returns its effects.
   package mutating func step(_ input: Input<P>, of index: Int, context: inout StepContext) -> Effects<P> {
     let incoming = begin(input, of: index)
     var effects = Effects<P>()
     _ = simulation.processes[index].step(
       input, context: &context, effects: &effects, checker: &simulation.checker, index: index, at: now)
-    simulation.processes[index].digest.fold(UInt64(bitPattern: context.monotonic.nanoseconds), input.mark)
+    simulation.processes[index].digest.fold(UInt64(bitPattern: context.monotonic.nanoseconds), input.fingerprint)
     simulation.telemetry.take(effects.telemetry, of: index, incoming, at: now)
     for effect in effects.items { note(effect, of: index) }
     simulation.telemetry.endStep()
@@ -79,7 +79,8 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
     return effects
   }
 
-  /// Counts a message as lost if its receiver has a recording, and did not get it in the second or more that was left.
+  /// Ends the replay. A message counts as lost if it was in flight for more than a second and its receiver has a
+  /// recording.
   package mutating func finish(at time: Instant) {
     advance(to: time)
     for (key, messages) in inFlight where recorded.contains(key.receiver) {
@@ -90,9 +91,10 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
     }
   }
 
-  /// Takes the faults and the connections from the simulation that has controlled the cluster.
+  /// Copies the fault records and connection counts from the simulation that controlled the cluster.
   package mutating func adopt<Q, K>(from control: Simulation<Q, K>) {
-    (simulation.faults.records, simulation.core) = (control.faults.records, control.core)
+    simulation.faults.records = control.faults.records
+    simulation.core = control.core
     simulation.counts.connections = control.counts.connections
   }
 
@@ -116,7 +118,7 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
     simulation.recordEnd()
   }
 
-  /// - Returns: the span to which the input belongs.
+  /// Records the start of the event for `input`, and returns the input's trace context.
   private mutating func begin(_ input: Input<P>, of index: Int) -> TraceContext? {
     let process = Int32(index)
     let incarnation = simulation.processes[index].incarnation
@@ -143,12 +145,12 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
   private mutating func receive(_ message: P.Message, from: Endpoint, by index: Int) -> TraceContext? {
     let key = key(of: message, from: from.host.index, to: index)
     if inFlight[key] == nil {
-      // The sender has no recording, so the time at which it sent the message is not known.
+      // The sender has no recording, so the send time is unknown.
       let sender = process(at: from, for: index)
       begin(.other, of: sender)
       transmit(message, key, from: sender, nil)
     }
-    // Among equal messages, the earlier ones are usually those that were lost.
+    // Match the most recent of several identical messages, because the earlier ones were usually lost.
     guard let sent = inFlight[key]?.popLast() else { return nil }
     if inFlight[key]?.isEmpty == true { inFlight[key] = nil }
     if key.sender == nil { callers[index][from] = sent.sender }
@@ -196,7 +198,7 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
   }
 
   private func key(of message: P.Message, from sender: Int, to receiver: Int) -> MessageKey {
-    MessageKey(sender: sender < simulation.plan.nodes ? sender : nil, receiver: receiver, mark: message.mark)
+    MessageKey(sender: sender < simulation.plan.nodes ? sender : nil, receiver: receiver, fingerprint: message.fingerprint)
   }
 
   private func process(at endpoint: Endpoint, for index: Int) -> Int {

@@ -1,24 +1,24 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// What a link does with bytes of a real connection.
-package enum Passage: Hashable, Sendable {
+/// The outcome of sending a real connection's bytes over a simulated link.
+package enum TransmissionOutcome: Hashable, Sendable {
   case arrives(Instant)
   /// The connection is broken.
   case lost
-  /// The bytes wait until the link is no longer held.
+  /// The bytes are buffered until the link is no longer held.
   case held
 }
 
-/// A simulation that is advanced in real time can control a real cluster: it chooses the faults and the operations as in
-/// any other run, and its owner carries them out.
+/// Lets a simulation that advances in real time control a real cluster. The simulation chooses faults and
+/// operations as in any other run, and the caller executes them.
 extension Simulation {
-  /// Gives an input to a process at once, even if it is paused. A process that is down gets nothing.
+  /// Delivers an input immediately, even to a paused process. Does nothing if the process is down.
   package mutating func inject(_ input: Input<P>, into index: Int) {
-    if isUp(index) { step(input, index, nil, mark: 0) }
+    if isUp(index) { step(input, index, nil, fingerprint: 0) }
   }
 
-  /// The program with which a process starts: 0 for the first one, or the number of a variant.
+  /// Returns the index of the program variant that a process starts with; 0 is the base program.
   package func variant(of index: Int) -> Int { processes[index].variant }
 
   /// The current behavior of a link.
@@ -27,8 +27,8 @@ extension Simulation {
     return (link.profile, link.isCut, link.isHeld)
   }
 
-  /// Decides about bytes that enter a link now, and credits the faults that affect them as it would for one message.
-  package mutating func passage(of size: Int, from: NodeID, to: NodeID) -> Passage {
+  /// Determines the outcome for bytes that enter a link now, crediting faults as if they were one message.
+  package mutating func passage(of size: Int, from: NodeID, to: NodeID) -> TransmissionOutcome {
     let number = links.find(from: from, to: to) ?? addLink(from: from, to: to)
     let link = links.links[number]
     let ordinal = links.links[number].nextOrdinal(0)
@@ -47,7 +47,7 @@ extension Simulation {
     return .arrives((leaves ?? now) + choices.choose(.latency, key, ordinal, from: profile.latency))
   }
 
-  /// How long a new connection takes to open; nil if the attempt fails.
+  /// Returns the time to establish a new connection, or nil if the attempt fails.
   package mutating func connectionSetup(from: NodeID, to: NodeID) -> Nanoseconds? {
     let number = links.find(from: from, to: to) ?? addLink(from: from, to: to)
     links.links[number].connectAttempts &+= 1

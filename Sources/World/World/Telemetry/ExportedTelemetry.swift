@@ -1,16 +1,16 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// The metrics and spans that real servers have exported themselves.
+/// The metrics and spans that real servers exported through their own instrumentation.
 package struct ExportedTelemetry: Hashable, Sendable {
   /// One series of a server's metrics.
   package struct Series: Hashable, Sendable {
     package let name: String
-    /// Names and values in turn.
+    /// The labels as a flat list of alternating names and values.
     package let labels: [String]
     package let job: String
     package let process: Int
-    /// The indices of the scrapes that had the series, and its value in each.
+    /// The indices of the scrapes that included the series, parallel to `values`.
     package var scrapes: [Int32] = []
     package var values: [Double] = []
 
@@ -22,7 +22,7 @@ package struct ExportedTelemetry: Hashable, Sendable {
     }
   }
 
-  /// The attempts to scrape one server. A machine that is down or paused makes none.
+  /// The scrape attempts for one server. No attempts are made while its host is down or paused.
   package struct Target: Hashable, Sendable {
     package let interval: Nanoseconds
     package var times: [Instant] = []
@@ -30,10 +30,10 @@ package struct ExportedTelemetry: Hashable, Sendable {
     package init(interval: Nanoseconds) { self.interval = interval }
   }
 
-  /// The spans of one resource in a request.
+  /// The spans of one resource in an OTLP export request.
   package struct Spans: Hashable, Sendable {
     package let process: Int
-    /// The message `ResourceSpans` of OTLP, in its JSON encoding.
+    /// The OTLP `ResourceSpans` message, encoded as JSON.
     package let content: Value
     /// How far the server's wall clock was ahead of virtual time.
     package let lead: Nanoseconds
@@ -45,25 +45,25 @@ package struct ExportedTelemetry: Hashable, Sendable {
     }
   }
 
-  /// The first half of the trace IDs that clients pass on. The second half is the number of the operation. The IDs of a run's own
-  /// spans depend on the settings of its telemetry, and so must not reach a program.
+  /// The high half of the trace IDs that clients propagate; the low half is the operation number. The run's own
+  /// span IDs depend on the telemetry settings, so they must not be exposed to a program.
   package static let operationTrace = "fa017111e0000000"
 
-  /// In the order in which they first appeared. Each target has the series `up`.
+  /// The scraped series in order of first appearance. Each target has an `up` series.
   package var series: [Series] = []
-  /// By process.
+  /// The scrape targets, keyed by process index.
   package var targets: [Int: Target] = [:]
   package var spans: [Spans] = []
 
   package init() {}
 
-  /// The value that Prometheus would have at a moment; nil if the series is stale, or does not exist yet.
+  /// Returns the value that Prometheus would report at `time`, or nil if the series is stale or does not exist yet.
   package func value(of series: Series, at time: Instant) -> Double? {
     guard let target = targets[series.process] else { return nil }
     let scrape = target.times.indices.partitioningIndex { target.times[$0] > time } - 1
     guard scrape >= 0 else { return nil }
     guard time - target.times[scrape] < target.interval * 3 / 2 else { return series.name == "up" ? 0 : nil }
-    let place = series.scrapes.indices.partitioningIndex { series.scrapes[$0] >= scrape }
-    return place < series.scrapes.count && series.scrapes[place] == scrape ? series.values[place] : nil
+    let position = series.scrapes.indices.partitioningIndex { series.scrapes[$0] >= scrape }
+    return position < series.scrapes.count && series.scrapes[position] == scrape ? series.values[position] : nil
   }
 }

@@ -1,15 +1,15 @@
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// Carries a span's context from one process to another in headers, which the sender's propagators write and the
-/// receiver's read.
+/// Simulates trace context propagation: the sender's propagators inject headers, and the receiver's propagators
+/// extract them.
 struct HeaderTransport: Sendable {
   private let settings: Boxed<TelemetrySettings>
-  /// By process.
+  /// The propagators of each process.
   private let propagators: [[Propagator]]
-  /// What the trace of a client's operation begins with.
+  /// The optional headers that each client operation's trace starts with.
   let extras: TraceContext.Extras
-  /// Whether every context arrives as it was sent, so that no headers have to be written.
+  /// Whether every context arrives unchanged, so that header serialization can be skipped.
   let isLossless: Bool
 
   init(_ settings: TelemetrySettings, names: [String]) {
@@ -24,7 +24,7 @@ struct HeaderTransport: Sendable {
     return baggage.members.isEmpty ? extras : extras.union(.baggage)
   }
 
-  /// Returns what the receiver finds. Baggage may arrive without a parent.
+  /// Propagates a context and returns what the receiver extracts. Baggage may arrive without a parent.
   func carry(_ span: TraceContext, to receiver: Int) -> (context: TraceContext?, TraceContext.Extras) {
     guard !settings.value.headerLoss.includes(avalanche(span.span &+ UInt64(receiver) &+ 1)) else {
       return (nil, [])

@@ -2,7 +2,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// Samples of the metrics.
+/// Samples the metrics periodically.
 extension Simulation {
   /// Samples every metric at each multiple of the interval up to `time`.
   @usableFromInline mutating func sample(upTo time: Instant) {
@@ -14,7 +14,7 @@ extension Simulation {
     telemetry.metrics = metrics
   }
 
-  /// All samples, with a last one for the present. Prometheus keeps times in whole milliseconds.
+  /// All metric samples, ending with one at the current time, rounded up to Prometheus's millisecond resolution.
   var sampledMetrics: SampledMetrics {
     guard var metrics = telemetry.metrics else { return SampledMetrics() }
     let end = Instant(nanoseconds: (now.nanoseconds + 999_999) / 1_000_000 * 1_000_000)
@@ -48,7 +48,7 @@ extension Simulation {
     return gauges
   }
 
-  /// The counts of the whole cluster.
+  /// The cluster-wide counters.
   private var totals: Gauges {
     var totals = Gauges()
     totals.set(.clientOperations, "ok", to: operations.outcomes.ok)

@@ -1,27 +1,28 @@
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// Gives spans their identities, asks the sampler, and keeps the spans that it samples.
+/// Assigns span IDs, applies the sampler and stores the sampled spans.
 struct SpanRecorder: Sendable {
-  private struct Open: Sendable {
+  private struct ActiveSpan: Sendable {
     let context: TraceContext
     /// The index in `traces.spans`, if the span is sampled.
-    let place: Int
+    let spanIndex: Int
     var hasEnded = false
   }
 
   private(set) var traces = Traces()
-  /// By a hash of process and key.
-  private var open = HashTable<Open>()
-  /// By process.
+  /// The open spans, keyed by a hash of process and span key.
+  private var open = HashTable<ActiveSpan>()
+  /// The number of open spans in each process.
   private var openCounts: [Int]
-  /// Whether `open` has spans that are not sampled. They are only needed if their children can be sampled.
+  /// Whether `open` also tracks unsampled spans, which is necessary only if their children can be sampled.
   private let keepsUnsampled: Bool
   /// The hashes of the spans that ended in this step.
   private var ended: [UInt64] = []
   /// The indices of spans whose end was still in the future when they were recorded.
   private var ahead: [Int] = []
-  /// The numbers of traces, and of the child spans in each. IDs are made from them, and so do not depend on the sampler.
+  /// The number of traces started. IDs derive from this and the per-trace counts in `children`, so they do not
+  /// depend on the sampler.
   private var begun: UInt64 = 0
   private var children = HashTable<UInt64>()
   private let salt: UInt64
@@ -32,7 +33,8 @@ struct SpanRecorder: Sendable {
 
   init(_ settings: TelemetrySettings, names: [String], salt: UInt64) {
     self.salt = salt
-    (sampler, followsParent) = (settings.sampler, settings.sampler.followsParent)
+    sampler = settings.sampler
+    followsParent = settings.sampler.followsParent
     limits = names.map { _ in Sampler.Limits() }
     headers = HeaderTransport(settings, names: names)
     openCounts = names.map { _ in 0 }
@@ -45,21 +47,21 @@ struct SpanRecorder: Sendable {
   }
 
   mutating func context(of key: SpanKey, in process: Int) -> TraceContext? {
-    guard let place = open.place(of: Self.hash(key, process)) else { return nil }
-    return open[place].context
+    guard let slot = open.slot(of: Self.hash(key, process)) else { return nil }
+    return open[slot].context
   }
 
   mutating func hasOpenSpans(_ process: Int) -> Bool { openCounts[process] > 0 }
 
-  // MARK: Beginning
+  // MARK: Starting spans
 
   mutating func start(
     _ key: SpanKey, under reference: SpanReference?, _ incoming: TraceContext?, of process: Int, at now: Instant
   ) {
     let hash = Self.hash(key, process)
-    if let place = open.place(of: hash) {
-      guard open[place].hasEnded else { return }
-      remove(at: place)
+    if let slot = open.slot(of: hash) {
+      guard open[slot].hasEnded else { return }
+      remove(at: slot)
     }
     guard let reference else { return insert(begin(key, of: process, at: now), hash) }
     guard let (parent, extras) = resolve(reference, incoming, in: process) else { return }
@@ -71,18 +73,19 @@ struct SpanRecorder: Sendable {
     insert(begin(key, name: name, extras: headers.extras, of: process, at: now), Self.hash(key, process))
   }
 
-  /// Records a trace of the host itself, whose end is already known. It links to the span that needed the work.
+  /// Records a root span for host work whose end time is already known, linked to the span that caused the work.
   mutating func record(
     _ key: SpanKey, for cause: TraceContext?, _ status: SpanStatus, of process: Int, during time: Range<Instant>
   ) {
     let span = begin(key, of: process, at: time.lowerBound)
     guard span.context.isSampled else { return }
     if let cause, cause.isSampled { traces.add(.link(cause), to: span.context) }
-    finish(span.place, status, at: time.upperBound)
-    ahead.append(span.place)
+    finish(span.spanIndex, status, at: time.upperBound)
+    ahead.append(span.spanIndex)
   }
 
-  /// Returns nil if there is no such span, and no context if it was lost on its way.
+  /// Resolves a span reference. Returns nil if the span does not exist, or a nil context if it was lost in
+  /// propagation.
   private mutating func resolve(
     _ reference: SpanReference, _ incoming: TraceContext?, in process: Int
   ) -> (context: TraceContext?, TraceContext.Extras)? {
@@ -95,7 +98,7 @@ struct SpanRecorder: Sendable {
   private mutating func begin(
     _ key: SpanKey, name: StaticText? = nil, under parent: TraceContext? = nil, extras: TraceContext.Extras = [],
     of process: Int, at now: Instant
-  ) -> Open {
+  ) -> ActiveSpan {
     let (trace, id) = nextIDs(in: parent?.trace)
     var isSampled = parent?.isSampled ?? false
     if parent == nil || !followsParent {
@@ -104,7 +107,7 @@ struct SpanRecorder: Sendable {
         at: now, &limits[process])
     }
     let context = TraceContext(trace: trace, span: id, process: process, isSampled: isSampled, extras: extras)
-    let span = Open(context: context, place: traces.spans.count)
+    let span = ActiveSpan(context: context, spanIndex: traces.spans.count)
     if isSampled { traces.spans.append(Span(key, context, parent: parent?.span ?? 0, start: now)) }
     return span
   }
@@ -116,27 +119,27 @@ struct SpanRecorder: Sendable {
       return (TraceID(high: avalanche(id), low: avalanche(~id)), id)
     }
     var number: UInt64 = 0
-    if let place = children.place(of: trace.high) {
-      children[place] += 1
-      number = children[place]
+    if let slot = children.slot(of: trace.high) {
+      children[slot] += 1
+      number = children[slot]
     } else {
       children.insert(number, trace.high)
     }
     return (trace, max(1, avalanche(trace.high &+ number)))
   }
 
-  private mutating func insert(_ span: Open, _ hash: UInt64) {
+  private mutating func insert(_ span: ActiveSpan, _ hash: UInt64) {
     guard span.context.isSampled || keepsUnsampled else { return }
     open.insert(span, hash)
     openCounts[span.context.process] += 1
   }
 
-  private mutating func remove(at place: Int) {
-    openCounts[open[place].context.process] -= 1
-    open.remove(at: place)
+  private mutating func remove(at slot: Int) {
+    openCounts[open[slot].context.process] -= 1
+    open.remove(at: slot)
   }
 
-  // MARK: Notes
+  // MARK: Attributes and links
 
   mutating func annotate(_ key: SpanKey, _ name: StaticText, _ value: AttributeValue, of process: Int) {
     if let span = context(of: key, in: process), span.isSampled { traces.add(.attribute(name, value), to: span) }
@@ -149,37 +152,38 @@ struct SpanRecorder: Sendable {
     }
   }
 
-  // MARK: Ending
+  // MARK: Ending spans
 
   mutating func end(_ key: SpanKey, _ status: SpanStatus, of process: Int, at now: Instant) {
     let hash = Self.hash(key, process)
-    guard let place = open.place(of: hash), !open[place].hasEnded else { return }
-    open[place].hasEnded = true
+    guard let slot = open.slot(of: hash), !open[slot].hasEnded else { return }
+    open[slot].hasEnded = true
     ended.append(hash)
-    if open[place].context.isSampled { finish(open[place].place, status, at: now) }
+    if open[slot].context.isSampled { finish(open[slot].spanIndex, status, at: now) }
   }
 
   mutating func endStep() {
     while let hash = ended.popLast() {
-      if let place = open.place(of: hash), open[place].hasEnded { remove(at: place) }
+      if let slot = open.slot(of: hash), open[slot].hasEnded { remove(at: slot) }
     }
   }
 
-  /// Ends the open spans of one process or of all, and those that were to end later.
+  /// Ends the open spans of a process, or of all processes if nil, and truncates spans whose recorded end is in the
+  /// future.
   mutating func endAll(of process: Int?, _ status: SpanStatus, at end: Instant) {
-    func isMeant(_ context: TraceContext) -> Bool { process == nil || context.process == process }
+    func isIncluded(_ context: TraceContext) -> Bool { process == nil || context.process == process }
     ahead = ahead.filter { traces.spans[$0].end > end }
-    for place in ahead where isMeant(traces.spans[place].context) { finish(place, status, at: end) }
-    for place in open.places where isMeant(open[place].context) && !open[place].hasEnded {
-      open[place].hasEnded = true
-      ended.append(open.hash(at: place))
-      if open[place].context.isSampled { finish(open[place].place, status, at: end) }
+    for index in ahead where isIncluded(traces.spans[index].context) { finish(index, status, at: end) }
+    for slot in open.occupiedSlots where isIncluded(open[slot].context) && !open[slot].hasEnded {
+      open[slot].hasEnded = true
+      ended.append(open.hash(at: slot))
+      if open[slot].context.isSampled { finish(open[slot].spanIndex, status, at: end) }
     }
     endStep()
   }
 
-  private mutating func finish(_ place: Int, _ status: SpanStatus, at now: Instant) {
-    traces.spans[place].end = now
-    traces.spans[place].status = status
+  private mutating func finish(_ index: Int, _ status: SpanStatus, at now: Instant) {
+    traces.spans[index].end = now
+    traces.spans[index].status = status
   }
 }

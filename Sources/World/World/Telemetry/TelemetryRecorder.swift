@@ -2,16 +2,16 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// The spans and metrics of a run. They never influence a program, a digest, the queue or random choices.
+/// Records a run's spans and metrics, which never affect programs, digests, the event queue or random choices.
 @usableFromInline struct TelemetryRecorder: Sendable {
   @usableFromInline let isOn: Bool
   @usableFromInline let measures: Bool
-  /// nil if the plan asks for none.
+  /// The span recorder; nil if the plan disables spans.
   private var spans: SpanRecorder?
   var metrics: MetricRegistry?
-  /// The names and invocation times of open operations, by a hash of their numbers. Only metrics need them.
+  /// The names and invocation times of pending operations, keyed by a hash of their numbers. Used only for metrics.
   private var operations = HashTable<(name: StaticText, since: Instant)>()
-  /// When the syncs in progress began, by process.
+  /// The start times of each process's in-progress syncs.
   private var syncs: [Outbox<Instant>] = []
 
   init(_ plan: TelemetryPlan, names: [String], _ choices: Choices) {
@@ -28,7 +28,7 @@ import FaultlineTelemetry
 
   // MARK: Steps
 
-  /// Records the telemetry of a step. Spans that end stay available for its messages until `endStep`.
+  /// Records a step's telemetry. Spans that end in the step remain available to its messages until `endStep`.
   @usableFromInline mutating func take(
     _ effects: ContiguousArray<TelemetryEffect>, of process: Int, _ incoming: TraceContext?, at now: Instant
   ) {
@@ -47,7 +47,7 @@ import FaultlineTelemetry
     }
   }
 
-  // It is mutating so that the recorder is read in place and not copied.
+  // Declared `mutating` so that the recorder is read in place instead of copied.
   @usableFromInline mutating func context(of span: SpanKey, in process: Int) -> TraceContext? {
     spans?.context(of: span, in: process)
   }
@@ -56,21 +56,22 @@ import FaultlineTelemetry
 
   @usableFromInline mutating func endStep() { spans?.endStep() }
 
-  // MARK: What hosts report for every program
+  // MARK: Host-level telemetry
 
   @usableFromInline mutating func invoke(_ number: UInt64, _ name: StaticText, by process: Int, at now: Instant) {
     spans?.startOperation(number, name, of: process, at: now)
     if measures { operations.insert((name, now), avalanche(number)) }
   }
 
-  @usableFromInline mutating func answer(_ number: UInt64, _ outcome: OutcomeKind, of process: Int, at now: Instant)
+  @usableFromInline mutating func complete(_ number: UInt64, _ outcome: OutcomeKind, of process: Int, at now: Instant)
   {
     let key = SpanKey(.operation, number)
     spans?.end(
       key, outcome == .ok ? .ok : .error(outcome == .fail ? "failed" : "outcome unknown"), of: process, at: now)
-    guard let place = operations.place(of: avalanche(number)) else { return }
-    let ((name, since), span) = (operations[place], context(of: key, in: process))
-    operations.remove(at: place)
+    guard let slot = operations.slot(of: avalanche(number)) else { return }
+    let (name, since) = operations[slot]
+    let span = context(of: key, in: process)
+    operations.remove(at: slot)
     guard outcome == .ok else { return }
     metrics?.observe(SeriesKey(.clientOperationDuration, name), now - since, of: nil, exemplar: span, at: now)
   }
@@ -85,8 +86,8 @@ import FaultlineTelemetry
     if succeeded { metrics?.add(SeriesKey(.diskWrites), 1, of: process) }
   }
 
-  /// A host has tried to open a connection to another one, for the message that the context belongs to.
-  mutating func dialled(
+  /// Records a connection attempt, linked to the context of the message that triggered it.
+  mutating func recordDial(
     from process: Int, to peer: NodeID, _ context: TraceContext?, attempt: UInt64, during time: Range<Instant>,
     fails: Bool
   ) {
@@ -101,7 +102,7 @@ import FaultlineTelemetry
     if measures { syncs[process].removeAll() }
   }
 
-  /// All sampled spans. Those that are still open end now.
+  /// Returns all sampled spans, ending any open ones at `end`.
   func traces(endingAt end: Instant) -> Traces {
     guard var spans else { return Traces() }
     spans.endAll(of: nil, .unfinished, at: end)

@@ -28,7 +28,8 @@ else:
     document = pycrdt.Doc()
     text = document.get("text", type=pycrdt.Text)
     start = time.process_time()
-    # Each edit is a transaction. Yjs joins neighboring characters when one ends, and is far slower without that.
+    # Each edit is a transaction. Yjs merges adjacent characters when a transaction ends, and is much slower
+    # otherwise.
     for index, removed, inserted in edits:
         if removed:
             del text[index : index + removed]

@@ -1,9 +1,10 @@
-// Five servers in the in-process fixture of canonical/raft, as Debian's libraft-dev 0.15 has it.
+// Runs five servers in the in-process fixture of canonical/raft (Debian's libraft-dev 0.15).
 //
 //     raft_fixture 0 SECONDS           an idle cluster with a heartbeat every 100 ms
 //     raft_fixture IN_FLIGHT COMMANDS  commands of 64 bytes
 //
-// It prints the nanoseconds of CPU time for each simulated second or command, and how many commands the leader has applied.
+// Prints the CPU nanoseconds per simulated second or per command, and the number of commands that the leader
+// applied.
 
 #include <raft.h>
 #include <raft/fixture.h>
@@ -75,9 +76,9 @@ static void idle(long seconds) {
   while (raft_fixture_time(&cluster) < end) raft_fixture_step(&cluster);
 }
 
-int main(int count, char **words) {
-  if (count != 3) return 64;
-  long in_flight = atol(words[1]), amount = atol(words[2]);
+int main(int argc, char **argv) {
+  if (argc != 3) return 64;
+  long in_flight = atol(argv[1]), amount = atol(argv[2]);
   start();
   clock_t before = clock();
   in_flight ? commit(amount, in_flight) : idle(amount);

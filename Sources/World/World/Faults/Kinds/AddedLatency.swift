@@ -1,7 +1,7 @@
 import FaultlineLanguage
 import FaultlinePrimitives
 
-/// Messages take longer than the links' own latency.
+/// A fault that adds a fixed delay to the latency of links.
 package struct AddedLatency: SidedFault {
   package static let key = "latency"
   package static let blank = AddedLatency(from: .random, to: .others, added: .zero)
@@ -11,9 +11,9 @@ package struct AddedLatency: SidedFault {
   package var scope: FaultScope { .both }
 
   package static func keys(_ context: FaultContext) -> [Key<AddedLatency>] {
-    settings("Messages take longer than the links' own latency.") {
+    settings("Adds a fixed delay to the latency of links.") {
       sides(context)
-      Key("add", \.added, .positiveDuration, "The time that is added to the latency of each message.").required
+      Key("add", \.added, .positiveDuration, "The delay added to each message.").required
     } check: { fault, fields throws(ScenarioError) in
       try fields.checkSides(fault.from, fault.to)
     }
@@ -23,14 +23,14 @@ package struct AddedLatency: SidedFault {
     "latency \(hosts.name(from))→\(hosts.name(to)) +\(Units.text(added))"
   }
 
-  /// The latency is added to that which other faults have set, whichever began first.
+  /// Always true, so that the delay is added on top of any latency set by other faults.
   package var changesLast: Bool { true }
 
   package func change(_ link: inout LinkProfile) { link.latency = link.latency.later(by: added) }
 }
 
 extension Distribution {
-  /// The distribution of durations that are longer by `time`.
+  /// Returns the distribution shifted by `time`.
   fileprivate func later(by time: Nanoseconds) -> Distribution {
     func later(_ other: Nanoseconds) -> Nanoseconds { min(other + time, Self.longest) }
     switch self {

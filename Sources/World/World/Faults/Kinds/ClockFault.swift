@@ -1,7 +1,7 @@
 import FaultlineLanguage
 import FaultlinePrimitives
 
-/// Clocks jump, change their speed or stand still.
+/// A fault that makes clocks jump, drift or freeze.
 package struct ClockFault: HostFault {
   package static let key = "clock"
   package static let blank = ClockFault(hosts: .random, change: .step(.zero))
@@ -10,7 +10,7 @@ package struct ClockFault: HostFault {
   package var scope: FaultScope { .both }
 
   package static func keys(_ context: FaultContext) -> [Key<ClockFault>] {
-    settings("Clocks jump, change their speed or stand still.") {
+    settings("Makes clocks jump, drift or freeze.") {
       nodes("The hosts whose clocks change.", context)
       changes.map { $0.otherwise("one of these") }
     } check: { _, fields throws(ScenarioError) in
@@ -25,18 +25,18 @@ package struct ClockFault: HostFault {
       "The time by which the wall clock jumps, such as `5s`, or `-5s` to jump back. The jump is permanent.",
       get: { if case .step(let distance) = $0.change { distance } else { nil } }, set: { $0.change = .step($1) })
     Key(
-      "slew", .clockError, "The wall clock runs fast by this share.",
+      "slew", .clockError, "The wall clock runs fast by this percentage.",
       get: { if case .slew(let error) = $0.change { error } else { nil } }, set: { $0.change = .slew($1) })
     Key(
-      "fast", .clockError, "Both clocks run fast by this share, instead of with their own drift.",
+      "fast", .clockError, "The wall and monotonic clocks run fast by this percentage, replacing their normal drift.",
       get: { if case .drift(let drift) = $0.change, drift >= 0 { drift } else { nil } },
       set: { $0.change = .drift($1) })
     Key(
-      "slow", .clockError, "Both clocks run slow by this share.",
+      "slow", .clockError, "The wall and monotonic clocks run slow by this percentage.",
       get: { if case .drift(let drift) = $0.change, drift < 0 { -drift } else { nil } },
       set: { $0.change = .drift(-$1) })
     Key(
-      "freeze", .freeze, "Both clocks stand still. No timer fires, but messages are still read and answered.",
+      "freeze", .freeze, "The wall and monotonic clocks stop. No timer fires, but messages are still handled.",
       get: { $0.change == .freeze ? true : nil }, set: { fault, _ in fault.change = .freeze })
   }
 
@@ -69,13 +69,13 @@ package struct ClockFault: HostFault {
 }
 
 extension Format<Nanoseconds> {
-  /// A duration; with a minus sign the clock steps back.
+  /// A signed duration. A negative value steps the clock backward.
   fileprivate static let step = Format(
     read: { field throws(ScenarioError) in
-      let step = try field.quantity("a duration such as 5s, or -5s for a step back") { text throws(Malformed) in
+      let step = try field.quantity("a duration such as 5s, or -5s for a step back") { text throws(QuantityError) in
         text.hasPrefix("-") ? .zero - (try Units.duration(String(text.dropFirst()))) : try Units.duration(text)
       }
-      guard step != .zero else { throw field.mismatch(expected: "a duration that is not 0") }
+      guard step != .zero else { throw field.mismatch(expected: "a nonzero duration") }
       return step
     },
     write: { $0 < .zero ? "-" + Units.text(.zero - $0) : Units.text($0) }, schema: ["type": "string"])
@@ -85,7 +85,7 @@ extension Format<Bool> {
   fileprivate static let freeze = Format(
     read: { field throws(ScenarioError) in
       guard try field.flag() else {
-        throw field.mismatch(expected: "true: a clock that does not freeze is no fault")
+        throw field.mismatch(expected: "true, because 'freeze: false' has no effect")
       }
       return true
     },

@@ -2,7 +2,7 @@ import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineStorage
 
-/// Processes crash, and start again when the fault ends.
+/// A fault that crashes processes and restarts them when it ends.
 package struct Crash: HostFault {
   package static let key = "crash"
   package static let blank = Crash(hosts: .random)
@@ -11,13 +11,13 @@ package struct Crash: HostFault {
 
   package static func keys(_ context: FaultContext) -> [Key<Crash>] {
     onlyHosts(
-      "The processes crash, and start again when the fault ends. Writes that were not durable may be lost.",
+      "Crashes the processes and restarts them when the fault ends. Unsynced writes may be lost.",
       context)
   }
 
-  package var preferredPlaces: [FaultPlace.Event?] {
-    // Changes of names are rare among the writes, and many defects of recovery need one.
-    let names = FaultPlace.Event.after([.truncate, .create, .rename, .remove])
+  package var preferredTriggers: [FaultTrigger.Event?] {
+    // Metadata operations are much rarer than writes, but many recovery bugs require a crash after one.
+    let names = FaultTrigger.Event.after([.truncate, .create, .rename, .remove])
     return [nil, nil, .before([.sync]), .before([.sync]), .after([.write]), names, names, .after([.send])]
   }
 
@@ -28,12 +28,12 @@ package struct Crash: HostFault {
   }
 }
 
-/// Hosts lose power. Simulated programs lose all writes that were not durable, and real ones a part of them.
+/// A fault that cuts power to hosts. Simulated programs lose all unsynced writes; real programs may keep some.
 package struct PowerLoss: HostFault {
   package static let key = "power"
   package static let blank = PowerLoss(hosts: .random)
   package var hosts: Selector
-  /// nil if the seed chooses.
+  /// The unsynced changes that survive in a real program; nil to choose them from the seed.
   package var survival: Survival?
   package var scope: FaultScope { .both }
 
@@ -42,20 +42,20 @@ package struct PowerLoss: HostFault {
       try context.requireRealPrograms(field)
     }
     return onlyHosts(
-      "The hosts lose power at the same instant. This is a `crash` in which simulated programs lose all writes that were not yet durable, and real programs a part of them.",
+      "Cuts power to the hosts simultaneously. Like `crash`, but simulated programs lose all unsynced writes, and real programs lose a subset.",
       context) + [
         Key(
           "keeps", \.survival, format,
-          "Beside `power`: what real programs keep of their unsynced changes. It is `nothing`, `everything`, or a number that stands for one of the states between."
-        ).otherwise("drawn by the seed").page("how-to/crashes.md")
+          "With `power`: which unsynced changes of real programs survive. One of `nothing`, `everything`, or a number that selects an intermediate state."
+        ).otherwise("chosen from the seed").page("how-to/crashes.md")
       ]
   }
 
   package func name(_ hosts: Hosts) -> String { "power of \(hosts.name(self.hosts))" }
-  package var preferredPlaces: [FaultPlace.Event?] { Crash.blank.preferredPlaces }
+  package var preferredTriggers: [FaultTrigger.Event?] { Crash.blank.preferredTriggers }
   package func change(_ host: inout HostState) { host.isDown = true }
 
-  package func resolved(by targets: TargetChoice) -> ResolvedFault? {
+  package func resolved(by targets: TargetResolver) -> ResolvedFault? {
     guard let hosts = targets.hosts(hosts) else { return nil }
     return ResolvedFault(.power(.hosts(hosts), keeping: survival ?? targets.survival), hosts: hosts)
   }
@@ -89,14 +89,14 @@ extension Format<Survival> {
     schema: ["anyOf": [["enum": ["nothing", "everything"]], Format<UInt32>.integer(0...UInt32.max).schema]])
 }
 
-/// Processes crash, and start again with empty disks when the fault ends.
+/// A fault that crashes processes and restarts them with empty disks when it ends.
 package struct Wipe: HostFault {
   package static let key = "wipe"
   package static let blank = Wipe(hosts: .random)
   package var hosts: Selector
 
   package static func keys(_ context: FaultContext) -> [Key<Wipe>] {
-    onlyHosts("The processes crash, and start again with empty disks when the fault ends.", context)
+    onlyHosts("Crashes the processes and restarts them with empty disks when the fault ends.", context)
   }
 
   package func change(_ host: inout HostState) { host.isDown = true }
@@ -107,7 +107,7 @@ package struct Wipe: HostFault {
 }
 
 extension Simulation {
-  /// Changes the files of a real program as a loss of power does, and records what is lost.
+  /// Applies a power loss to a real program's files and records the lost changes.
   fileprivate mutating func losePower(of index: Int, keeping survival: Survival, by fault: ActiveFault) {
     let survival = disks[index].unsynced == .lost ? .nothing : survival
     let losses = plan.system?.losePower(of: index, keeping: survival, at: clocks[index].reading(at: now)) ?? []
@@ -127,7 +127,7 @@ extension Simulation {
       return faults.noteSpared(stored, of: host, by: Int32(fault.index))
     }
     faults.noteDamage(to: host, by: Int32(fault.index))
-    checker.observeForgetting(process: index)
+    checker.observeDataLoss(process: index)
     processes[index].disk.wipe()
     faults.credit(.disksWiped, fault: Int32(fault.index))
   }

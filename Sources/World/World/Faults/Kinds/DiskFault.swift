@@ -1,7 +1,7 @@
 import FaultlineLanguage
 import FaultlinePrimitives
 
-/// Disks behave differently.
+/// A fault that temporarily overrides disk settings.
 package struct DiskFault: HostFault {
   package static let key = "disk"
   package static let blank = DiskFault(hosts: .random, change: DiskChange())
@@ -9,13 +9,13 @@ package struct DiskFault: HostFault {
   package var change: DiskChange
 
   package static func keys(_ context: FaultContext) -> [Key<DiskFault>] {
-    settings("Disks behave differently for a while, as in [`disks`](#disks).") {
+    settings("Temporarily overrides the settings in [`disks`](#disks).") {
       nodes("The hosts whose disks are affected.", context)
       DiskChange.faultKeys.keys.map { $0.within(\.change) }
     } check: { fault, fields throws(ScenarioError) in
       guard fault.change == DiskChange() else { return }
       let expected = alternatives(DiskChange.faultKeys.names)
-      throw ScenarioError(at: fields.place, "\(fields.name): nothing is different here; expected \(expected)")
+      throw ScenarioError(at: fields.location, "\(fields.name): found no settings to change; expected \(expected)")
     }
   }
 
@@ -32,24 +32,24 @@ package struct DiskFault: HostFault {
   package func change(_ host: inout HostState) { host.disk = change.applied(to: host.disk) }
 }
 
-/// Durable records are damaged. A process finds the damage when it next starts and reads them.
+/// A fault that corrupts durable records. A process detects the corruption when it reads them at its next start.
 package struct Damage: HostFault {
   package static let key = "damage"
   package static let blank = Damage(hosts: .random, records: 1)
   package var hosts: Selector
-  /// On each host.
+  /// The number of records to corrupt on each host.
   package var records: Int
-  /// Of a real program: a pattern for the files that may be damaged, and how. nil stands for any.
+  /// A glob pattern for the files of a real program that may be corrupted; nil matches any file.
   package var path: String?
   package var kind: Kind?
 
   package enum Kind: String, CaseIterable, Sendable { case flip, zero, truncate, remove }
 
   package static func keys(_ context: FaultContext) -> [Key<Damage>] {
-    let section = Section("The hosts, and the number of records that are damaged on each.", blank) {
-      nodes("The hosts whose records are damaged.", context)
-      Key("records", \.records, .integer(1...1_000_000), "The number of records that are damaged on each host.")
-      Key("path", \.path, .text, "For real programs: a pattern for the paths or names of the files: `*.wal`.")
+    let section = Section("The target hosts and the number of records to corrupt on each.", blank) {
+      nodes("The hosts whose records are corrupted.", context)
+      Key("records", \.records, .integer(1...1_000_000), "The number of records to corrupt on each host.")
+      Key("path", \.path, .text, "For real programs: a glob for the file paths or names, such as `*.wal`.")
       Key(
         "how", \.kind, .word,
         "For real programs: `flip` a bit, `zero` a sector, `truncate` the file, or `remove` it."
@@ -66,11 +66,11 @@ package struct Damage: HostFault {
         }
         return Damage(hosts: try selector.read(field), records: 1)
       },
-      write: { Spelling.map(section.write($0)) }, schema: ["anyOf": [selector.schema, section.schema]])
+      write: { CanonicalYAML.map(section.write($0)) }, schema: ["anyOf": [selector.schema, section.schema]])
     return [
       Key(
         key, \.self, format,
-        "Durable records are damaged at once: one on each host, or with `{nodes: n2, records: 20}` several. A process finds the damage when it starts and reads the record. For real programs, each record is a place in a file."
+        "Corrupts one durable record per host, or several with `{nodes: n2, records: 20}`. A process detects the corruption when it reads the record at startup. For real programs, a record is an offset in a file."
       ).listing(section)
     ]
   }

@@ -2,10 +2,10 @@ import FaultlineLanguage
 import FaultlineNode
 import FaultlinePrimitives
 
-/// Nodes are told that they will be stopped, are stopped after a notice, and start again when the fault ends. A program that can
-/// prepare for this lists the fault among its own.
+/// A graceful shutdown: nodes are notified, stopped after a grace period, and restarted when the fault ends.
+/// Programs that support this list it among their own fault kinds.
 package struct Leave: HostFault {
-  /// What the processes are told.
+  /// The shutdown notification sent to the processes.
   package struct Notice: AdministratorCommand {
     package var summary: String { "leave" }
     package func fold(into digest: inout Digest) {}
@@ -17,25 +17,25 @@ package struct Leave: HostFault {
   package var notice = Nanoseconds.seconds(5)
 
   package static func keys(_ context: FaultContext) -> [Key<Leave>] {
-    settings("Nodes of a mesh hand over their keys and are stopped. They join again when the fault ends.") {
+    settings("Mesh nodes hand over their keys and shut down. They rejoin when the fault ends.") {
       nodes("The nodes that leave.", context)
-      Key("notice", \.notice, .positiveDuration, "How long the nodes have before they are stopped.")
+      Key("notice", \.notice, .positiveDuration, "The grace period before the nodes are stopped.")
     }
   }
 
   package func check(lasting length: Nanoseconds, _ field: Field, _ context: FaultContext) throws(ScenarioError) {
     guard notice >= length else { return }
     throw field.error(
-      "a notice of \(Units.text(notice)) in a fault of \(Units.text(length)); expected the fault to last longer")
+      "found a notice of \(Units.text(notice)) in a fault of \(Units.text(length)); expected the fault to last longer")
   }
 
-  /// The fault acts on its hosts only once the notice is over.
+  /// Keeps the host down. This applies only after the grace period.
   package func change(_ host: inout HostState) { host.isDown = true }
 
   package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
     simulation.changeFault(fault.number) { $0.hosts = [] }
     for host in fault.hosts {
-      simulation.give(Notice(), to: host, by: fault, hasEffect: simulation.isUp(host.index))
+      simulation.dispatch(Notice(), to: host, by: fault, hasEffect: simulation.isUp(host.index))
     }
     simulation.endPhase(of: fault, after: notice)
   }

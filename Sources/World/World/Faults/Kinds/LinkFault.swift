@@ -8,18 +8,20 @@ package protocol SidedFault: Fault {
 }
 
 extension SidedFault {
-  package func mapSelectors(_ other: (Selector) -> Selector?) -> Self? {
-    guard let from = other(from), let to = other(to) else { return nil }
+  package func mapSelectors(_ transform: (Selector) -> Selector?) -> Self? {
+    guard let from = transform(from), let to = transform(to) else { return nil }
     var fault = self
-    (fault.from, fault.to) = (from, to)
+    fault.from = from
+    fault.to = to
     return fault
   }
 
-  package func resolved(by targets: TargetChoice) -> ResolvedFault? {
+  package func resolved(by targets: TargetResolver) -> ResolvedFault? {
     guard let sides = targets.sides(from, to) else { return nil }
     var fault = self
     let links = targets.directed(sides.from, sides.to)
-    (fault.from, fault.to) = (.hosts(sides.from.sorted()), .hosts(sides.to.sorted()))
+    fault.from = .hosts(sides.from.sorted())
+    fault.to = .hosts(sides.to.sorted())
     return ResolvedFault(FaultAction(fault), hosts: links.hosts, links: links)
   }
 
@@ -32,20 +34,20 @@ extension SidedFault {
 }
 
 extension FieldReader {
-  /// Rejects two sides that are each other's rest.
+  /// Rejects `others` on one side if the opposite side is `others` or `all`.
   func checkSides(_ from: Selector, _ to: Selector) throws(ScenarioError) {
     guard let field = optional("to") else { return }
     if from == .others, to == .others {
-      throw field.mismatch(expected: "hosts: 'others' is what the other side does not name, and both sides say so")
+      throw field.mismatch(expected: "another selector: 'from' and 'to' cannot both be 'others'")
     }
     if (from, to) == (.all, .others) || (from, to) == (.others, .all) {
       throw field.mismatch(
-        expected: "other hosts: 'others' is what the other side does not name, and that is 'all'")
+        expected: "another selector: 'others' is empty when the opposite side is 'all'")
     }
   }
 }
 
-/// Links behave differently.
+/// A fault that temporarily overrides link settings.
 package struct LinkFault: SidedFault {
   package static let key = "link"
   package static let blank = LinkFault(from: .random, to: .others, change: LinkChange())
@@ -55,25 +57,25 @@ package struct LinkFault: SidedFault {
   package var scope: FaultScope { messageKinds == .max ? .both : .program }
 
   package static func keys(_ context: FaultContext) -> [Key<LinkFault>] {
-    settings("Links behave differently for a while, as in [`network`](#network).") {
+    settings("Temporarily overrides the link settings in [`network`](#network).") {
       sides(context)
       LinkChange.keys.keys.map { $0.within(\.change) }
       Key(
         "kinds", \.change.kinds, .kinds(context.hosts.program.messageKinds),
-        "The kinds of messages that are affected, such as AppendEntries."
+        "The affected message kinds, such as AppendEntries."
       ).written { $0.change.kinds != .max }.otherwise("all")
     } check: { fault, fields throws(ScenarioError) in
       try fields.checkSides(fault.from, fault.to)
       var change = fault.change
       change.kinds = .max
-      try change.refuseEmpty(fields)
+      try change.rejectEmpty(fields)
       for key in ["transport", "setup", "setup_timeout", "setup_failure", "reconnect"]
       where fields.optional("kinds") != nil {
         guard let field = fields.optional(key) else { continue }
         throw ScenarioError(
-          at: field.keyPlace, "\(field.name) is the whole link's; expected no '\(key)' beside 'kinds'")
+          at: field.keyLocation, "\(field.name) applies to the whole link; expected either '\(key)' or 'kinds'")
       }
-      try change.refuseContradiction(fields, over: context.links)
+      try change.rejectContradiction(fields, over: context.links)
     }
   }
 
@@ -89,7 +91,7 @@ package struct LinkFault: SidedFault {
 }
 
 extension Format<UInt16> {
-  /// One or more kinds of messages by name, stored as a bit mask.
+  /// One or more message kind names, stored as a bit mask.
   fileprivate static func kinds(_ names: [String]) -> Format {
     Format(
       read: { field throws(ScenarioError) in
@@ -101,7 +103,7 @@ extension Format<UInt16> {
         return mask
       },
       write: { mask in
-        Spelling.list(names.enumerated().filter { mask >> UInt16($0.offset) & 1 == 1 }.map(\.element))
+        CanonicalYAML.list(names.enumerated().filter { mask >> UInt16($0.offset) & 1 == 1 }.map(\.element))
       },
       schema: ["anyOf": [["type": "string"], ["type": "array", "minItems": 1, "items": ["type": "string"]]]])
   }

@@ -1,12 +1,12 @@
 import FaultlineLanguage
 import FaultlinePrimitives
 
-/// Other load takes a share of the hosts' processors.
+/// A fault that adds background CPU load to hosts.
 package struct Load: HostFault {
   package static let key = "load"
   package static let blank = Load(hosts: .random, share: 0, owner: .process)
   package var hosts: Selector
-  /// In millionths, less than the whole.
+  /// The CPU fraction consumed, in parts per million; less than 100 %.
   package var share: UInt64
   package var owner: Owner
   package var scope: FaultScope { .both }
@@ -14,17 +14,17 @@ package struct Load: HostFault {
   package enum Owner: String, Sendable, CaseIterable { case process, host }
 
   package static func keys(_ context: FaultContext) -> [Key<Load>] {
-    settings("Other load takes a share of the processors.") {
-      nodes("The hosts that get the load.", context)
-      Key("cpu", \.share, .threshold, "The share of the processor that the load takes, from 1% to 99%.").required
+    settings("Adds background CPU load.") {
+      nodes("The hosts to put under load.", context)
+      Key("cpu", \.share, .threshold, "The CPU time that the load consumes, from 1% to 99%.").required
       Key(
         "of", \.owner, .word,
-        "With `process`, the load ends if the process ends. With `host`, it continues until the fault ends.")
+        "With `process`, the load ends when the process exits. With `host`, it continues until the fault ends.")
     }
   }
 
   package static func check(_ field: Field, _ context: FaultContext) throws(ScenarioError) {
-    if context.hosts.companions.isEmpty { try context.refuseWithoutResources(field) }
+    if context.hosts.companions.isEmpty { try context.requireResources(field) }
   }
 
   package func name(_ hosts: Hosts) -> String {
@@ -36,17 +36,17 @@ package struct Load: HostFault {
   package func change(_ host: inout HostState) { host.load += share }
 }
 
-/// Processes leak memory, also after a restart.
+/// A fault that makes processes leak memory. The leak persists across restarts.
 package struct Leak: HostFault {
   package static let key = "leak"
   package static let blank = Leak(hosts: .random, rate: 0)
   package var hosts: Selector
-  /// In bytes per second.
+  /// The leak rate in bytes per second.
   package var rate: UInt64
 
   package static func keys(_ context: FaultContext) -> [Key<Leak>] {
     settings(
-      "The processes leak memory, also after a restart. A process ends when it reaches the limit in `resources`."
+      "Makes the processes leak memory, even after a restart. A process is killed at the limit in `resources`."
     ) {
       nodes("The hosts whose processes leak memory.", context)
       Key("rate", \.rate, .bandwidth, "The rate at which each process leaks memory, such as `10MB/s`.").required
@@ -54,9 +54,9 @@ package struct Leak: HostFault {
   }
 
   package static func check(_ field: Field, _ context: FaultContext) throws(ScenarioError) {
-    try context.refuseWithoutResources(field)
+    try context.requireResources(field)
     guard context.resources.limit == nil else { return }
-    throw field.keyError("nothing ends the process; expected a limit, as in resources: {memory: 512MiB}")
+    throw field.keyError("found no memory limit; expected one, as in resources: {memory: 512MiB}")
   }
 
   package func name(_ hosts: Hosts) -> String { "leak on \(hosts.name(self.hosts))" }
@@ -66,10 +66,10 @@ package struct Leak: HostFault {
 }
 
 extension FaultContext {
-  func refuseWithoutResources(_ field: Field) throws(ScenarioError) {
+  func requireResources(_ field: Field) throws(ScenarioError) {
     guard !hosts.program.usesResources else { return }
     throw field.keyError(
-      "nodes of '\(hosts.program.name)' use no processor here; "
+      "nodes of '\(hosts.program.name)' use no simulated CPU time in this scenario; "
         + "expected program: mesh, with 'work' for its requests")
   }
 }

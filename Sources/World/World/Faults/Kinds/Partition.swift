@@ -8,21 +8,22 @@ package enum PartitionShape: Hashable, Sendable {
   case halves
   /// Separates the selected nodes from all other nodes, in both directions. They stay connected to each other.
   case isolate(Selector)
-  /// Cuts the direction from `from` to `to`, but not the way back.
+  /// Cuts the links from `from` to `to`, but not the reverse direction.
   case oneWay(from: Selector, to: Selector)
   /// Separates two random halves of the nodes, except for one node that both can reach.
   case bridge
-  /// Each node can reach only its two neighbors in a random circle.
+  /// Arranges the nodes in a random ring in which each can reach only its two neighbors.
   case ring
-  /// The same as `ring`, but with the nodes in this order.
+  /// Arranges the nodes in the given order in a ring in which each can reach only its two neighbors.
   case circle([NodeID])
   /// Separates the hosts of different groups. A host in no group keeps all its links.
   case groups([[NodeID]])
-  /// Separates every zone, or rack, from all others. A node in none keeps all its links.
+  /// Separates all zones, or all racks, from each other. An unassigned node keeps all its links.
   case domains(FailureDomain)
 }
 
-/// How long flapping links are down and up in turn, beginning with down. The time is drawn anew for each turn.
+/// The durations of the alternating phases of flapping links, starting with down. Each phase's duration is sampled
+/// separately.
 package struct Flap: Hashable, Sendable {
   package var up: Distribution
   package var down: Distribution
@@ -33,14 +34,15 @@ package struct Flap: Hashable, Sendable {
   }
 }
 
-/// Links are cut.
+/// A network partition: a fault that cuts links.
 package struct Partition: Fault {
   package static let key = "partition"
   package static let blank = Partition(shape: .halves, holds: false)
   package var shape: PartitionShape
-  /// Whether messages that are sent or in flight on a cut link are not lost, but arrive after the partition heals.
+  /// Whether messages on a cut link, including those in flight, are delivered after the partition heals instead of
+  /// being dropped.
   package var holds: Bool
-  /// If set, the links go up and down in turn while the fault lasts.
+  /// The flapping schedule; nil if the links stay down for the whole fault.
   package var flap: Flap?
   package var scope: FaultScope { .both }
 
@@ -48,15 +50,15 @@ package struct Partition: Fault {
     [
       Key(
         key, \.shape, .shape(context),
-        "Links are cut: `halves`, `bridge`, `ring`, `zones`, `racks`, or a map with `isolate`, `groups`, `ring`, or `from` and `to`."
+        "Partitions the network: `halves`, `bridge`, `ring`, `zones`, `racks`, or a map with `isolate`, `groups`, `ring`, or `from` and `to`."
       ).page("reference/scenarios.md#partitions"),
       Key(
         "hold", \.holds, .flag,
-        "With `partition`: messages that are sent over a cut link, or are in flight on it, are not lost. They arrive after the partition heals."
+        "With `partition`: messages on a cut link, including those in flight, are delivered after the partition heals instead of being dropped."
       ),
       Key(
         "flap", \.flap, Flap.keys.format,
-        "With `partition`: the links are repeatedly down and up until the fault ends."
+        "With `partition`: the links alternate between down and up until the fault ends."
       ).listing(Flap.keys),
     ]
   }
@@ -68,29 +70,29 @@ package struct Partition: Fault {
   package var cut: LinkCut? { holds ? .held : .lost }
   package var effects: [FaultRecord.Effect] { [holds ? .messagesHeld : .messagesCut] }
 
-  package func mapSelectors(_ other: (Selector) -> Selector?) -> Partition? {
+  package func mapSelectors(_ transform: (Selector) -> Selector?) -> Partition? {
     var fault = self
     switch shape {
     case .isolate(let selector):
-      guard let selector = other(selector) else { return nil }
+      guard let selector = transform(selector) else { return nil }
       fault.shape = .isolate(selector)
     case .oneWay(let from, let to):
-      guard let from = other(from), let to = other(to) else { return nil }
+      guard let from = transform(from), let to = transform(to) else { return nil }
       fault.shape = .oneWay(from: from, to: to)
     default: break
     }
     return fault
   }
 
-  package func mapNamedHosts(_ other: (NodeID) -> NodeID?) -> Partition? {
+  package func mapNamedHosts(_ transform: (NodeID) -> NodeID?) -> Partition? {
     var fault = self
     switch shape {
     case .groups(let groups):
-      let rest = groups.map { $0.compactMap(other) }.filter { !$0.isEmpty }
+      let rest = groups.map { $0.compactMap(transform) }.filter { !$0.isEmpty }
       guard rest.count >= 2 else { return nil }
       fault.shape = .groups(rest)
     case .circle(let order):
-      let rest = order.compactMap(other)
+      let rest = order.compactMap(transform)
       guard rest.count >= 4 else { return nil }
       fault.shape = .circle(rest)
     default: break
@@ -98,7 +100,7 @@ package struct Partition: Fault {
     return fault
   }
 
-  package func resolved(by targets: TargetChoice) -> ResolvedFault? {
+  package func resolved(by targets: TargetResolver) -> ResolvedFault? {
     guard let links = targets.pattern(shape) else { return nil }
     return ResolvedFault(
       FaultAction(Partition(shape: links.shape, holds: holds, flap: flap)), hosts: links.hosts, links: links)
@@ -112,7 +114,7 @@ package struct Partition: Fault {
   package func endPhase<P, J>(of fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
     let next = simulation.changeFault(fault.number) {
       $0.phases += 1
-      $0.rests.toggle()
+      $0.isIdle.toggle()
     }
     guard let fault = next else { return }
     simulation.endConnections(cutBy: fault)
@@ -122,7 +124,8 @@ package struct Partition: Fault {
 }
 
 extension Simulation {
-  /// Messages in flight on a cut link are lost. A sender that sends meanwhile is notified if the way back is open.
+  /// Closes the connections that the fault cuts, dropping in-flight messages. Senders are notified if the reverse
+  /// link is open.
   fileprivate mutating func endConnections(cutBy fault: ActiveFault) {
     guard fault.action.fault.cut == .lost else { return }
     for number in links.links.indices
@@ -137,7 +140,7 @@ extension Simulation {
   fileprivate mutating func schedulePhase(of fault: ActiveFault, _ flap: Flap?) {
     guard let flap else { return }
     let entities = Entities(UInt64(fault.choiceKey.fault), UInt64(fault.choiceKey.number))
-    let time = choices.choose(.flap, entities, UInt64(fault.phases), from: fault.rests ? flap.up : flap.down)
+    let time = choices.choose(.flap, entities, UInt64(fault.phases), from: fault.isIdle ? flap.up : flap.down)
     queue.push(.faultPhaseEnds(fault.number), at: now + time)
   }
 }
@@ -160,22 +163,22 @@ extension Hosts {
 
 extension Flap {
   fileprivate static let keys = Section(
-    "How long the links are up and down in turn.",
+    "The durations of the alternating up and down phases.",
     Flap(up: .constant(.milliseconds(1)), down: .constant(.milliseconds(1)))
   ) {
-    Key("up", \.up, turn, "How long the links are up each time, at least 1 ms.").required
-    Key("down", \.down, turn, "How long the links are down each time, at least 1 ms. They are down first.").required
+    Key("up", \.up, turn, "The duration of each up phase, at least 1 ms.").required
+    Key("down", \.down, turn, "The duration of each down phase, at least 1 ms. The links start down.").required
   }
 
-  /// Each phase lasts at least 1 ms, so that virtual time advances.
+  /// The format of a phase duration, which must be at least 1 ms so that virtual time advances.
   private static let turn = Format<Distribution>.distribution.checked { distribution, field throws(ScenarioError) in
     guard distribution.minimum < .milliseconds(1) else { return }
-    throw field.error("the shortest turn is \(Units.text(distribution.minimum)); expected none below 1ms")
+    throw field.error("the shortest phase is \(Units.text(distribution.minimum)); expected at least 1ms")
   }
 }
 
 extension Format<PartitionShape> {
-  /// The shapes that have a word, with the number of nodes that they need.
+  /// The shapes that have a keyword, with their minimum node counts.
   private static let words: [(word: String, shape: PartitionShape, nodes: Int)] = [
     ("halves", .halves, 2), ("bridge", .bridge, 3), ("ring", .ring, 4), ("zones", .domains(.zone), 0),
     ("racks", .domains(.rack), 0),
@@ -192,18 +195,18 @@ extension Format<PartitionShape> {
         guard let (_, shape, nodes) = words.first(where: { $0.word == word }) else {
           throw field.mismatch(expected: expected + suggestion(for: word, among: names))
         }
-        try hosts.refuseFewerNodes(than: nodes, field)
-        if case .domains(let domain) = shape { try hosts.refuseWithout(domain, field, atLeast: 2) }
+        try hosts.rejectFewerNodes(than: nodes, field)
+        if case .domains(let domain) = shape { try hosts.requireDomains(domain, field, atLeast: 2) }
         return shape
       },
       write: { shape in
         switch shape {
-        case .circle(let order): "{ring: \(Spelling.list(order.map { Spelling.word(hosts.name(of: $0)) }))}"
-        case .isolate(let selector): "{isolate: \(Spelling.selector(selector, hosts))}"
+        case .circle(let order): "{ring: \(CanonicalYAML.list(order.map { CanonicalYAML.word(hosts.name(of: $0)) }))}"
+        case .isolate(let selector): "{isolate: \(CanonicalYAML.selector(selector, hosts))}"
         case .oneWay(let from, let to):
-          Spelling.map([("from", Spelling.selector(from, hosts)), ("to", Spelling.selector(to, hosts))])
+          CanonicalYAML.map([("from", CanonicalYAML.selector(from, hosts)), ("to", CanonicalYAML.selector(to, hosts))])
         case .groups(let groups):
-          "{groups: \(Spelling.list(groups.map { Spelling.list($0.map { Spelling.word(hosts.name(of: $0)) }) }))}"
+          "{groups: \(CanonicalYAML.list(groups.map { CanonicalYAML.list($0.map { CanonicalYAML.word(hosts.name(of: $0)) }) }))}"
         default: words.first { $0.shape == shape }?.word ?? ""
         }
       },
@@ -215,17 +218,17 @@ extension Format<PartitionShape> {
     let fields = try FieldReader(field.value, name: field.name, keys: ["isolate", "from", "to", "groups", "ring"])
     let (key, inner) = try fields.exactlyOne(of: ["isolate", "groups", "ring", "from"])
     if key != "from", let to = fields.optional("to") {
-      throw ScenarioError(at: to.keyPlace, "\(to.name) goes with 'from'; found it beside '\(key)'")
+      throw ScenarioError(at: to.keyLocation, "\(to.name) requires 'from'; found it with '\(key)'")
     }
     switch key {
     case "isolate":
-      try hosts.refuseFewerNodes(than: 2, inner)
+      try hosts.rejectFewerNodes(than: 2, inner)
       return .isolate(try Format<Selector>.selector(context).read(inner))
     case "groups": return .groups(try hosts.partitionGroups(inner))
     case "ring":
       let order = try hosts.hosts(inner, nodesOnly: true)
       guard order.count == hosts.nodes.count, order.count >= 4 else {
-        throw inner.mismatch(expected: "every node once, and at least 4 of them")
+        throw inner.mismatch(expected: "every node exactly once, and at least 4 nodes")
       }
       return .circle(order)
     default:
@@ -244,7 +247,7 @@ extension Format<PartitionShape> {
       "anyOf": [
         [
           "enum": .words(words.map(\.word)),
-          "description": "The partition: random halves, halves that share one node, a circle, zones, or racks.",
+          "description": "The partition: random halves, halves that share one node, a ring, zones, or racks.",
         ],
         ScenarioSchema.map(
           "Separates some nodes from all others, in both directions.", required: ["isolate"],
@@ -252,10 +255,10 @@ extension Format<PartitionShape> {
         ScenarioSchema.map(
           "Cuts the links in one direction.", required: ["from", "to"], [("from", selector), ("to", selector)]),
         ScenarioSchema.map(
-          "Each node reaches only its two neighbors in this circle of all nodes.", required: ["ring"],
+          "Each node reaches only its two neighbors in this ring of all nodes.", required: ["ring"],
           [("ring", names)]),
         ScenarioSchema.map(
-          "Separates hosts of different groups. A host in none keeps all its links.", required: ["groups"],
+          "Separates hosts of different groups. An unlisted host keeps all its links.", required: ["groups"],
           [("groups", ["type": "array", "minItems": 2, "items": names])]),
       ]
     ]
@@ -263,10 +266,10 @@ extension Format<PartitionShape> {
 }
 
 extension Hosts {
-  fileprivate func refuseFewerNodes(than least: Int, _ field: Field) throws(ScenarioError) {
-    guard nodes.count < least else { return }
+  fileprivate func rejectFewerNodes(than minNodes: Int, _ field: Field) throws(ScenarioError) {
+    guard nodes.count < minNodes else { return }
     throw field.error(
-      "this partition needs at least \(least) nodes, and there "
+      "this partition needs at least \(minNodes) nodes, and there "
         + (nodes.count == 1 ? "is 1" : "are \(nodes.count)"))
   }
 
@@ -283,7 +286,7 @@ extension Hosts {
       let group = try hosts(element)
       for (host, member) in zip(group, members) where !seen.insert(host).inserted {
         throw ScenarioError(
-          at: member.place, "\(field.name): \(quoted(name(of: host))) is in two groups; expected it in one")
+          at: member.location, "\(field.name): \(quoted(name(of: host))) is in two groups; expected it in one")
       }
       groups.append(group)
     }

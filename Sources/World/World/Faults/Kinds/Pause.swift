@@ -1,7 +1,7 @@
 import FaultlineLanguage
 import FaultlinePrimitives
 
-/// Processes are paused. Their inputs wait.
+/// A fault that pauses processes and queues their inputs.
 package struct Pause: HostFault {
   package static let key = "pause"
   package static let blank = Pause(hosts: .random)
@@ -9,7 +9,7 @@ package struct Pause: HostFault {
   package var scope: FaultScope { .both }
 
   package static func keys(_ context: FaultContext) -> [Key<Pause>] {
-    onlyHosts("The processes are paused, and their inputs wait.", context)
+    onlyHosts("Pauses the processes and queues their inputs.", context)
   }
 
   package var endsWithProcess: Bool { true }
@@ -23,7 +23,7 @@ package struct Pause: HostFault {
   package func change(_ host: inout HostState) { host.isPaused = true }
 }
 
-/// Each input takes the processes some time.
+/// A fault that adds processing time to each input of a process.
 package struct Slow: HostFault {
   package static let key = "slow"
   package static let blank = Slow(hosts: .random, each: .constant(.zero))
@@ -32,7 +32,7 @@ package struct Slow: HostFault {
   package var scope: FaultScope { .both }
 
   package static func keys(_ context: FaultContext) -> [Key<Slow>] {
-    settings("Each message, timer and completed write keeps a process busy, and other inputs wait.") {
+    settings("Each message, timer and completed write keeps a process busy while other inputs queue.") {
       nodes("The hosts whose processes become slow.", context)
       Key("each", \.each, .distribution, "How long each input keeps the process busy.").required
     }

@@ -1,7 +1,7 @@
 import FaultlineLanguage
 import FaultlinePrimitives
 
-/// One thread of a real program stands still at a place.
+/// A fault that suspends the thread of a real program that fires the trigger.
 package struct HoldThread: HostFault {
   package static let key = "hold_thread"
   package static let blank = HoldThread(hosts: .random)
@@ -9,7 +9,7 @@ package struct HoldThread: HostFault {
 
   package static func keys(_ context: FaultContext) -> [Key<HoldThread>] {
     onlyHosts(
-      "The thread or goroutine of a real program that has reached the place in `when` stands still, and the others go on. A repeating fault chooses a place itself.",
+      "Suspends the thread or goroutine of a real program that fires the `when` trigger, while the others keep running. A repeating fault chooses its own trigger.",
       context
     ).map { $0.page("how-to/crashes.md#faults-at-a-place") }
   }
@@ -18,8 +18,8 @@ package struct HoldThread: HostFault {
     try context.requireRealPrograms(field)
   }
 
-  package var preferredPlaces: [FaultPlace.Event?] {
-    [.after([.read]), .after([.read]), .after(FaultPlace.Call.changes), .before([.send])]
+  package var preferredTriggers: [FaultTrigger.Event?] {
+    [.after([.read]), .after([.read]), .after(FaultTrigger.Call.changes), .before([.send])]
   }
   package var endsWithProcess: Bool { true }
   package func change(_ host: inout HostState) { host.holdsThreads = true }
@@ -31,7 +31,7 @@ package struct HoldThread: HostFault {
   }
 }
 
-/// System calls of a real program fail.
+/// A fault that makes a real program's file system calls fail.
 package struct CallError: HostFault {
   package enum Outcome: String, CaseIterable, Sendable {
     case inputOutput = "EIO"
@@ -42,20 +42,20 @@ package struct CallError: HostFault {
   package static let key = "io_error"
   package static let blank = CallError(hosts: .random)
   package var hosts: Selector
-  package var calls: [FaultPlace.Call] = [.write]
+  package var calls: [FaultTrigger.Call] = [.write]
   package var path: String?
   package var outcome = Outcome.inputOutput
 
   package static func keys(_ context: FaultContext) -> [Key<CallError>] {
-    settings("System calls of a real program about files fail.") {
+    settings("Makes a real program's file system calls fail.") {
       nodes("The hosts whose calls fail.", context)
       Key(
         "calls", \.calls, .calls,
         "One or more of `write`, `truncate`, `sync`, `create`, `rename`, `remove` and `read`.")
-      Key("path", \.path, .text, "Only calls about a file whose path or name matches this pattern fail: `*.wal`.")
-      Key("error", \.outcome, .word, "`EIO`, `ENOSPC`, or `short` for writes that take half of their bytes.")
+      Key("path", \.path, .text, "Fails only calls on files whose path or name matches this glob, such as `*.wal`.")
+      Key("error", \.outcome, .word, "`EIO`, `ENOSPC`, or `short` to write only half of the bytes.")
     } check: { fault, fields throws(ScenarioError) in
-      if fault.calls.contains(.send) { throw try fields.required("calls").mismatch(expected: "calls about files") }
+      if fault.calls.contains(.send) { throw try fields.required("calls").mismatch(expected: "file system calls") }
       guard fault.outcome == .short, fault.calls != [.write] else { return }
       throw try fields.required("calls").mismatch(expected: "only `write`, because no other call can be short")
     }
@@ -71,9 +71,9 @@ package struct CallError: HostFault {
 }
 
 extension FaultContext {
-  /// Rejects a key that simulated programs have no use for.
+  /// Rejects `field` unless the scenario runs real programs.
   package func requireRealPrograms(_ field: Field) throws(ScenarioError) {
     guard !hosts.program.isReal else { return }
-    throw field.keyError("this is for real programs, and '\(hosts.program.name)' is simulated; remove it")
+    throw field.keyError("this key requires a real program, but '\(hosts.program.name)' is simulated; remove it")
   }
 }

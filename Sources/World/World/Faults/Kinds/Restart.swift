@@ -1,7 +1,7 @@
 import FaultlineLanguage
 import FaultlinePrimitives
 
-/// Processes crash and start again at once.
+/// A fault that crashes processes and restarts them immediately.
 package struct Restart: HostFault {
   package static let key = "restart"
   package static let blank = Restart(hosts: .random)
@@ -9,7 +9,7 @@ package struct Restart: HostFault {
   package var scope: FaultScope { .both }
 
   package static func keys(_ context: FaultContext) -> [Key<Restart>] {
-    onlyHosts("The processes crash and start again at once.", context)
+    onlyHosts("Crashes the processes and restarts them immediately.", context)
   }
 
   package var instantName: String? { "a restart" }
@@ -19,7 +19,7 @@ package struct Restart: HostFault {
   }
 }
 
-/// Nodes crash and start again at once as another variant of their program, which they keep.
+/// A fault that crashes nodes and immediately restarts them with another program variant. The change is permanent.
 package struct Reconfiguration: HostFault {
   package static let key = "reconfigure"
   package static let blank = Reconfiguration(hosts: .random, variant: 0)
@@ -32,7 +32,7 @@ package struct Reconfiguration: HostFault {
       throw field.mismatch(expected: "nodes: clients have no settings")
     }
     return settings(
-      "The processes crash, start again at once with the settings of another variant, and keep them."
+      "Crashes the processes and immediately restarts them with another variant. The change is permanent."
     ) {
       Key("nodes", \.hosts, nodes, "The nodes whose processes restart.").required
       Key(
@@ -66,22 +66,22 @@ extension Hosts {
 }
 
 extension Format<Int> {
-  /// The name of one of the cluster's variants, stored as its number.
+  /// The name of a cluster variant, stored as its index.
   package static func variant(_ context: FaultContext) -> Format {
     let variants = context.hosts.variants
     return Format(
       read: { field throws(ScenarioError) in
         guard variants.count > 1 else {
-          throw field.keyError("the cluster has no variants; expected 'cluster.variants' to name some")
+          throw field.keyError("the cluster has no variants; expected at least one in 'cluster.variants'")
         }
         return variants.firstIndex(of: try field.word(of: variants)) ?? 0
       },
-      write: { variants.indices.contains($0) ? Spelling.word(variants[$0]) : "" }, schema: ["type": "string"])
+      write: { variants.indices.contains($0) ? CanonicalYAML.word(variants[$0]) : "" }, schema: ["type": "string"])
   }
 }
 
 extension Simulation {
-  /// From its next start on, the process runs another variant of its program.
+  /// Switches a process to another program variant, effective at its next start.
   mutating func reconfigure(_ host: NodeID, as variant: Int, by fault: ActiveFault) {
     let index = host.index
     guard processes[index].variant != variant else { return }

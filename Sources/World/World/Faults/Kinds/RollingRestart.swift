@@ -2,32 +2,33 @@ import FaultlineLanguage
 import FaultlineNode
 import FaultlinePrimitives
 
-/// One process after another is down for `each`. The next one follows when the previous one has been up for `between`.
+/// A fault that restarts processes one at a time. Each is down for `each`, and must then stay up for `between`
+/// before the next goes down.
 package struct RollingRestart: HostFault {
   package static let key = "rolling_restart"
   package static let blank = RollingRestart(hosts: .random, each: .zero, between: .zero)
   package var hosts: Selector
   package var each: Nanoseconds
   package var between: Nanoseconds
-  /// The variant of its program with which each process restarts; nil to keep its variant.
+  /// The program variant to restart each process with; nil keeps the current variant.
   package var variant: Int?
 
   package struct Progress: Hashable, Sendable {
     let hosts: [NodeID]
     var done = 0
-    /// Whether the current host is down. Otherwise the next step is due when it has been up for long enough.
+    /// Whether the current host is in its down phase, as opposed to the waiting period after its restart.
     var isDown = false
-    /// The incarnation that has to stay up; nil while another fault keeps the process down.
+    /// The incarnation that must stay up; nil while another fault keeps the process down.
     var incarnation: UInt32?
-    /// When this incarnation has been up for long enough.
+    /// The time at which the incarnation will have been up for `between`.
     var isDoneAt = Instant.zero
   }
 
   package static func keys(_ context: FaultContext) -> [Key<RollingRestart>] {
-    settings("The processes restart one after another. The fault ends with the last one.") {
+    settings("Restarts the processes one at a time. The fault ends after the last one.") {
       nodes("The nodes whose processes restart.", context)
       Key("each", \.each, .positiveDuration, "How long each process is down.").required
-      Key("between", \.between, .positiveDuration, "How long a process is up before the next one follows.").required
+      Key("between", \.between, .positiveDuration, "How long a process must stay up before the next one restarts.").required
       Key(
         "variant", \.variant, .variant(context),
         "The variant in `cluster.variants` that each process runs after its restart."
@@ -37,19 +38,19 @@ package struct RollingRestart: HostFault {
 
   /// Rejects a rolling restart that could not restart all of its processes before the fault ends.
   package func check(lasting length: Nanoseconds, _ field: Field, _ context: FaultContext) throws(ScenarioError) {
-    let most = Int64(context.hosts.mostHosts(hosts))
-    guard each + between > length / max(1, most) else { return }
-    let whom = most == 1 ? "a process" : "up to \(most) processes"
+    let maximum = Int64(context.hosts.maxHosts(hosts))
+    guard each + between > length / max(1, maximum) else { return }
+    let subject = maximum == 1 ? "a process" : "up to \(maximum) processes"
     throw field.error(
-      "\(whom), down for \(Units.text(each)) and then up for \(Units.text(between)), "
-        + "would not have their turns in \(Units.text(length)); expected the fault to last longer")
+      "\(subject), down for \(Units.text(each)) and then up for \(Units.text(between)), "
+        + "cannot finish restarting within \(Units.text(length)); expected the fault to last longer")
   }
 
   package func name(_ hosts: Hosts) -> String {
     "rolling restart of \(hosts.name(self.hosts))" + (variant.map { " as \(hosts.variants[$0])" } ?? "")
   }
 
-  /// The fault acts only on the current host, and only while that is down.
+  /// Keeps the host down. This applies only to the current host during its down phase.
   package func change(_ host: inout HostState) { host.isDown = true }
 
   package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
@@ -64,13 +65,16 @@ package struct RollingRestart: HostFault {
 extension Simulation {
   /// Starts the current process if it is down. Once it has been up for long enough, takes the next one down.
   fileprivate mutating func continueRolling(_ roll: RollingRestart, _ fault: ActiveFault) {
-    // When a core of the nodes has healed, the fault keeps its last host down for good.
+    // After a core of the cluster is healed, the fault keeps its last host down permanently.
     guard core.isEmpty, var progress = fault.rolling else { return }
     let host = progress.hosts[progress.done]
     if progress.isDown {
       progress.isDown = false
       progress.incarnation = nil
-      changeFault(fault.number) { ($0.rolling, $0.hosts) = (progress, []) }
+      changeFault(fault.number) {
+          $0.rolling = progress
+          $0.hosts = []
+      }
       update(host)
       // If another fault keeps the process down, `watchStart` continues.
       if !processes[host.index].isKeptDown { watch(roll, progress, of: fault) }
@@ -79,14 +83,14 @@ extension Simulation {
       progress.done += 1
       if progress.done < progress.hosts.count {
         takeDown(roll, progress, of: fault)
-      } else if let place = faults.active.firstIndex(where: { $0.number == fault.number }) {
-        endFault(at: place)
+      } else if let position = faults.active.firstIndex(where: { $0.number == fault.number }) {
+        endFault(at: position)
       }
     }
   }
 
-  /// A process has started. A rolling restart that has reached this process, but not seen this incarnation, now waits
-  /// until it has been up for long enough.
+  /// Called when a process starts. Any rolling restart that is waiting on the process restarts its `between` period
+  /// for the new incarnation.
   mutating func watchStart(of index: Int) {
     // The process may have exited in its first step.
     guard processes[index].state != .down else { return }
@@ -104,7 +108,10 @@ extension Simulation {
     var progress = progress
     let host = progress.hosts[progress.done]
     progress.isDown = true
-    changeFault(fault.number) { ($0.rolling, $0.hosts) = (progress, [host]) }
+    changeFault(fault.number) {
+        $0.rolling = progress
+        $0.hosts = [host]
+    }
     if let variant = roll.variant { reconfigure(host, as: variant, by: fault) }
     crash(host, by: fault)
     update(host)

@@ -1,29 +1,29 @@
 import FaultlineLanguage
 
-/// Processes are told a wrong usage of their processor or their memory. The usage itself does not change.
+/// A fault that reports false CPU or memory utilization to processes. The actual utilization does not change.
 package struct WrongSensor: HostFault {
   package static let key = "sensor"
   package static let blank = WrongSensor(hosts: .random)
   package var hosts: Selector
-  /// What is reported, in millionths; nil for the true value.
+  /// The reported utilization in parts per million; nil reports the true value.
   package var cpu, memory: UInt64?
 
   package static func keys(_ context: FaultContext) -> [Key<WrongSensor>] {
     let share = Format<UInt64>.parts(decimals: 4, 0...1_000_000, "a percentage from 0% to 100%")
-    return settings("The processes read a wrong usage of their processor or their memory.") {
-      nodes("The hosts with a wrong sensor.", context)
-      Key("cpu", \.cpu, share, "The usage of the processor that they read.").otherwise("the true one")
+    return settings("Reports false CPU or memory utilization to the processes.") {
+      nodes("The hosts with a faulty sensor.", context)
+      Key("cpu", \.cpu, share, "The reported CPU utilization.").otherwise("the true value")
       Key(
-        "memory", \.memory, share, "The usage of the memory that they read, as a share of the limit in `resources`."
+        "memory", \.memory, share, "The reported memory usage, as a percentage of the limit in `resources`."
       )
-      .otherwise("the true one")
+      .otherwise("the true value")
     }
   }
 
   package static func check(_ field: Field, _ context: FaultContext) throws(ScenarioError) {
-    try context.refuseWithoutResources(field)
+    try context.requireResources(field)
     guard let memory = field.inner("memory") else {
-      if field.inner("cpu") == nil { throw field.error("no reading is wrong; expected 'cpu' or 'memory'") }
+      if field.inner("cpu") == nil { throw field.error("found no reading to override; expected 'cpu' or 'memory'") }
       return
     }
     guard context.resources.limit == nil else { return }
@@ -35,7 +35,7 @@ package struct WrongSensor: HostFault {
   package var effects: [FaultRecord.Effect] { [.readingsFalsified] }
 
   package func change(_ host: inout HostState) {
-    host.shownCPU = cpu ?? host.shownCPU
-    host.shownMemory = memory ?? host.shownMemory
+    host.reportedCPU = cpu ?? host.reportedCPU
+    host.reportedMemory = memory ?? host.reportedMemory
   }
 }

@@ -1,0 +1,37 @@
+import FaultlinePrimitives
+import FaultlineScenarios
+import FaultlineWorld
+
+/// Upper bounds on the delays that faults add to messages and syncs. The delays of overlapping faults add up, so a
+/// request can stay in flight after the faults end.
+struct DelayBounds {
+  /// The longest combined delay.
+  private(set) var longest = Nanoseconds.zero
+  /// The latest time at which a delay can end, relative to the start of the run.
+  private(set) var end = Nanoseconds.zero
+
+  /// - Parameter faults: the faults, each with its active interval.
+  init(_ faults: [(times: Range<Nanoseconds>, planned: PlannedFault)]) {
+    let slow = faults.filter { $0.planned.longestWait > .zero }
+    for (times, _) in slow {
+      let together = slow.filter { $0.times.contains(times.lowerBound) }
+      let wait = together.reduce(Nanoseconds.zero) { $0 + $1.planned.longestWait }
+      longest = max(longest, wait)
+      end = max(end, times.upperBound + wait)
+    }
+  }
+}
+
+extension PlannedFault {
+  /// The longest time that a sync or a message can take if it begins during this fault. It can exceed the length of the fault.
+  fileprivate var longestWait: Nanoseconds {
+    let waits: [Distribution?] =
+      switch actions.first?.fault {
+      case let latency as AddedLatency: [.constant(latency.added)]
+      case let disk as DiskFault: [disk.change.write, disk.change.sync]
+      case let link as LinkFault: [link.change.latency, link.change.reorderDelay]
+      default: []
+      }
+    return waits.reduce(.zero) { $0 + ($1?.limit ?? .zero) }
+  }
+}

@@ -1,0 +1,183 @@
+import FaultlineNode
+import FaultlinePrimitives
+
+/// The load that a node measured in its last cycle. All values are percentages.
+struct NodeLoad: Hashable, Sendable {
+  /// The total CPU utilization, and the utilization from the node's own work. A node that may soon hand over its
+  /// keys reports 100 for `busy`.
+  var busy: UInt8 = 0, own: UInt8 = 0
+  /// The lower median of `LinkMonitor.damage` over the node's links.
+  var linkDamage: UInt8 = 0
+
+  var isUnhealthy: Bool { busy >= 100 }
+}
+
+extension NodeLoad {
+  init(_ reading: ResourceReading, isUnhealthy: Bool) {
+    self.init(
+      busy: isUnhealthy ? 100 : UInt8(clamping: reading.busy / 10_000), own: UInt8(clamping: reading.own / 10_000))
+  }
+}
+
+/// The heartbeat that neighbors exchange in each round.
+public struct Hello: Hashable, Sendable {
+  /// The number of the sender's round in its current incarnation.
+  public var number: UInt32
+  /// The number of the last hello that the sender received from the receiver, and how many microseconds ago this was.
+  /// Both are zero before the first one.
+  public var heard: UInt32
+  public var ago: UInt32
+  /// How many of the receiver's last 64 hellos the sender has missed.
+  public var missed: UInt8
+  var load = NodeLoad()
+  /// The version of the registry that the sender uses.
+  public var registry: UInt64
+
+  public init(number: UInt32, heard: UInt32, ago: UInt32, missed: UInt8, registry: UInt64) {
+    self.number = number
+    self.heard = heard
+    self.ago = ago
+    self.missed = missed
+    self.registry = registry
+  }
+}
+
+/// Monitors the state and quality of a node's links using its neighbors' hellos. A link is considered down after
+/// `missedHellos` consecutive silent rounds, and up again after the same number of rounds with a message.
+///
+/// A failure in one direction is enough: the node that receives nothing reports the link as down, and then all nodes
+/// consider it down.
+package struct LinkMonitor: Sendable {
+  private struct LinkHealth: Hashable, Sendable {
+    var isUp = true
+    var heard = false
+    /// The number of consecutive rounds that contradict `isUp`.
+    var streak: UInt8 = 0
+    /// The highest number of a received hello, and when this hello arrived.
+    var last: UInt32 = 0
+    var lastAt = Instant.zero
+    /// A bitmap of which of the last 64 hellos were received, with the latest in the lowest bit. Initially all bits
+    /// are set.
+    var received = UInt64.max
+    /// How many of this node's last 64 hellos the neighbor has missed.
+    var missed: UInt8 = 0
+    var load = NodeLoad()
+    /// The number of round trips since `takeLatency` was last called, and their total time.
+    var trips: UInt32 = 0
+    var time = Nanoseconds.zero
+    /// The mean round-trip time that `takeLatency` last returned.
+    var roundTrip = Nanoseconds.zero
+  }
+
+  private var health: ContiguousArray<LinkHealth>
+  private let missedHellos: UInt8
+  /// The number of this node's current round, and when each of the last eight rounds began.
+  package private(set) var round: UInt32 = 0
+  private var sentAt = ContiguousArray<Instant>(repeating: .zero, count: 8)
+
+  /// Creates a monitor that considers all links up.
+  ///
+  /// - Parameter missedHellos: the number of consecutive rounds required to change a link's state.
+  package init(links: Int, missedHellos: UInt8) {
+    health = ContiguousArray(repeating: LinkHealth(), count: links)
+    self.missedHellos = missedHellos
+  }
+
+  var hasLinks: Bool { !health.isEmpty }
+
+  func prefetch(_ link: Int, forHello: Bool) {
+    health.prefetch(link)
+    if forHello { sentAt.prefetch(Int(round % 8)) }
+  }
+
+  /// Records that a message arrived over the link.
+  package mutating func hear(_ link: Int) { health[link].heard = true }
+
+  package mutating func hear(_ hello: Hello, over link: Int, at now: Instant) {
+    health[link].heard = true
+    let last = health[link].last
+    let isNewIncarnation = hello.number < last && last - hello.number > 8
+    if last == 0 || isNewIncarnation {
+      health[link].received = .max
+    } else if health[link].isUp {
+      record(hello.number, after: last, over: link)
+    }
+    if hello.number > last || isNewIncarnation {
+      health[link].last = hello.number
+      health[link].lastAt = now
+    }
+    health[link].missed = min(64, hello.missed)
+    health[link].load = hello.load
+    guard hello.heard > 0, hello.heard <= round, round - hello.heard < 8 else { return }
+    let trip = now - sentAt[Int(hello.heard % 8)] - .microseconds(Int64(hello.ago))
+    health[link].trips += 1
+    health[link].time = health[link].time + max(.zero, trip)
+  }
+
+  /// Updates the loss of a link with a received hello. This is done only while the link is up. Otherwise a dead link
+  /// would look lossy when it comes back, and a link that loses half of its messages would look better than it is,
+  /// because of those that arrive while it is considered down.
+  private mutating func record(_ number: UInt32, after last: UInt32, over link: Int) {
+    if number > last {
+      let distance = UInt64(number - last)
+      health[link].received = distance < 64 ? health[link].received << distance | 1 : 1
+    } else {
+      // This hello arrived out of order.
+      health[link].received |= 1 << UInt64(min(63, last - number))
+    }
+  }
+
+  /// Returns the next hello to send over a link.
+  package func hello(over link: Int, registry: UInt64, at now: Instant) -> Hello {
+    let ago = health[link].last > 0 ? (now - health[link].lastAt).count / 1_000 : 0
+    return Hello(
+      number: round, heard: health[link].last, ago: UInt32(clamping: ago),
+      missed: UInt8(64 - health[link].received.nonzeroBitCount), registry: registry)
+  }
+
+  /// Ends the current round and begins the next one.
+  ///
+  /// - Parameter change: called for each link that changes its state.
+  package mutating func endRound(at now: Instant, _ change: (_ link: Int, _ isUp: Bool) -> Void) {
+    round += 1
+    sentAt[Int(round % 8)] = now
+    for link in health.indices {
+      health[link].streak = health[link].heard == health[link].isUp ? 0 : health[link].streak + 1
+      health[link].heard = false
+      guard health[link].streak >= missedHellos else { continue }
+      health[link].streak = 0
+      health[link].isUp.toggle()
+      change(link, health[link].isUp)
+    }
+  }
+
+  package func isUp(_ link: Int) -> Bool { health[link].isUp }
+
+  /// Returns the load that the neighbor last reported.
+  func load(over link: Int) -> NodeLoad { health[link].load }
+
+  /// Returns the loss rate of the last 64 hellos in the link's worse direction, in ppm.
+  package func loss(over link: Int) -> UInt64 {
+    UInt64(max(64 - health[link].received.nonzeroBitCount, Int(health[link].missed))) * 1_000_000 / 64
+  }
+
+  /// Returns the mean round-trip time since the last call, or nil if no round trip completed.
+  package mutating func takeLatency(over link: Int) -> Nanoseconds? {
+    defer {
+      health[link].trips = 0
+      health[link].time = .zero
+    }
+    guard health[link].trips > 0 else { return nil }
+    health[link].roundTrip = health[link].time / Int64(health[link].trips)
+    return health[link].roundTrip
+  }
+
+  /// Returns the sorted degradation scores of all links that are up, in percent. A score is the link's loss rate,
+  /// plus its round-trip time as a percentage of `timeout` if that exceeds 25 %.
+  func damage(timeout: Nanoseconds) -> [Int] {
+    health.indices.filter(isUp).map { link in
+      let delay = min(health[link].roundTrip.seconds / timeout.seconds, 1)
+      return Int(loss(over: link) / 10_000) + (delay > 0.25 ? Int(delay * 100) : 0)
+    }.sorted()
+  }
+}

@@ -1,0 +1,78 @@
+import FaultlinePrimitives
+
+/// An action identifier. Each loop numbers its actions from 0.
+public struct Ticket: Hashable, Comparable, Sendable {
+  public let rawValue: UInt32
+
+  public init(_ rawValue: UInt32) { self.rawValue = rawValue }
+
+  public static func < (left: Ticket, right: Ticket) -> Bool { left.rawValue < right.rawValue }
+}
+
+public enum ActionOutcome: UInt8, Hashable, Sendable, CaseIterable {
+  case done
+  case failed
+  /// The remediation was rejected as not applicable. The loop tries the next one immediately.
+  case refused
+}
+
+/// An output of the control loop: a request to the caller or a report. The caller must process effects in order.
+public enum LoopEffect: Hashable, Sendable {
+  /// The caller must attempt the remediation, then call `completed` with this ticket and attempt number.
+  ///
+  /// - Parameter attempt: the attempt number, starting at 1.
+  case perform(Ticket, Remedy, NodeID, attempt: Int)
+  /// The caller must revoke a remediation that it applied. No response is expected.
+  case revoke(Remedy, NodeID)
+  /// The action timed out, and the caller must abort it.
+  case abandon(Ticket)
+  /// The host must call `wake` once this time has passed. There is only one timer, and setting it again replaces it.
+  case setTimer(after: Nanoseconds)
+  /// The caller must send the question to an `Advisor` and pass the response to `advised`. Either message may be
+  /// lost.
+  case ask(Question)
+  /// The caller must add the node's situation to the observation, send it to an `Advisor`, and pass the response to
+  /// `decided`.
+  case consult(NodeObservation)
+  case report(Report)
+}
+
+public enum Report: Hashable, Sendable {
+  case diagnosed(Incident.ID, Cause, NodeID)
+  /// The measured values and their limits, reported right after a diagnosis and right before an incident is closed. Not
+  /// reported for dead peers and recovered nodes, for which there are no such values.
+  case observed(Incident.ID, [SymptomObservation])
+  /// The incident is resolved. If an action completed, its effect was verified.
+  case closed(Incident.ID, Cause, NodeID, after: Nanoseconds)
+  /// The fault persists but is mitigated.
+  case contained(Incident.ID, Cause, NodeID, after: Nanoseconds)
+  /// The incident ends without having been resolved, because another one explains its symptoms, or because this node is
+  /// no longer responsible for it.
+  case withdrawn(Incident.ID, Cause, NodeID)
+  case began(Ticket, Remedy, NodeID, for: Incident.ID)
+  case ended(Ticket, Remedy, NodeID, ActionOutcome, for: Incident.ID)
+  /// Whether a remediation was effective for a cause, and the time from the first attempt to verification. Counts
+  /// as one attempt in `Experience`.
+  case checked(Cause, Remedy, success: Bool, took: Nanoseconds)
+  /// A remediation failed or was ineffective.
+  case escalated(Incident.ID, level: Int)
+  /// The incident needs an operator's attention and stays open. Reported once per incident.
+  case handedOver(Incident.ID, HandOver)
+  case changedMode(Mode)
+  /// A learned threshold changed. The new value is in ppm of the default, from 900,000 to 1,000,000.
+  case threshold(Metric, ppmOfDefault: Int64)
+}
+
+/// The reason why a loop hands an incident over to an operator.
+public enum HandOver: Hashable, Sendable {
+  /// No remediation is left to try.
+  case exhausted
+  /// Every remaining remediation would be harmful.
+  case harmful
+  /// Three advisors in a row did not respond.
+  case unanswered
+  /// The subject reached the `RemedyLimit` for disruptive remediations.
+  case limit
+  /// The given number of nodes need a disruptive remediation at the same time.
+  case storm(nodes: Int)
+}

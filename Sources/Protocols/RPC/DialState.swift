@@ -1,0 +1,43 @@
+import FaultlinePrimitives
+
+/// The state of a connection as its sender sees it: connecting, established, or backing off after a failed attempt.
+/// During the backoff, sends fail at once, like calls on a gRPC channel in TRANSIENT_FAILURE.
+public struct DialState: Hashable, Sendable {
+  public enum State: UInt8, Hashable, Sendable {
+    /// The next send may connect.
+    case idle
+    /// A connection attempt is in progress and will fail.
+    case failing
+    case backingOff
+  }
+
+  /// When the connection was or will be ready to send.
+  public private(set) var readyAt = Instant.zero
+  /// When the sender learns that its last connection attempt has failed; zero after a success.
+  public private(set) var failsAt = Instant.zero
+  private var backoffEnd = Instant.zero
+  /// The number of consecutive failures.
+  public private(set) var failures: UInt32 = 0
+
+  public init() {}
+
+  public func state(at now: Instant) -> State { now < failsAt ? .failing : now < backoffEnd ? .backingOff : .idle }
+
+  /// Records that either side establishes the connection at `time`.
+  public mutating func succeed(at time: Instant) {
+    readyAt = time
+    failsAt = .zero
+    backoffEnd = .zero
+    failures = 0
+  }
+
+  /// Records that the connection attempt fails at `time`, followed by a backoff of `pause`.
+  public mutating func fail(at time: Instant, backingOffFor pause: Nanoseconds) {
+    failsAt = time
+    backoffEnd = time + pause
+    failures &+= 1
+  }
+
+  /// Records that the connection was closed or the attempt was abandoned.
+  public mutating func hangUp() { readyAt = .zero }
+}
