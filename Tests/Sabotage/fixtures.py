@@ -16,6 +16,10 @@ ALIASES = ["commands", "txn-list-append", "txn-rw-register"]
 RESTARTING_MODES = ["crash-loop", "crashes-on-request"]
 # What a real server does instead of starting again.
 INSTEAD_OF_RESTART = {"none": ":", "hangs-at-start": "exec sleep 1000000", "exits": "exit 1", "exits-with-0": "exit 0", "crash-loop": "exit 1"}
+INITIATE_MONGODB = (
+    "import pymongo; pymongo.MongoClient(directConnection=True).admin.command('replSetInitiate');"
+    "pymongo.MongoClient(replicaSet='set', w='majority').test.start.insert_one({})"
+)
 
 
 def fits(client, workload):
@@ -76,7 +80,13 @@ def real_cluster(cell):
     server["client"]["ready"] = cell.client
     server["command"] = f"[ ! -e started ] || {INSTEAD_OF_RESTART[cell.mode]}; touch started; sync started .; {server['command']}"
     server["on_exit"] = "restart" if cell.mode in RESTARTING_MODES else "violation"
-    # The hunts are too short for an election.
+    cluster["nodes"] = 1
+    # MariaDB does not sync the files that its first start creates.
+    server["ready"]["after_init"] = "sync"
+    if name == "mongodb":
+        del server["folder"]
+        server["init"] = ["python3", "-c", INITIATE_MONGODB]
+    # One node has no failover.
     server.pop("leader", None)
     return cluster
 
@@ -90,6 +100,9 @@ def scenario(cell):
     if cell.workload in ("list-append", "rw-register"):
         # Transactions that never use a key at the same time are inconclusive.
         workload |= {"active_keys": 1, "clients": 3}
+    if cell.workload == "bank":
+        # Transfers that never overlap are inconclusive.
+        workload["clients"] = 5
     settings = {"duration": "2s", "workload": workload}
     # A restart would end the hang.
     if cell.command in ("run", "sweep") and cell.mode != "hangs-later":

@@ -29,7 +29,7 @@ MODES = PROCESS_MODES + [
 # The cheapest comes first, here and among the clients and formats, and the pairwise sample prefers it.
 COMMANDS = {
     "run": ["--artifacts", "none", "--no-diagnosis"],
-    "sweep": ["--seeds", "1..2", "--no-report", "--jobs", "1"],
+    "sweep": ["--seeds", "1..2", "--fail-fast", "--no-report", "--jobs", "1"],
     "hunt": ["--runs", "3", "--fail-fast", "--shrink", "1ms", "--jobs", "1"],
     "crashes": ["--from", "500ms", "--until", "1400ms", "--down", "100ms", "--states", "0", "--shard", "1/9", "--shrink", "1ms", "--jobs", "1"],
 }
