@@ -108,8 +108,9 @@ private struct LossSearch {
 }
 
 extension RunResult {
+  /// Identifies the failure. It includes the node, because the same loss on another node is another cause.
   fileprivate var violatedCheck: String? {
-    violations.first?.invariant.description ?? findings.first { $0.outcome == .violated }?.name
+    violations.first.map { "\($0.invariant) \($0.process)" } ?? findings.first { $0.outcome == .violated }?.name
   }
 }
 

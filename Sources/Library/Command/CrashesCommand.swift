@@ -162,6 +162,9 @@ struct CrashesCommand: AsyncParsableCommand {
 
   private func report(_ trials: [CrashTrials.Trial], _ log: TrialLog, in directory: String) throws {
     let done = trials.compactMap { trial in log.rows[trial.name].map { (trial: trial, row: $0) } }
+    guard !done.isEmpty else {
+      throw CommandError(ExitCode(Verdict.inconclusive.exitCode), "this shard has no trials; expected fewer shards")
+    }
     let verdicts = Dictionary(done.map { ($0.row.verdict, 1) }, uniquingKeysWith: +)
     let rest = done.count < trials.count ? "; the other shards have \(trials.count - done.count) more" : ""
     try Terminal.print(

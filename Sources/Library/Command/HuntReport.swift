@@ -244,6 +244,9 @@ struct HuntReport {
 
   private func keep(_ finding: ShrunkFailure, as name: String) throws -> JUnitXML.Case {
     let scenario = finding.result.scenario
+    if finding.result.recording.faults.flatMap(\.occurrences).contains(where: { !$0.losses.isEmpty }) {
+      Terminal.log("Rerunning \(name) to find out which data loss causes it.\n")
+    }
     let result = try Run(scenario).perform(rendersReport: true).diagnosed()
     let sentence = "\(scenario.name) \(result.sentence)"
     let command = try write(scenario, as: name, comment: sentence)

@@ -78,6 +78,7 @@ package struct MachineChecker: ProgramChecker {
     let hasStarted = if case .started = input { true } else { host.stepObservations.hasStartedServer }
     if hasStarted {
       host.startedAt = now
+      host.hasRestarted = readyAt.map { now > $0 } ?? false
       host.ledger.witness?.observeServerStart(at: now)
       report.lastServerStart = now
     }

@@ -100,6 +100,8 @@ final class MachineHost: @unchecked Sendable {
   private var pausedUntil = Instant.zero
   /// The time of the server's last start, on the simulation clock.
   var startedAt = Instant.zero
+  /// Whether the server last started after the cluster had become ready.
+  var hasRestarted = false
   /// Whether the host was accepting connections at the end of any earlier incarnation.
   private(set) var hasListened = false
   var recentOutput = RecentOutput()

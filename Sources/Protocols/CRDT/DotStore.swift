@@ -108,7 +108,7 @@ public struct DotMap<Key: WireValue & Comparable & Hashable, Store: DotStore>: D
   @inlinable public func fold(into digest: inout Digest) { stores.fold(into: &digest) }
   @inlinable public static func decode(from reader: inout WireReader) throws(WireError) -> DotMap {
     var map = DotMap()
-    var position = reader.position
+    let position = reader.position
     map.stores = try AscendingMap.decode(from: &reader)
     guard !map.stores.entries.contains(where: { $0.value.isEmpty }) else {
       throw WireError(position: position, expected: "at least one entry per key")

@@ -89,6 +89,8 @@ package struct SettleReport: Sendable {
   package var waits: [String] = []
   /// The names of the nodes that did not recover and whose files were corrupted by a fault.
   package var damagedNodes: [String] = []
+  /// The indices of the nodes that listened on a port at the end of the run.
+  package var listeningNodes: [Int] = []
 
   package init() {}
 }

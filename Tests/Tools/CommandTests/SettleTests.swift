@@ -95,6 +95,58 @@ struct SettleTests {
     expect(try workspace("sleep 9999").run(), exits: 0)
   }
 
+  @Test(
+    "A node that only seems to recover is a violation",
+    arguments: [
+      ("on_exit: restart, command: 'test -e pid && exit 0; touch pid; sleep 9999'", "no-crash-loop"),
+      ("on_exit: restart, command: 'test -e lock && sleep 9999; touch lock; sleep 2; rm lock'", "job-finishes"),
+      ("command: 'test -e old && sleep 3 && exit 1; touch old; sleep 9999'", "process-runs"),
+      ("command: 'redis-server & test -e old && sleep 3 && kill $!; touch old; sleep 9999'", "did not listen"),
+    ])
+  func apparentRecovery(server: String, message: String) throws {
+    let place = try Workspace("nodes: 1, server: {\(server)}", "faults: [{at: 1s, for: 9s, crash: n1}]")
+    expect(try place.run(), exits: 1, saying: message)
+    expect(try place.run("faults=[{at: 1s, for: 9s, pause: n1}]"), exits: 0)
+  }
+
+  @Test(
+    "Verification finds failures that begin after the workload's last operation",
+    arguments: [
+      ("(sleep 2; kill -STOP $$) & :", "service-recovers"),
+      ("(sleep 0.1; redis-cli acl setuser default resetkeys ~k0 %R~k1) & :", "of the key k1"),
+      ("(sleep 0.1; redis-cli set drops 1) & :", "linearizability violated"),
+    ])
+  func lateFailure(onRestart: String, message: String) throws {
+    let client = Self.commands.replacing("put: {command: '", with: "put: {command: 'redis-cli -h n1 get drops | grep -q 1 || ")
+    let place = try Workspace(
+      Self.cluster(onRestart: onRestart, client: client), "workload: {type: register, keys: 2, think: 400ms, stop: 8s}",
+      "faults: [{at: 9s, for: 500ms, crash: n1}]")
+    expect(try place.run("expect=[linearizable]"), exits: 1, saying: message)
+  }
+
+  @Test("One of two equal servers that rejects writes forever is a violation")
+  func readOnlyServer() throws {
+    let place = try Workspace(
+      Self.cluster().replacing("nodes: 1", with: "nodes: 2"), "workload: {type: register, clients: 2, think: 400ms}",
+      "faults: [{at: 7s, run: {nodes: n2, command: redis-cli acl setuser default -set}}]")
+    expect(try place.run(), exits: 1, saying: "no `put` on n2 succeeded")
+  }
+
+  @Test("Skipping the crash loop check still requires the server to recover")
+  func skippedCrashLoop() throws {
+    let cluster = Self.cluster(onRestart: "exit 1").replacing("ready:", with: "on_exit: restart, ready:")
+    let place = try Workspace(cluster, Self.crash)
+    expect(try place.run("settle.skip=no-crash-loop"), exits: 1, saying: "service-recovers")
+  }
+
+  @Test("A node that no client probes must pass its readiness command again")
+  func readiness() throws {
+    let place = try Workspace(
+      "nodes: 1, server: {command: 'touch up; sleep 3; rm up; sleep 9999', ready: {command: test -e up}, client: {test: {command: 'true'}}}",
+      "workload: {type: test, think: 3s}")
+    expect(try place.run(), exits: 1, saying: "service-recovers")
+  }
+
   @Test("A lock that stays taken does not pass", arguments: [("", Int32(2)), ("ex 60", 0)])
   func stuckLock(expiry: String, status: Int32) throws {
     let place = try Workspace(

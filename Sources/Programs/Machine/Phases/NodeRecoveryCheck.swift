@@ -1,4 +1,5 @@
 import FaultlinePrimitives
+import FaultlineProcesses
 import FaultlineScenarios
 
 /// Determines whether a node has recovered, based on its process, readiness and health check.
@@ -8,48 +9,64 @@ struct NodeRecoveryCheck {
   private static let crashLoopThreshold = 2
 
   let host: MachineHost
-  let hasClients: Bool
-  let checksCrashLoop: Bool
+  /// The exits of this node after which it was restarted.
+  let exits: [ProcessExit]
+  let scenario: Scenario
+  let context: SettleContext
+  /// Returns the behavior without faults. The first call costs a run, so only ambiguous cases use it.
+  let baseline: () -> BaselineBehavior?
 
   /// Returns the reason why the node has not recovered, or nil if it has.
-  ///
-  /// - Parameter allExits: the process exits of all nodes.
-  func failure(_ allExits: [ProcessExit], at now: Instant, _ context: SettleContext) -> SettleReport.Failure? {
-    let exits = allExits.filter { $0.process == host.index }
+  func failure(at now: Instant) -> SettleReport.Failure? {
+    guard !host.hasFinished else { return nil }
+    let skipped = scenario.settle.skipped
+    if !skipped.contains(.noCrashLoop), let failure = crashLoop(at: now) { return failure }
+    let limit = context.schedule.limitText
+    if !skipped.contains(.jobFinishes), isUnfinishedJob {
+      return .init(.jobFinishes, "\(host.name) was still running \(limit) after the heal. Without faults, it finishes")
+    }
     // A job that is restarted after each success is down most of the time.
-    guard exits.last?.reason != .workDone, !host.hasFinished else { return nil }
-    if let last = exits.last, last.reason == .failure,
-      let failure = instability(after: last, exits, at: now, context)
-    {
-      return checksCrashLoop ? failure : nil
-    }
-    if context.jobs.contains(host.index) {
-      let detail =
-        "\(host.name) was still running \(context.schedule.limitText) after the heal. Without faults, it finishes"
-      return .init(.jobFinishes, detail)
-    }
-    let notReadyReason =
-      host.role == nil
-      ? "it was down" : (host.role as? ServerNode)?.unrecoveredReason(on: host, hasClients: hasClients)
-    return notReadyReason.map {
-      .init(
-        .serviceRecovers, "\(host.name) had not recovered after \(context.schedule.limitText) without a fault: \($0)",
-        hasWorked: host.lifecycle.serving.contains(host.index))
-    }
+    guard exits.last?.reason != .workDone, let reason = unrecoveredReason else { return nil }
+    return .init(
+      .serviceRecovers, "\(host.name) had not recovered after \(limit) without a fault: \(reason)",
+      hasWorked: host.lifecycle.serving.contains(host.index))
   }
 
-  /// Returns a crash loop failure unless the restarted server is stable, which requires it to run twice as long as
-  /// before its last exit.
-  private func instability(
-    after last: ProcessExit, _ exits: [ProcessExit], at now: Instant, _ context: SettleContext
-  )
-    -> SettleReport.Failure?
-  {
-    let unprovoked = exits.count { $0.reason == .failure && $0.at > context.healedAt }
-    let needed = max(Self.minStableTime, unprovoked > 0 ? last.uptime * 2 : .zero)
+  private var isUnfinishedJob: Bool {
+    guard !host.hasServed else { return false }
+    if [.finish, .retry].contains(host.program.onExit) { return baseline()?.jobs.contains(host.index) == true }
+    let hasCompleted = exits.contains { $0.reason == .workDone && $0.at > context.healedAt }
+    guard host.program.onExit == .restart, scenario.workload == nil, !hasCompleted else { return false }
+    return baseline()?.periodicJobs.contains(host.index) == true
+  }
+
+  private var unrecoveredReason: String? {
+    guard let role = host.role else { return "it was down" }
+    let server = role as? ServerNode
+    if let reason = server?.unrecoveredReason(on: host, hasClients: scenario.workload != nil) { return reason }
+    // Some servers listen only while they are the leader. A wrapper script can outlive the server that it started.
+    guard host.hasListened, !host.network.stack.acceptsConnections, host.program.leader == nil,
+      host.program.health == nil, baseline()?.listeners.contains(host.index) == true
+    else { return nil }
+    return "it did not listen on any port, although it does without faults"
+  }
+
+  /// Whether an exit is a crash. Exit code 0 counts if the node runs longer than that without faults.
+  private func isCrash(_ exit: ProcessExit) -> Bool {
+    guard exit.reason == .workDone, let baseline = baseline() else { return exit.reason == .failure }
+    return exit.uptime < baseline.duration / 2 && !baseline.restartedJobs.contains(host.index)
+  }
+
+  /// Returns a failure unless a crashed server is stable again, which requires it to run twice as long as before its
+  /// last exit.
+  private func crashLoop(at now: Instant) -> SettleReport.Failure? {
+    guard let last = exits.last, isCrash(last) else { return nil }
+    let crashes = exits.count { $0.at > context.healedAt && isCrash($0) }
+    let requiredUptime = max(Self.minStableTime, crashes > 0 ? last.uptime * 2 : .zero)
     let uptime = host.role == nil ? .zero : now - host.startedAt
-    guard uptime < needed, unprovoked >= Self.crashLoopThreshold || !context.schedule.isOver(at: now) else { return nil }
-    return .init(
-      .noCrashLoop, "\(host.name) exited \(unprovoked) times without a fault. The last time, it \(last.detail)")
+    guard uptime < requiredUptime, crashes >= Self.crashLoopThreshold || !context.schedule.isOver(at: now) else {
+      return nil
+    }
+    return .init(.noCrashLoop, "\(host.name) exited \(crashes) times without a fault. The last time, it \(last.detail)")
   }
 }

@@ -99,7 +99,7 @@ struct ProbeQueue {
   private mutating func take(_ outcome: Outcome, of probe: Probe, sentAt: Instant, now: Instant) {
     guard let entry = entries.first, let schedule else { preconditionFailure("a probe must belong to the first entry") }
     if ServiceLedger.isNoOp(probe.operation, outcome), noOps < Self.maxNoOps { return noOps += 1 }
-    let awaitsLock = !entry.checksRoute && ServiceLedger.isLockTaken(probe.operation, outcome)
+    let awaitsLock = entry.subject == .kind(.init(probe.operation)) && ServiceLedger.isLockTaken(probe.operation, outcome)
     if ledger.isSuccess(outcome, of: probe.operation), !awaitsLock {
       if entry.isFinalRead { ledger.report.finalReads += 1 }
       return finishEntry()
@@ -146,7 +146,7 @@ extension ProbeQueue.Entry {
   fileprivate var checksRoute: Bool {
     switch subject {
     case .cluster, .server: true
-    case .kind, .key: false
+    case .kind, .key, .kindOnServer: false
     }
   }
 }

@@ -57,8 +57,10 @@ final class ReportedVerifier: ServiceVerifier {
 
   func verify(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool { true }
 
+  func probeServers() {}
+
   private func isAwaited(_ subject: ServiceLedger.Subject, _ context: SettleContext) -> Bool {
-    if case .server(let name) = subject, let node = hosts.firstIndex(where: { $0.name == name }),
+    if let name = subject.server, let node = hosts.firstIndex(where: { $0.name == name }),
       !context.nodes.contains(node)
     {
       return false

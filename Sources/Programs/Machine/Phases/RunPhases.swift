@@ -11,8 +11,6 @@ struct SettleContext {
   let healedAt: Instant
   /// The nodes that must recover.
   let nodes: [Int]
-  /// The nodes that must run to completion, because they do so in the baseline run.
-  let jobs: [Int]
   var schedule: RetrySchedule
 }
 
@@ -24,6 +22,8 @@ final class RunPhases {
   private enum Phase {
     case faults, healing
     case settling(SettleContext), verifying(SettleContext)
+    /// Waits until restarted nodes have run for a while, because a server can fail soon after it has recovered.
+    case observing(SettleContext, until: Instant)
     /// Checks the nodes again, because one may have crashed during verification.
     case confirming(SettleContext)
     case complete
@@ -37,6 +37,8 @@ final class RunPhases {
   private static let realTimeLimit = Nanoseconds.seconds(10)
   /// The time limit for retrying interrupted actions. A command that already took effect may fail on every retry.
   private static let actionRetryTimeout = Nanoseconds.seconds(30)
+  /// How long a restarted node must run before the last check.
+  private static let minUptime = Nanoseconds.seconds(5)
 
   private let scenario: Scenario
   private let hosts: [MachineHost]
@@ -50,6 +52,7 @@ final class RunPhases {
   /// Descriptions of what processes were blocked on while the last workload operations were in flight.
   private var clientWaits: [String] = []
   private var stuckNodes: [Int] = []
+  private lazy var baseline = BaselineBehavior.of(scenario)
 
   init(_ scenario: Scenario, hosts: [MachineHost], verifier: (any ServiceVerifier)?) {
     self.scenario = scenario
@@ -96,9 +99,17 @@ final class RunPhases {
     case .verifying(var context):
       guard verifier?.verify(&simulation, context) ?? true else { return nil }
       context.schedule = context.schedule.restarted(at: simulation.now)
+      let end = endOfObservation(context)
+      return end > simulation.now ? .observing(context, until: end) : .confirming(context)
+    case .observing(var context, let end):
+      guard simulation.now >= end else { return nil }
+      context.schedule = context.schedule.restarted(at: simulation.now)
+      repeatChecks(on: context.nodes, &simulation)
+      verifier?.probeServers()
       return .confirming(context)
     case .confirming(let context):
       backOffRestarts(&simulation, context.schedule)
+      guard verifier?.verify(&simulation, context) ?? true else { return nil }
       guard !ledger.report.failures.isEmpty || areNodesDecided(&simulation, context) else { return nil }
       completeReport(context)
       return .complete
@@ -147,26 +158,35 @@ final class RunPhases {
     }
     ledger.report.damagedNodes = refusing.map { hosts[$0].name }
     let nodes = refusing == present ? present : present.filter { !refusing.contains($0) }
-    for node in nodes {
-      guard let server = hosts[node].role as? ServerNode else { continue }
-      if server.repeatChecks(includingReadiness: verifier == nil) { simulation.wake(node) }
-    }
+    repeatChecks(on: nodes, &simulation)
     for case .eventually(let check) in scenario.expectations {
       commands.append(EventualCommand(check, start: simulation.now))
     }
-    let checksJobs = !scenario.settle.skipped.contains(.jobFinishes) && nodes.contains(where: mayBeUnfinishedJob)
-    let jobs = checksJobs ? BaselineJobs.nodes(of: scenario) : []
-    return SettleContext(
-      healedAt: healedAt, nodes: nodes, jobs: jobs, schedule: retrySchedule(from: simulation.now))
+    return SettleContext(healedAt: healedAt, nodes: nodes, schedule: retrySchedule(from: simulation.now))
   }
 
-  private func mayBeUnfinishedJob(_ node: Int) -> Bool {
-    let host = hosts[node]
-    return [.finish, .retry].contains(host.program.onExit) && !host.hasFinished && !host.hasServed
+  private func repeatChecks(on nodes: [Int], _ simulation: inout MachineSimulation) {
+    for host in nodes.map({ hosts[$0] }) {
+      guard let server = host.role as? ServerNode else { continue }
+      // A readiness command may test for a role that a failover changes, so a client's probe is the better check.
+      let isProbed = ledger[.server(host.name)].hasWorked && !(scenario.workload?.operations.base is TestRuns)
+      let needsReadiness = verifier == nil || !isProbed && host.program.leader == nil
+      if server.repeatChecks(includingReadiness: needsReadiness) { simulation.wake(host.index) }
+    }
   }
+
+  /// The time at which all restarted servers reach `minUptime`; zero if there is nothing to wait for.
+  private func endOfObservation(_ context: SettleContext) -> Instant {
+    guard ledger.report.failures.isEmpty, !isRealTime, !scenario.settle.skipped.contains(.serviceRecovers) else {
+      return .zero
+    }
+    let restarts = context.nodes.map { hosts[$0] }.filter { !$0.hasFinished && $0.hasRestarted }.map(\.startedAt)
+    return restarts.max().map { $0 + Self.minUptime } ?? .zero
+  }
+
+  private var isRealTime: Bool { scenario.cluster.program.processes?.isRealTime == true }
 
   private func retrySchedule(from start: Instant) -> RetrySchedule {
-    let isRealTime = scenario.cluster.program.processes?.isRealTime == true
     let limit =
       isRealTime && scenario.settle.limit == SettlePlan().limit ? Self.realTimeLimit : scenario.settle.limit
     let bound = scenario.recovery?.bound ?? .zero
@@ -198,12 +218,19 @@ final class RunPhases {
   private func areNodesDecided(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool {
     let now = simulation.now
     let exits = simulation.checker.processes?.exits ?? []
-    let checksCrashLoop = !scenario.settle.skipped.contains(.noCrashLoop)
     let failures = context.nodes.compactMap { node in
-      let watch = NodeRecoveryCheck(host: hosts[node], hasClients: verifier != nil, checksCrashLoop: checksCrashLoop)
-      return watch.failure(exits, at: now, context).map { (node: node, failure: $0) }
+      let check = NodeRecoveryCheck(
+        host: hosts[node], exits: exits.filter { $0.process == node }, scenario: scenario, context: context,
+        baseline: { self.baseline })
+      return check.failure(at: now).map { (node: node, failure: $0) }
     }
     guard failures.isEmpty || context.schedule.isOver(at: now) else { return false }
+    // A restarted job may have to do all its work again.
+    if failures.contains(where: { $0.failure.check == .jobFinishes }), let baseline,
+      now - context.schedule.start < context.schedule.limit + baseline.duration
+    {
+      return false
+    }
     // A dead node explains the failed operations, and so comes first.
     ledger.report.failures.insert(contentsOf: failures.map(\.failure), at: 0)
     stuckNodes += failures.filter { $0.failure.check != .noCrashLoop }.map(\.node)
@@ -213,6 +240,7 @@ final class RunPhases {
   private func completeReport(_ context: SettleContext) {
     let analysis = WaitAnalysis(hosts)
     ledger.report.waits += clientWaits.isEmpty ? analysis.halfOpen : clientWaits
+    ledger.report.listeningNodes = context.nodes.filter { hosts[$0].network.stack.acceptsConnections }
     ledger.isComplete = true
     guard !ledger.report.failures.isEmpty else { return }
     let silent = context.nodes.filter { node in

@@ -26,6 +26,14 @@ final class ServiceLedger {
     case server(String)
     case kind(Kind)
     case key(Value, Kind)
+    case kindOnServer(Kind, String)
+
+    var server: String? {
+      switch self {
+      case .server(let name), .kindOnServer(_, let name): name
+      case .cluster, .kind, .key: nil
+      }
+    }
 
     /// A noun phrase that follows "no" in messages, such as `operation on n2`.
     var phrase: String {
@@ -33,6 +41,7 @@ final class ServiceLedger {
       case .cluster: "operation"
       case .server(let name): "operation on \(name)"
       case .kind(let kind): kind.phrase
+      case .kindOnServer(let kind, let name): "\(kind.phrase) on \(name)"
       case .key(let key, let kind): "\(kind.phrase) of the key \(key)"
       }
     }
@@ -45,6 +54,8 @@ final class ServiceLedger {
     var outcome: Outcome?
     /// The ledger's total success count when the attempt completed.
     var successesBefore = 0
+
+    var server: String? { outcome?.server ?? operation.server }
   }
 
   /// The most recently invoked success and failure of a subject.
@@ -63,6 +74,9 @@ final class ServiceLedger {
   private var statuses: [Subject: SubjectStatus] = [:]
   /// All subjects, in order of first use.
   private var subjects: [Subject] = []
+  /// The operation kinds that a server accepted while another server did too. Only these must work on that server
+  /// again, because a demoted primary is right to reject writes.
+  private var sharedKinds: Set<Subject> = []
   private(set) var open: [RequestID: Attempt] = [:]
   private(set) var successes = 0
   private(set) var completions = 0
@@ -80,10 +94,18 @@ final class ServiceLedger {
   subscript(subject: Subject) -> SubjectStatus { statuses[subject] ?? SubjectStatus() }
 
   /// Returns the subjects that have not succeeded since the heal or their last failure, whichever is later. Clients
-  /// do not revisit every key, so a key is included only if it failed after the heal.
+  /// do not revisit every key, so a key is included only if it failed after the heal, or if its operation kind is
+  /// unproven as a whole.
   func unproven(since heal: Instant) -> [Subject] {
     subjects.filter { subject in
-      if case .key = subject, self[subject].failure.map({ $0.invokedAt < heal }) ?? true { return false }
+      switch subject {
+      case .key(_, let kind):
+        let hasFailed = self[subject].failure.map { $0.invokedAt >= heal } ?? false
+        let isUntried = workload?.isGenerated == true && !self[.kind(kind)].isServing(since: heal)
+        guard hasFailed || isUntried && self[subject].hasWorked else { return false }
+      case .kindOnServer: guard sharedKinds.contains(subject) else { return false }
+      case .cluster, .server, .kind: break
+      }
       return !self[subject].isServing(since: heal)
     }
   }
@@ -128,13 +150,23 @@ final class ServiceLedger {
     attempt.successesBefore = successes
     var affected = [Subject.cluster]
     if !Self.isLockTaken(operation, outcome) { affected.append(.kind(Kind(operation))) }
-    if let server = outcome.server ?? operation.server { affected.append(.server(server)) }
+    if let server = attempt.server {
+      affected += [.server(server), .kindOnServer(Kind(operation), server)]
+      if hasSucceeded { recordSharing(of: Kind(operation), by: server) }
+    }
     if let key = operation.key { affected.append(.key(key, Kind(operation))) }
     let slot: WritableKeyPath<SubjectStatus, Attempt?> = hasSucceeded ? \.success : \.failure
     for subject in affected where attempt.invokedAt >= self[subject][keyPath: slot]?.invokedAt ?? .zero {
       if statuses[subject] == nil { subjects.append(subject) }
       statuses[subject, default: SubjectStatus()][keyPath: slot] = attempt
     }
+  }
+
+  /// Detects that successes alternate between `server` and another server, neither of which has failed so far.
+  private func recordSharing(of kind: Kind, by server: String) {
+    guard kind.function != .test, let previous = self[.kind(kind)].success?.server, previous != server else { return }
+    let both = [previous, server].map { Subject.kindOnServer(kind, $0) }
+    if both.allSatisfy({ self[$0].hasWorked && self[$0].failure == nil }) { sharedKinds.formUnion(both) }
   }
 
   /// Discards the pending operations of a crashed client, which will never complete.

@@ -8,19 +8,23 @@ import FaultlineWorkloads
 protocol ServiceVerifier: AnyObject {
   func settle(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool
   func verify(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool
+  /// Makes the next calls of `verify` check once more that each server responds.
+  func probeServers()
 }
 
 /// The verifier for generated workloads. It probes each server, reads all data through each server, and then probes
-/// the operation kinds and keys that have not succeeded since the heal. Writes come last, because they could hide
-/// data loss.
+/// the operation kinds and keys that have not succeeded since the heal. Writes follow the final reads, because they
+/// could hide data loss, and are then read back.
 final class WorkloadVerifier: ServiceVerifier {
-  private enum Stage { case new, probingServers, waitingToRead(until: Instant), reading, probingWrites }
+  private enum Stage { case new, probingServers, waitingToRead(until: Instant), reading, probingWrites, done }
 
   /// The maximum number of generated operations to scan for one with a given function and key.
   private static let searchLength: UInt64 = 20_000
   /// The minimum operation count used to derive final reads. Some workloads produce their full set of reads only
   /// after a few operations.
   private static let minOperations: UInt64 = 8
+  /// The maximum number of probes for keys that have not failed since the heal.
+  private static let maxUntriedKeys = 16
 
   private let scenario: Scenario
   private let plan: Scenario.WorkloadPlan
@@ -31,6 +35,7 @@ final class WorkloadVerifier: ServiceVerifier {
   private var queue: ProbeQueue
   private var stage = Stage.new
   private var reads: [Operation] = []
+  private var hasProbedWrites = false
   private var nextRead = RequestID.firstFinal
   /// The retry schedule for replica convergence, or nil until the first round of final reads completes.
   private var convergence: RetrySchedule?
@@ -56,14 +61,22 @@ final class WorkloadVerifier: ServiceVerifier {
   func settle(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool {
     if case .new = stage {
       routes.removeAll { $0.server.map { !context.nodes.contains($0) } ?? false }
-      reads = plan.hasFinalReads ? workload.finalReads(after: max(Self.minOperations, ledger.nextNumber)) : []
-      for index in reads.indices { generator.adapt?(&reads[index], 0, choices) }
-      // A test is expensive and fails until the nodes recover, so it runs in the verify phase, and only if none has
-      // passed.
-      if !(workload is TestRuns) { queue.append(routes.map(serverProbe)) }
+      planReads()
+      probeServers()
       stage = .probingServers
     }
     return queue.advance(&simulation, context.schedule)
+  }
+
+  func probeServers() {
+    // A test is expensive and fails until the nodes recover, so it runs in the verify phase, and only if none has
+    // passed.
+    if !(workload is TestRuns) { queue.append(routes.map(serverProbe)) }
+  }
+
+  private func planReads() {
+    reads = plan.hasFinalReads ? workload.finalReads(after: max(Self.minOperations, ledger.nextNumber)) : []
+    for index in reads.indices { generator.adapt?(&reads[index], 0, choices) }
   }
 
   private func serverProbe(on route: Route) -> ProbeQueue.Entry {
@@ -105,11 +118,17 @@ final class WorkloadVerifier: ServiceVerifier {
         if !schedule.isOver(at: now), ledger.report.failures.isEmpty, !hasConverged(simulation) {
           stage = .waitingToRead(until: schedule.nextAttempt(after: now))
         } else {
-          queue.append(
-            ledger.unproven(since: context.healedAt).compactMap { probe(for: $0, since: context.healedAt) })
-          stage = .probingWrites
+          let probes = hasProbedWrites ? [] : remainingProbes(since: context.healedAt)
+          queue.append(probes)
+          stage = probes.isEmpty ? .done : .probingWrites
         }
-      case .probingWrites: return true
+      case .probingWrites:
+        hasProbedWrites = true
+        planReads()
+        // A write can also repair replicas that never converged, which a second round would then miss.
+        let hasFailed = !ledger.report.failures.isEmpty || convergence?.isOver(at: now) == true
+        stage = hasFailed ? .done : .waitingToRead(until: now + replicationPause)
+      case .done: return true
       }
     }
     return false
@@ -148,17 +167,28 @@ final class WorkloadVerifier: ServiceVerifier {
     return history.flatMap { workload.missingData(in: $0) } == nil
   }
 
+  private func remainingProbes(since heal: Instant) -> [ProbeQueue.Entry] {
+    var untriedKeys = 0
+    return ledger.unproven(since: heal).compactMap { subject in
+      if case .key = subject, ledger[subject].failure.map({ $0.invokedAt < heal }) ?? true {
+        untriedKeys += 1
+        guard untriedKeys <= Self.maxUntriedKeys else { return nil }
+      }
+      return probe(for: subject, since: heal)
+    }
+  }
+
   private func probe(for subject: ServiceLedger.Subject, since heal: Instant) -> ProbeQueue.Entry? {
     let matches: (Operation) -> Bool
     switch subject {
     case .cluster, .server: return nil
-    case .kind(let kind): matches = { ServiceLedger.Kind($0) == kind }
+    case .kind(let kind), .kindOnServer(let kind, _): matches = { ServiceLedger.Kind($0) == kind }
     case .key(let key, let kind): matches = { $0.key == key && ServiceLedger.Kind($0) == kind }
     }
-    // Success on any server suffices, because a replica may reject writes. Try the one that last accepted them
-    // first.
-    let last = ledger[subject].success.flatMap { $0.outcome?.server ?? $0.operation.server }
+    // A replica may reject writes, so try the server that last accepted them first.
+    let last = ledger[subject].success?.server
     var live = routes.filter { !queue.isDead($0) }
+    if let server = subject.server { live.removeAll { $0.server.map { hosts[$0].name } != server } }
     if let best = live.firstIndex(where: { $0.server.map { hosts[$0].name } == last }) { live.swapAt(0, best) }
     return ProbeQueue.Entry(subject: subject, routes: live) { [unowned self] _ in
       ledger[subject].isServing(since: heal) ? nil : generate(where: matches)

@@ -43,8 +43,8 @@ final class ClusterLifecycle {
 
   /// Creates the startup stages from the settings. The hosts own this object, so it does not retain them.
   init(_ settings: ServerSettings, hosts: [MachineHost], template: TemplateRun?) {
-    guard settings.hasStartUp || template != nil else { return }
     self.hosts = hosts.map(Unmanaged.passUnretained)
+    guard settings.hasStartUp || template != nil else { return }
     self.template = template
     for (node, program) in settings.overrides
     where !program.dependencies.isEmpty && !settings.absent.contains(where: { $0.index == node }) {

@@ -36,7 +36,6 @@ final class ServerNode: HostRole {
   /// The time at which the server counts as ready even if it is not listening on any port.
   private var settlesAt: Instant?
   private var awaitsHealth = false
-  private var hasListened = false
   private var healthCheck: RepeatingCommand?
 
   private var leaderLines: (from: TextPattern?, until: TextPattern?)
@@ -93,10 +92,7 @@ final class ServerNode: HostRole {
     if awaitsHealth { return "the health check \(lastFailure ?? "had not ended")" }
     // Many servers write the readiness line only at their first start.
     if awaitedLine != nil { return hasClients && stack.acceptsConnections ? nil : notReadyReason(on: host) }
-    if check != nil || lateCheck != nil { return notReadyReason(on: host) }
-    // Some servers listen only while they are the leader.
-    let mustListen = host.hasListened && settings.leader == nil && settings.health == nil
-    return mustListen && !hasListened ? "it had not listened on any port since its restart" : nil
+    return check != nil || lateCheck != nil ? notReadyReason(on: host) : nil
   }
 
   /// Requires the server to pass its health check again, and optionally its readiness command. Returns false if
@@ -278,7 +274,6 @@ final class ServerNode: HostRole {
 
   private func runChecks(on host: MachineHost) throws {
     try checkHealth(on: host)
-    if host.hasListened, !hasListened { hasListened = host.network.stack.acceptsConnections }
     if !host.hasServed, settings.health == nil { host.hasServed = host.network.stack.acceptsConnections }
     if let end = settlesAt {
       if host.network.stack.acceptsConnections || end <= host.clock || host.hasAnnouncedSetup {
