@@ -13,7 +13,9 @@ package struct DataFile: Hashable, Sendable {
   /// The scenario keys of a file reference.
   package static let keys = ["file", "digest"]
 
-  package var written: CanonicalYAML.Pairs { [("file", CanonicalYAML.quoted(path)), ("digest", CanonicalYAML.quoted(digest))] }
+  package var written: CanonicalYAML.Pairs {
+    [("file", CanonicalYAML.quoted(path)), ("digest", CanonicalYAML.quoted(digest))]
+  }
 
   /// Returns the JSON Schema of a file reference, with the additional keys in `others`.
   package static func schema(_ explanation: String, _ others: [(key: String, value: SchemaValue)] = [])

@@ -82,9 +82,13 @@ package struct Field {
   }
 
   /// Creates an error that points at the field's value.
-  package func error(_ message: String) -> ScenarioError { ScenarioError(at: value.location, "\(name): \(message)") }
+  package func error(_ message: String) -> ScenarioError {
+    ScenarioError(at: value.location, "\(name): \(message)")
+  }
   /// Creates an error that points at the field's key, for a key that is not allowed or requires other keys.
-  package func keyError(_ message: String) -> ScenarioError { ScenarioError(at: keyLocation, "\(name): \(message)") }
+  package func keyError(_ message: String) -> ScenarioError {
+    ScenarioError(at: keyLocation, "\(name): \(message)")
+  }
   package func mismatch(expected: String) -> ScenarioError { error("found \(value.found); expected \(expected)") }
 
   /// The map's keys and values in source order; nil if the value is not a map.

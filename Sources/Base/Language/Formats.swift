@@ -21,7 +21,9 @@ extension Format where Value: FixedWidthInteger & Sendable {
     Format(
       read: { field throws(ScenarioError) in
         Value(
-          try field.quantity("a size such as 64KiB") { text throws(QuantityError) in try Units.size(text, in: bounds) })
+          try field.quantity("a size such as 64KiB") { text throws(QuantityError) in
+            try Units.size(text, in: bounds)
+          })
       },
       write: { Units.sizeText(UInt64($0)) }, schema: ScenarioSchema.reference("size"))
   }
@@ -54,7 +56,9 @@ extension Format where Value: FixedWidthInteger & Sendable {
         return Value(value)
       },
       write: { Units.decimalText(UInt64($0), scale: 3) },
-      schema: ["type": "number", "minimum": .number(Int(minimum / 1_000)), "maximum": .number(Int(maximum / 1_000))])
+      schema: [
+        "type": "number", "minimum": .number(Int(minimum / 1_000)), "maximum": .number(Int(maximum / 1_000)),
+      ])
   }
 }
 
@@ -143,7 +147,8 @@ extension Format {
         guard !words.isEmpty else { throw field.mismatch(expected: "a list of \(what)") }
         return words
       },
-      write: { CanonicalYAML.list($0.map(\.rawValue)) }, schema: ["type": "array", "items": Format<Word>.word.schema])
+      write: { CanonicalYAML.list($0.map(\.rawValue)) },
+      schema: ["type": "array", "items": Format<Word>.word.schema])
   }
 }
 
@@ -184,7 +189,8 @@ extension Format<[String: String]> {
       return texts
     },
     write: { texts in
-      CanonicalYAML.map(texts.sorted { $0.key < $1.key }.map { (CanonicalYAML.quoted($0.key), CanonicalYAML.quoted($0.value)) })
+      CanonicalYAML.map(
+        texts.sorted { $0.key < $1.key }.map { (CanonicalYAML.quoted($0.key), CanonicalYAML.quoted($0.value)) })
     },
     schema: ["type": "object", "additionalProperties": ["type": ["string", "number", "boolean"]]])
 }

@@ -248,7 +248,8 @@ package struct Section<Settings: Sendable>: Sendable {
   /// The format of a key whose value is this section.
   package var format: Format<Settings> {
     Format(
-      read: { field throws(ScenarioError) in try read(field) }, write: { CanonicalYAML.map(write($0)) }, schema: schema)
+      read: { field throws(ScenarioError) in try read(field) }, write: { CanonicalYAML.map(write($0)) },
+      schema: schema)
   }
 
   // Uses a closure, because a key path into a generic type is instantiated on every call.
@@ -282,7 +283,8 @@ package struct Section<Settings: Sendable>: Sendable {
   package var rows: [KeyRow] {
     keys.flatMap { key in
       let text = key.value(standard).map { "`\($0)`" }
-      let defaultValue = key.isRequired ? "required" : key.otherwise ?? (key.rows.isEmpty ? text ?? "none" : "below")
+      let defaultValue =
+        key.isRequired ? "required" : key.otherwise ?? (key.rows.isEmpty ? text ?? "none" : "below")
       let row = KeyRow(name: key.name, defaultValue: defaultValue, explanation: key.explanation, page: key.page)
       return [row]
         + key.rows.map { inner in

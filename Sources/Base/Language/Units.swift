@@ -139,7 +139,9 @@ package enum Units {
   /// Parses a percentage such as `0.1%` into a fixed-point integer in which 100 % is `100 × 10^decimals`.
   package static func parts(_ text: String, decimals: Int) throws(QuantityError) -> UInt64 {
     var rest = Substring(text)
-    guard let number = decimal(&rest), rest == "%" else { throw QuantityError(message: "a percentage such as 0.1%") }
+    guard let number = decimal(&rest), rest == "%" else {
+      throw QuantityError(message: "a percentage such as 0.1%")
+    }
     var unit: UInt128 = 1
     for _ in 0..<decimals { unit *= 10 }
     guard let parts = number.whole(times: unit) else {
@@ -177,7 +179,9 @@ package enum Units {
       throw QuantityError(message: "a rate that is a multiple of 0.001/s")
     }
     let rate = scaled / seconds
-    guard rate > 0, rate <= 1_000_000_000 else { throw QuantityError(message: "a rate above 0 and up to 1000000/s") }
+    guard rate > 0, rate <= 1_000_000_000 else {
+      throw QuantityError(message: "a rate above 0 and up to 1000000/s")
+    }
     return UInt64(rate)
   }
 

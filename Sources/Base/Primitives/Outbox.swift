@@ -23,7 +23,9 @@ public struct Outbox<Element: Sendable>: @unchecked Sendable {
 
   @inlinable
   public mutating func append(_ element: consuming Element) {
-    if !isKnownUniquelyReferenced(&storage) || !storage.unsafelyUnwrapped.hasCapacity { storage = .copy(of: storage) }
+    if !isKnownUniquelyReferenced(&storage) || !storage.unsafelyUnwrapped.hasCapacity {
+      storage = .copy(of: storage)
+    }
     let head = storage.unsafelyUnwrapped.head
     (storage.unsafelyUnwrapped.elements + head.pointee.end).initialize(to: element)
     head.pointee.end &+= 1

@@ -92,9 +92,12 @@ package final class ChildProcess {
     let arguments = command.map { strdup($0) } + [nil]
     let environment = variables.map { strdup("\($0.key)=\($0.value)") } + [nil]
     defer { for pointer in arguments + environment { free(pointer) } }
-    let spawnResult = isPiped ? posix_spawn(&identifier, command[0], &actions, &attributes, arguments, environment) : errno
+    let spawnResult =
+      isPiped ? posix_spawn(&identifier, command[0], &actions, &attributes, arguments, environment) : errno
     for end in [ends[0], ends[3], ends[5]] { close(end) }
-    guard spawnResult == 0 else { throw StartError(description: "\(command[0]): \(String(cString: strerror(spawnResult)))") }
+    guard spawnResult == 0 else {
+      throw StartError(description: "\(command[0]): \(String(cString: strerror(spawnResult)))")
+    }
     // Enlarge the pipe to hold hundreds of lines, so that the child does not block while this process stores
     // earlier ones. 1031 is Linux's `F_SETPIPE_SZ`, which Swift does not import.
     _ = fcntl(output, 1031, Int32(1 << 20))

@@ -22,7 +22,8 @@ package struct DataText {
       throw field.error("\(displayPath): cannot open the file: \(String(cString: strerror(errno)))")
     }
     guard status.st_mode & S_IFMT == S_IFREG, status.st_size <= Self.maxBytes,
-      let data = FileManager.default.contents(atPath: displayPath), let text = String(validating: data, as: UTF8.self)
+      let data = FileManager.default.contents(atPath: displayPath),
+      let text = String(validating: data, as: UTF8.self)
     else { throw field.error("\(displayPath): cannot read the file; expected UTF-8 text of at most 256 MiB") }
     // Grant access to the file, because derived scenarios reference it too.
     _ = try field.hostPath()

@@ -6,4 +6,18 @@ package enum Interruption {
   package static let requestedAt = Atomic<Int>(0)
 
   package static var isRequested: Bool { requestedAt.load(ordering: .relaxed) != 0 }
+
+  package typealias Handler = @convention(c) () -> Void
+  /// The address of the handler, or 0. A signal handler cannot take a lock.
+  private static let handler = Atomic<Int>(0)
+
+  /// Sets the async-signal-safe function that stops work which cannot poll `isRequested`.
+  package static func setHandler(_ function: Handler) {
+    handler.store(unsafeBitCast(function, to: Int.self), ordering: .sequentiallyConsistent)
+    if isRequested { function() }
+  }
+
+  package static func callHandler() {
+    unsafeBitCast(handler.load(ordering: .sequentiallyConsistent), to: Handler?.self)?()
+  }
 }

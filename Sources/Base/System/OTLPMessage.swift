@@ -35,7 +35,8 @@ package enum OTLPMessage: Sendable {
       [
         (1, "traceId", .id), (2, "spanId", .id), (3, "traceState", .text), (4, "parentSpanId", .id),
         (5, "name", .text),
-        (6, "kind", .varint32), (7, start, .fixed64), (8, "endTimeUnixNano", .fixed64), (9, "attributes", attributes),
+        (6, "kind", .varint32), (7, start, .fixed64), (8, "endTimeUnixNano", .fixed64),
+        (9, "attributes", attributes),
         (11, "events", list(.event)), (13, "links", list(.link)), (15, "status", .message(.status)),
       ]
     case .event: [(1, time, .fixed64), (2, "name", .text), (3, "attributes", attributes)]

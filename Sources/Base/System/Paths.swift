@@ -31,7 +31,9 @@ package enum CommandResolver {
       let name = URL(fileURLWithPath: argument).lastPathComponent
       if index == 0, resolve([name], in: "/dev") == [argument] { return name }
       let isInstalled = (software + ["/etc", "/dev", "/proc"]).contains { argument.hasPrefix($0 + "/") }
-      guard argument.hasPrefix("/"), !isInstalled, FileManager.default.fileExists(atPath: argument) else { return argument }
+      guard argument.hasPrefix("/"), !isInstalled, FileManager.default.fileExists(atPath: argument) else {
+        return argument
+      }
       let path = relativePath(argument, from: directory)
       return index == 0 && !path.contains("/") ? "./" + path : path
     }
@@ -93,7 +95,8 @@ package func relativePath(_ path: String, from directory: String) -> String {
 
 /// Makes `path` absolute by resolving it against `directory`, or against the working directory if that is empty.
 package func absolutePath(_ path: String, in directory: String) -> String {
-  URL(fileURLWithPath: path, relativeTo: URL(fileURLWithPath: directory.isEmpty ? "." : directory)).standardizedFileURL
+  URL(fileURLWithPath: path, relativeTo: URL(fileURLWithPath: directory.isEmpty ? "." : directory))
+    .standardizedFileURL
     .path
 }
 

@@ -72,7 +72,9 @@ package final class TrustBoundary: Sendable {
   package func restrict() { state.withLock { $0.isRestricted = true } }
 
   package func trust(source: String) { state.withLock { _ = $0.trustedSources.insert(source) } }
-  package func trusts(_ location: FileLocation) -> Bool { state.withLock { $0.trustedSources.contains(location.file) } }
+  package func trusts(_ location: FileLocation) -> Bool {
+    state.withLock { $0.trustedSources.contains(location.file) }
+  }
 
   /// Grants or checks access to a host path that a field references. Returns the path with symlinks resolved.
   ///

@@ -3,7 +3,9 @@ import Foundation
 
 extension Value {
   /// Parses JSON. Throws a `DecodingError` if the input is invalid.
-  package init(json bytes: [UInt8]) throws { self = try JSONDecoder().decode(CodableValue.self, from: Data(bytes)).value }
+  package init(json bytes: [UInt8]) throws {
+    self = try JSONDecoder().decode(CodableValue.self, from: Data(bytes)).value
+  }
 
   /// The value as single-line JSON with sorted keys.
   package var jsonBytes: [UInt8] {
@@ -25,7 +27,9 @@ private struct CodableValue: Codable {
     // Try maps and strings first, because they are the most common.
     if let members = try? decoder.container(keyedBy: Name.self) {
       var map: [String: Value] = [:]
-      for name in members.allKeys { map[name.stringValue] = try members.decode(CodableValue.self, forKey: name).value }
+      for name in members.allKeys {
+        map[name.stringValue] = try members.decode(CodableValue.self, forKey: name).value
+      }
       value = .map(map)
       return
     }

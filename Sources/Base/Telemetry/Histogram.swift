@@ -87,8 +87,8 @@ public struct ExponentialBuckets: Hashable, Sendable {
       index *= 2
       rest *= rest
       if rest >= 2 {
-          index += 1
-          rest /= 2
+        index += 1
+        rest /= 2
       }
     }
     return index

@@ -136,7 +136,8 @@ public enum Metric: UInt8, CaseIterable, Hashable, Sendable {
         "mapek_anomalies_detected", .counter, ["anomaly_type", "severity"],
         "Diagnosed anomalies. The severity is critical if the control loop is in critical mode, otherwise warning."
       )
-    case .mapekActions: ("mapek_recovery_actions", .counter, ["action_type", "status"], "Completed remediation actions.")
+    case .mapekActions:
+      ("mapek_recovery_actions", .counter, ["action_type", "status"], "Completed remediation actions.")
     case .mapekIncidentsOpen: ("mapek_incidents_open", .gauge, [], "Open incidents.")
     case .timeToDetect:
       (

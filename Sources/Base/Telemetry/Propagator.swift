@@ -136,8 +136,8 @@ extension PropagatedContext {
     switch (value("x-b3-traceid"), value("x-b3-spanid")) {
     case (let trace?, let span?):
       if let parent = Parent(trace, span) {
-          self.parent = parent
-          self.decision = decision
+        self.parent = parent
+        self.decision = decision
       }
     case (nil, nil) where decision != .deferred: self.decision = decision
     default: break

@@ -29,8 +29,8 @@ public indirect enum Sampler: Hashable, Sendable {
     public let sampler: Sampler
 
     public init(_ name: String, _ sampler: Sampler) {
-        self.name = name
-        self.sampler = sampler
+      self.name = name
+      self.sampler = sampler
     }
   }
 

@@ -75,8 +75,8 @@ public struct TraceID: Hashable, Sendable {
 
   @inlinable
   public init(high: UInt64, low: UInt64) {
-      self.high = high
-      self.low = low
+    self.high = high
+    self.low = low
   }
 }
 

@@ -145,7 +145,8 @@ public enum SpanType: UInt8, CaseIterable, Hashable, Sendable {
         "A replica sends a delta or its full state. Ends when acknowledged.")
     case .merge:
       Definition(
-        "crdt.merge", kind: .server, method: "Sync", "A replica merges received state. Ends when the result is durable."
+        "crdt.merge", kind: .server, method: "Sync",
+        "A replica merges received state. Ends when the result is durable."
       )
     case .request:
       Definition(

@@ -5,8 +5,8 @@ public struct StaticText: Hashable, @unchecked Sendable, ExpressibleByStringLite
   public let count: Int
 
   public init(stringLiteral text: StaticString) {
-      start = text.utf8Start
-      count = text.utf8CodeUnitCount
+    start = text.utf8Start
+    count = text.utf8CodeUnitCount
   }
 
   /// Copies `text` into memory that is never freed. Use this only for the few names that are not known until run

@@ -227,7 +227,9 @@ extension ClientMeasures {
     guard let time = waits.map(\.time).max(), let lower = waits.map(\.lower).max(),
       let upper = waits.map(\.upper).max()
     else { return Figures(.recoveryTime, []) }
-    guard waits.allSatisfy(\.hasRecovered) else { return Figures(.recoveryTime, [], unfinished: [Double(lower.count)]) }
+    guard waits.allSatisfy(\.hasRecovered) else {
+      return Figures(.recoveryTime, [], unfinished: [Double(lower.count)])
+    }
     return Figures(
       .recoveryTime, [Double(time.count)], lowest: [Double(lower.count)],
       resolution: upper > lower ? Double((upper - lower).count) : nil)

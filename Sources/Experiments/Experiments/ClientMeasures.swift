@@ -140,7 +140,8 @@ package struct ClientMeasures {
     guard requiredSpreads.allSatisfy({ spread in nodes.allSatisfy { spread.knownAt[$0] != nil } }) else {
       return Figures(.agreementTime, [], unfinished: [Double((end - heal).count)])
     }
-    let times = requiredSpreads.map { spread in nodes.reduce(.zero) { max($0, (spread.knownAt[$1] ?? end) - heal) } }
+    let times = requiredSpreads.map { spread in nodes.reduce(.zero) { max($0, (spread.knownAt[$1] ?? end) - heal) }
+    }
     return Figures(.agreementTime, times.max().map { [Double($0.count)] } ?? [])
   }
 }

@@ -72,7 +72,9 @@ struct EvidenceCollector {
   /// Evidence from reads of a store. After the last fault that can lose data, only reads that could reveal the loss
   /// count.
   private var readsOfOldData: CheckEvidence {
-    let allReads = history.operations.filter { [.read, .cas].contains($0.function) && $0.consistency == .linearizable }
+    let allReads = history.operations.filter {
+      [.read, .cas].contains($0.function) && $0.consistency == .linearizable
+    }
     let count = allReads.count { $0.outcome == .ok || $0.outcome == .mismatch }
     let begin = losses.map(\.from).max()?.nanoseconds ?? 0
     let writes = history.operations.filter { $0.function != .read && $0.outcome == .ok }

@@ -25,7 +25,8 @@ extension ExpectationEvaluator {
         .inconclusive, "no request failed after \(text(bound)), but the next one came only after \(text(slowest))")
     }
     let baseline = restored.map(\.baselineFailureRate).max() ?? 0
-    let caveat = baseline > 0 ? ", except the \(HumanFormat.percent(100 * baseline)) that also fail without faults" : ""
+    let caveat =
+      baseline > 0 ? ", except the \(HumanFormat.percent(100 * baseline)) that also fail without faults" : ""
     return found(.passed, "service was restored after at most \(text(slowest)), within \(text(bound))\(caveat)")
   }
 

@@ -65,7 +65,9 @@ extension ExpectationEvaluator {
   {
     let waits = clients.recovery(of: kinds)
     let noOperation = "no operation" + (kinds == .all ? "" : " (\(kinds.rawValue))")
-    func subject(_ name: StaticText) -> String { waits.contains(where: \.wait.hasRecovered) ? "no \(name)" : noOperation }
+    func subject(_ name: StaticText) -> String {
+      waits.contains(where: \.wait.hasRecovered) ? "no \(name)" : noOperation
+    }
     if let (name, wait) = waits.filter({ $0.wait.lower > bound }).max(by: { $0.wait.time < $1.wait.time }) {
       let detail =
         wait.hasRecovered
@@ -110,7 +112,8 @@ extension ExpectationEvaluator {
     }
     // A recurring outage counts even if it ends during the settle phase.
     let untilSettled = Array(clients.operations.prefix { clients.isPlanned($0) || !$0.isServed })
-    let failureStreaks = audit.failureStreaks(kinds) + (ServiceAudit(clients, untilSettled)?.failureStreaks(kinds) ?? [])
+    let failureStreaks =
+      audit.failureStreaks(kinds) + (ServiceAudit(clients, untilSettled)?.failureStreaks(kinds) ?? [])
     if let streak = failureStreaks.first(where: { $0.hasServed && $0.length > bound }) {
       return Self.recovers(.violated, streak.sentence)
     }
@@ -124,7 +127,8 @@ extension ExpectationEvaluator {
     }
     let open = targets.filter { $0.wait?.hasRecovered != true }
     // With many keys, it is normal that some get no further request, or fail once while a server starts.
-    if let part = open.first(where: { $0.isServer || $0.wait?.failures ?? 0 >= ServiceAudit.minSignificantFailures }) {
+    if let part = open.first(where: { $0.isServer || $0.wait?.failures ?? 0 >= ServiceAudit.minSignificantFailures }
+    ) {
       let detail =
         part.wait.map { "succeeded, but clients tried for only \(words($0, after: heal))" + lastError(of: $0) }
         ?? "was invoked after \(healed)"

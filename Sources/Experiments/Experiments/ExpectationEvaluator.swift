@@ -45,7 +45,8 @@ struct ExpectationEvaluator {
     clients.scenario.expectations.map { expectation in
       if case .safety = expectation, !hitLimit || !violations.isEmpty { return safety }
       return Finding(
-        name: expectation.name, outcome: .inconclusive, detail: "not checked: the run ended at \(text(end - .zero))")
+        name: expectation.name, outcome: .inconclusive, detail: "not checked: the run ended at \(text(end - .zero))"
+      )
     }
   }
 
@@ -164,7 +165,8 @@ struct ExpectationEvaluator {
     guard heal < clients.end else { return found(.inconclusive, "not checked: the last fault ended with the run") }
     guard !liveNodes.isEmpty else { return found(.inconclusive, "not checked: no node was up when the run ended") }
     guard !spreads.isEmpty else {
-      return words.nothing.map { found(.passed, $0) } ?? found(.inconclusive, "there was no \(words.item) to spread")
+      return words.nothing.map { found(.passed, $0) }
+        ?? found(.inconclusive, "there was no \(words.item) to spread")
     }
     if let lost = figures.first(where: { $0.measure == words.lost })?.value(.max), lost > 0 {
       let gone = "lost: no node has \(lost == 1 ? "it" : "them") anymore"
@@ -213,7 +215,9 @@ struct ExpectationEvaluator {
     }
     let observed = figures.first { $0.measure == bound.measure }
     let isWithinLimit = observed?.range(bound.statistic).map { $0.upperBound <= limit } ?? true
-    if bound.measure == .unavailability, bound.direction == .atMost, isWithinLimit, let pause = unobserved(beyond: bound) {
+    if bound.measure == .unavailability, bound.direction == .atMost, isWithinLimit,
+      let pause = unobserved(beyond: bound)
+    {
       return found(
         .inconclusive,
         "not checked: clients paused for \(text(pause)) during a fault, expected at most \(bound.text(limit))")
@@ -236,7 +240,9 @@ struct ExpectationEvaluator {
     let greatest = range.upperBound
     let isUpperBound = bound.direction == .atMost
     var outcome: Finding.Outcome =
-      if isUpperBound ? greatest <= limit : least >= limit { .passed } else if isUpperBound ? least > limit : greatest < limit {
+      if isUpperBound ? greatest <= limit : least >= limit {
+        .passed
+      } else if isUpperBound ? least > limit : greatest < limit {
         .violated
       } else { .inconclusive }
     let statistic = bound.measure.unit == .duration ? "\(bound.statistic.rawValue) " : ""
@@ -245,7 +251,8 @@ struct ExpectationEvaluator {
     var qualifier = ""
     if !observed.unfinished.isEmpty, least < greatest {
       let left = HumanFormat.count(UInt64(observed.unfinished.count))
-      qualifier = " or more (\(left) of \(observed.count + observed.unfinished.count) were unfinished at the end of the run)"
+      qualifier =
+        " or more (\(left) of \(observed.count + observed.unfinished.count) were unfinished at the end of the run)"
     } else if least < greatest {
       qualifier = " (at least \(bound.text(least)) at this rate of operations)"
     }
@@ -254,7 +261,8 @@ struct ExpectationEvaluator {
       qualifier = " or more (the last outage had not ended when the clients stopped)"
     }
     return found(
-      outcome, "\(statistic)\(value)\(qualifier), expected \(isUpperBound ? "at most" : "at least") \(bound.text(limit))")
+      outcome,
+      "\(statistic)\(value)\(qualifier), expected \(isUpperBound ? "at most" : "at least") \(bound.text(limit))")
   }
 
   /// Returns an idle period of real clients that could hide an outage longer than the bound; nil if there is none.

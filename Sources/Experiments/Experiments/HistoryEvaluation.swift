@@ -51,7 +51,8 @@ struct HistoryEvaluation {
       ]
     }
     if demands.isEmpty, !workload.isGenerated, events.contains(where: { $0.name == "txn" }) {
-      inconclusiveReasons.append("the clients' transactions were not checked; expect a model such as `serializable`")
+      inconclusiveReasons.append(
+        "the clients' transactions were not checked; expect a model such as `serializable`")
     }
   }
 

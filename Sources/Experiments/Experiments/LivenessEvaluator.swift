@@ -57,7 +57,8 @@ struct LivenessEvaluator {
     guard let alternativeCause = failure.alternativeCause ?? unfinishedActionCause ?? misconfiguration else {
       return Finding(name: failure.check.rawValue, outcome: .violated, detail: failure.detail)
     }
-    return Finding(name: Finding.liveness, outcome: .inconclusive, detail: "\(failure.detail) (\(alternativeCause))")
+    return Finding(
+      name: Finding.liveness, outcome: .inconclusive, detail: "\(failure.detail) (\(alternativeCause))")
   }
 
   /// The tests that timed out although at least the second half of their run time was fault-free.
@@ -87,7 +88,8 @@ struct LivenessEvaluator {
   func downgrade(_ finding: Finding) -> Finding {
     guard finding.outcome == .violated, let report = processes?.settling else { return finding }
     let isPermanent = finding.name == "eventually" || finding.name == "recovers" && !report.failures.isEmpty
-    guard isPermanent, let alternativeCause = report.failures.first?.alternativeCause ?? unfinishedActionCause else { return finding }
+    guard isPermanent, let alternativeCause = report.failures.first?.alternativeCause ?? unfinishedActionCause
+    else { return finding }
     return Finding(name: finding.name, outcome: .inconclusive, detail: "\(finding.detail) (\(alternativeCause))")
   }
 
@@ -104,7 +106,9 @@ struct LivenessEvaluator {
 
 extension Scenario {
   /// Runs the scenario without its faults; nil if it has none.
-  func baseline(seed: UInt64, lastingAtLeast length: Nanoseconds = .zero, while shouldContinue: @escaping () -> Bool)
+  func baseline(
+    seed: UInt64, lastingAtLeast length: Nanoseconds = .zero, while shouldContinue: @escaping () -> Bool
+  )
     throws(Interrupted) -> RunResult?
   {
     guard var baseline = withoutFaults else { return nil }

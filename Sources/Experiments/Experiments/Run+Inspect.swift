@@ -69,8 +69,10 @@ extension Run {
     prepare: @escaping (any MachineAccess) -> Void = { _ in },
     _ body: @escaping (PausedRun) throws -> Void
   ) throws {
-    try scenario.simulate(seed: seed, for: PauseVisitor(moment: moment, shouldContinue: shouldContinue, prepare: prepare, body: body))
-      .get()
+    try scenario.simulate(
+      seed: seed, for: PauseVisitor(moment: moment, shouldContinue: shouldContinue, prepare: prepare, body: body)
+    )
+    .get()
   }
 
   private struct PauseVisitor: SimulationVisitor {

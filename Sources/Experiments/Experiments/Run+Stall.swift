@@ -10,7 +10,8 @@ extension Run {
     case interrupted
   }
 
-  func stall(from heal: Instant, to deadline: Instant, while shouldContinue: @escaping () -> Bool) -> StallDiagnosis {
+  func stall(from heal: Instant, to deadline: Instant, while shouldContinue: @escaping () -> Bool) -> StallDiagnosis
+  {
     let wait = StallVisitor(scenario: scenario, heal: heal, deadline: deadline, shouldContinue: shouldContinue)
     return scenario.simulate(seed: seed, digests: false, for: wait)
   }

@@ -18,7 +18,8 @@ extension Scenario {
 extension TelemetryPlan {
   /// Creates the telemetry plan that a scenario specifies.
   package init(_ scenario: Scenario, spans: Bool = true, metrics: Bool = true) {
-    self.init(spans: spans, sampling: metrics ? scenario.telemetry.interval ?? scenario.defaultSamplingInterval : nil)
+    self.init(
+      spans: spans, sampling: metrics ? scenario.telemetry.interval ?? scenario.defaultSamplingInterval : nil)
     settings = scenario.telemetry
     guard spans else { return }
     // Trace IDs must stay the same if the run is replayed with a different sampler.

@@ -186,7 +186,8 @@ package struct Run: Sendable {
     if clients.hadFaults { figures.append(clients.agreement(on: requiredSpreads, of: live)) }
     let healing: HealingReport?
     do {
-      healing = try checker.healing(in: scenario, seed: seed, recording, until: simulation.now, while: shouldContinue)
+      healing = try checker.healing(
+        in: scenario, seed: seed, recording, until: simulation.now, while: shouldContinue)
     } catch {
       return nil
     }
@@ -215,7 +216,9 @@ package struct Run: Sendable {
     if isComplete, isReplayable, processes == nil, let (bound, operations) = scenario.recovery,
       let since = clients.missed(bound, of: operations)
     {
-      guard case .read(let found) = self.stall(from: since, to: since + bound, while: shouldContinue) else { return nil }
+      guard case .read(let found) = self.stall(from: since, to: since + bound, while: shouldContinue) else {
+        return nil
+      }
       stall = found
     }
     let evaluator = ExpectationEvaluator(
@@ -237,7 +240,9 @@ package struct Run: Sendable {
     guard let defaults = try? liveness.findings(while: shouldContinue) else { return nil }
     if defaults.contains(where: { $0.outcome == .violated }) { inconclusiveReasons = [] }
     // Any other reason already explains why the workload check was inconclusive.
-    if isComplete, inconclusiveReasons.isEmpty, defaults.isEmpty { inconclusiveReasons = evaluation.inconclusiveReasons }
+    if isComplete, inconclusiveReasons.isEmpty, defaults.isEmpty {
+      inconclusiveReasons = evaluation.inconclusiveReasons
+    }
     var proof = violations.first?.invariant == evaluation.violations.first?.invariant ? evaluation.proof : nil
     proof?.remark = evaluation.anomalies
     let extraFindings =
@@ -250,7 +255,8 @@ package struct Run: Sendable {
       events: simulation.events, recording: recording, violations: violations,
       findings: expected + extraFindings,
       explanation: explanation, proof: proof, figures: figures, incidents: healing?.incidents ?? [], marks: marks,
-      states: states, violatorRole: role(ofFirstViolatorIn: simulation), nondeterminismReason: processes?.nondeterminismReason,
+      states: states, violatorRole: role(ofFirstViolatorIn: simulation),
+      nondeterminismReason: processes?.nondeterminismReason,
       startedFiles: processes?.startedFiles, approximations: processes?.approximations ?? [],
       crashPoints: processes?.crashPoints ?? [], observations: processes?.observations ?? [],
       files: processes?.files ?? [], capture: processes?.capture ?? [], checkpoints: checkpoints,

@@ -11,7 +11,8 @@ extension RunResult {
   /// programs, so only results shown to the user are diagnosed. The verdict and the digest do not change.
   ///
   /// - Throws: `Interrupted` if `shouldContinue` returned false.
-  package func diagnosed(while shouldContinue: @escaping () -> Bool = { !Interruption.isRequested }) throws(Interrupted)
+  package func diagnosed(while shouldContinue: @escaping () -> Bool = { !Interruption.isRequested })
+    throws(Interrupted)
     -> RunResult
   {
     guard verdict == .violation, let recovery, nondeterminismReason == nil else { return self }

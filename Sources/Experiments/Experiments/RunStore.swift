@@ -97,7 +97,8 @@ package struct RunStore: Sendable {
   private func keepOthers(from destination: String, in partial: String, _ files: [File]) throws(WriteError) {
     let manager = FileManager.default
     // A symbolic link in place of the run's directory is replaced and not followed.
-    guard (try? manager.attributesOfItem(atPath: destination))?[.type] as? FileAttributeType == .typeDirectory else {
+    guard (try? manager.attributesOfItem(atPath: destination))?[.type] as? FileAttributeType == .typeDirectory
+    else {
       return
     }
     let names: [String]
@@ -110,7 +111,9 @@ package struct RunStore: Sendable {
       do { try manager.linkItem(atPath: from, toPath: to) } catch {
         // Not every file system supports hard links.
         try? manager.removeItem(atPath: to)
-        do { try manager.copyItem(atPath: from, toPath: to) } catch { throw failure(from, "cannot preserve the file") }
+        do { try manager.copyItem(atPath: from, toPath: to) } catch {
+          throw failure(from, "cannot preserve the file")
+        }
       }
     }
   }

@@ -119,7 +119,11 @@ struct ServiceAudit {
       let silent = names.filter { !active.contains($0) }
       if !silent.isEmpty { inconclusiveReasons.append("\(silent.listed) reported no operation") }
     }
-    if inconclusiveReasons.isEmpty, let inconclusiveReason = notServing ?? failureStreaks(.all).first?.sentence ?? stoppedClient { inconclusiveReasons.append(inconclusiveReason) }
+    if inconclusiveReasons.isEmpty,
+      let inconclusiveReason = notServing ?? failureStreaks(.all).first?.sentence ?? stoppedClient
+    {
+      inconclusiveReasons.append(inconclusiveReason)
+    }
     return inconclusiveReasons
   }
 
@@ -178,7 +182,9 @@ struct ServiceAudit {
     let classes = parts(of: all) { "of type `\($0.operationClass)`" }
     let groups = classes + parts(of: all) { server($0).map { "on \($0)" } }
     let keys = parts(of: all) { clients.field("key", of: $0).map { "on key \($0)" } }
-    func streak(of part: OperationGroup, comparedWith baseline: (_ failures: ArraySlice<Operation>) -> [Operation]) -> FailureStreak? {
+    func streak(of part: OperationGroup, comparedWith baseline: (_ failures: ArraySlice<Operation>) -> [Operation])
+      -> FailureStreak?
+    {
       let count = part.operations.reversed().prefix { !$0.isServed && $0.invoked >= heal }.count
       let failures = part.operations.suffix(count)
       guard count >= Self.minSignificantFailures, let first = failures.first, let last = failures.last,
@@ -230,7 +236,8 @@ struct ServiceAudit {
   private var failureThreshold: Int {
     let ignored = operationsOfUnserved
     let beforeFaults = operations.filter { $0.ended < firstFault ?? .never && !ignored.contains($0.invocation) }
-    return parts(of: beforeFaults) { server($0) ?? "" }.contains { failsSporadically($0.operations) } ? Self.minSignificantFailures : 1
+    return parts(of: beforeFaults) { server($0) ?? "" }.contains { failsSporadically($0.operations) }
+      ? Self.minSignificantFailures : 1
   }
 
   /// Returns the targets whose recovery definitely took longer than `bound`.
@@ -249,7 +256,8 @@ struct ServiceAudit {
     func targets(isServer: Bool, _ words: (Operation) -> String?) -> [RecoveryTarget] {
       let later = Dictionary(uniqueKeysWithValues: parts(of: requests, by: words).map { ($0.name, $0.operations) })
       return parts(of: served, by: words).map {
-        RecoveryTarget(words: $0.name, isServer: isServer, wait: clients.wait(for: later[$0.name] ?? [], after: heal))
+        RecoveryTarget(
+          words: $0.name, isServer: isServer, wait: clients.wait(for: later[$0.name] ?? [], after: heal))
       }
     }
     return targets(isServer: true) { server($0).map { "on \($0)" } }

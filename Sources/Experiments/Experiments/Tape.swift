@@ -65,7 +65,8 @@ package struct TapeVerifier: Sendable {
     let isSame =
       expected.events == progress.events && expected.at == progress.now && expected.digest == progress.digest
     guard isSame else {
-      drift = TapeDivergence(after: next > 0 ? tape.checkpoints[next - 1] : nil, by: expected, found: progress.digest)
+      drift = TapeDivergence(
+        after: next > 0 ? tape.checkpoints[next - 1] : nil, by: expected, found: progress.digest)
       return false
     }
     next += 1

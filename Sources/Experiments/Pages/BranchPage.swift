@@ -10,7 +10,9 @@ package struct BranchPage {
   private let criticalInterval: CriticalInterval?
 
   /// Creates the report from the original run's summary and the results of its branch points.
-  package init(_ summary: RunSummary, seedCount: Int, points: [BranchPoint], criticalInterval: CriticalInterval? = nil) {
+  package init(
+    _ summary: RunSummary, seedCount: Int, points: [BranchPoint], criticalInterval: CriticalInterval? = nil
+  ) {
     self.criticalInterval = criticalInterval
     self.summary = summary
     self.seedCount = seedCount
@@ -34,7 +36,9 @@ package struct BranchPage {
         html.element("h2", "Events in the critical interval")
         html.element("p", criticalInterval.sentence)
         html.table(
-          rows: criticalInterval.events.map { [.text(HumanFormat.moment($0.at.nanoseconds)), .text($0.host), .text($0.text)] })
+          rows: criticalInterval.events.map {
+            [.text(HumanFormat.moment($0.at.nanoseconds)), .text($0.host), .text($0.text)]
+          })
       }
     }
   }

@@ -65,7 +65,8 @@ package struct LanesDrawing {
       let until = max(from + 2, x(interval.until ?? Int64(end)))
       for (lane, process) in lanes.rows.enumerated() where interval.hosts.contains(process) {
         svg.rect(
-          "fault", x: from, y: top + Double(lane) * row, width: until - from, height: row - 1, title: interval.action)
+          "fault", x: from, y: top + Double(lane) * row, width: until - from, height: row - 1,
+          title: interval.action)
       }
       if interval.fault < 12, named.insert(interval.fault).inserted {
         let name = record.faults[interval.fault].name

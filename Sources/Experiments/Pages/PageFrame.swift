@@ -8,7 +8,8 @@ package enum PageFrame {
 
   /// Renders a complete HTML document, with `headerItems` on the line above the verdict.
   package static func page(
-    _ title: String, _ headerItems: [String], _ content: (inout Markup) -> Void, after: (inout Markup) -> Void = { _ in }
+    _ title: String, _ headerItems: [String], _ content: (inout Markup) -> Void,
+    after: (inout Markup) -> Void = { _ in }
   ) -> [UInt8] {
     var html: Markup = "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n"
     html += "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n"

@@ -55,12 +55,14 @@ package struct RowsDrawing {
     svg.text(row.name, "label", x: left - 16, y: y + 4, anchor: "end")
     if let expected = row.expected {
       svg.line(
-        "median", from: (xPosition(expected), y - 7.5), to: (xPosition(expected), y + 7.5), title: "\(row.name), expected")
+        "median", from: (xPosition(expected), y - 7.5), to: (xPosition(expected), y + 7.5),
+        title: "\(row.name), expected")
     }
     for (number, each) in row.measured.enumerated() {
       // The height alternates, so that equal values of two ranges do not cover each other.
       svg.dot(
-        "point", x: xPosition(each.value), y: y + (number % 2 == 0 ? -2.5 : 2.5), title: "\(row.name): \(each.title)")
+        "point", x: xPosition(each.value), y: y + (number % 2 == 0 ? -2.5 : 2.5),
+        title: "\(row.name): \(each.title)")
     }
   }
 

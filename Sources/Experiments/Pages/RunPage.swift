@@ -205,7 +205,8 @@ package struct RunPage {
 
   /// Returns the timeline legend for a trace with the given state variable names.
   private static func lanesLegend(_ names: [String], hasOutput: Bool) -> Markup {
-    let roles: Markup = "Lanes are colored by term: <b>strong</b> for a leader, pale for a follower, dashed for a candidate."
+    let roles: Markup =
+      "Lanes are colored by term: <b>strong</b> for a leader, pale for a follower, dashed for a candidate."
     let modes: Markup =
       "Lanes show the loop's mode: pale healthy, pink degraded, red critical, green recovering, hollow out of service."
     let lanes: Markup =

@@ -10,7 +10,9 @@ extension RunStory {
 
   /// Returns the first process that an event mentions. Selecting the event shows that process's state.
   func subject(of keyEvent: KeyEvent) -> String? {
-    keyEvent.text.split { !$0.isLetter && !$0.isNumber }.lazy.map(String.init).first { record.processes.contains($0) }
+    keyEvent.text.split { !$0.isLetter && !$0.isNumber }.lazy.map(String.init).first {
+      record.processes.contains($0)
+    }
   }
 
   func findKeyEvents() -> [KeyEvent] {
@@ -29,7 +31,8 @@ extension RunStory {
         KeyEvent(at: $0.call_ns, text: $0.text + (lastSender(to: $0.number).map { ", answered by \($0)" } ?? ""))
       }
       let first = proof.map(\.at).min() ?? 0
-      let begin = record.faultIntervals.filter { $0.from < first && first < $0.until ?? .max }.map(\.from).max() ?? first
+      let begin =
+        record.faultIntervals.filter { $0.from < first && first < $0.until ?? .max }.map(\.from).max() ?? first
       // The cause may also be earlier, for example a crash that left a replica behind.
       let recent = faults.filter { $0.at >= begin }
       faults = recent.isEmpty ? faults.suffix(2) : recent
@@ -134,7 +137,8 @@ extension RunStory {
     summary.incidents.flatMap { incident in
       let what = "\(incident.cause.inWords) of \(incident.subject)"
       var collected = [
-        KeyEvent(at: incident.atNS, text: "\(incident.node) diagnoses \(what)\(Self.parenthetical(incident.diagnosedBy))")
+        KeyEvent(
+          at: incident.atNS, text: "\(incident.node) diagnoses \(what)\(Self.parenthetical(incident.diagnosedBy))")
       ]
       collected += incident.actions.map {
         KeyEvent(

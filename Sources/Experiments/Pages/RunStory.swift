@@ -57,7 +57,9 @@ package struct RunStory {
     ("incidents_open", "incidents still open a minute after their cause ended"),
   ]
 
-  private var violatedExpectations: [Finding] { summary.expectations.filter { $0.outcome == .violated && $0.name != "safety" } }
+  private var violatedExpectations: [Finding] {
+    summary.expectations.filter { $0.outcome == .violated && $0.name != "safety" }
+  }
 
   /// The most relevant time of a failed run, usually that of the failure; nil if there is none.
   package var moment: Int64? {
@@ -85,7 +87,8 @@ package struct RunStory {
       let kind = trace.kinds[Int(message.kind)]
       let sender = trace.processes[Int(message.from)]
       let waited = message.outcome == .waited
-      return "The violation occurred when \(node) handled \(kind) from \(sender)\(words.isEmpty ? "" : " (\(words))"), "
+      return
+        "The violation occurred when \(node) handled \(kind) from \(sender)\(words.isEmpty ? "" : " (\(words))"), "
         + "sent at \(HumanFormat.moment(trace.sentAt(index)))"
         + "\(waited ? ", queued since \(HumanFormat.moment(trace.endedAt(index)))" : "")."
     case .timer: return "The violation occurred when a timer of \(node) fired."
@@ -257,7 +260,8 @@ package struct RunStory {
     let faultIntervals = faultIntervals(until: moment)
     // List faults on the subject first, then by start time.
     let activeFaults = faultIntervals.filter { $0.until.map { $0 >= moment } ?? true }
-    let ranked = activeFaults.filter { $0.hosts.contains(subject) } + activeFaults.filter { !$0.hosts.contains(subject) }
+    let ranked =
+      activeFaults.filter { $0.hosts.contains(subject) } + activeFaults.filter { !$0.hosts.contains(subject) }
     var sentence =
       activeFaults.isEmpty
       ? "No fault was active at that time"
@@ -281,7 +285,8 @@ package struct RunStory {
   }
 
   /// Returns the fault occurrences that started by the given time, merging identical ones that overlap.
-  private func faultIntervals(until moment: Int64) -> [(name: String, hosts: [String], from: Int64, until: Int64?)] {
+  private func faultIntervals(until moment: Int64) -> [(name: String, hosts: [String], from: Int64, until: Int64?)]
+  {
     let faultIntervals = record.faultIntervals.filter { $0.from <= moment }.enumerated().sorted {
       ($0.element.from, $0.offset) < ($1.element.from, $1.offset)
     }

@@ -82,7 +82,8 @@ struct RunTables {
           !fault.name.hasPrefix(interval.action)
           ? " \(interval.action)"
           : hosts.isEmpty ? "" : hosts.count > 6 ? " \(hosts.count) hosts" : " \(hosts.joined(separator: ", "))"
-        let until = interval.until.map { $0 == interval.from ? "" : " to \(HumanFormat.moment($0))" } ?? " to the end"
+        let until =
+          interval.until.map { $0 == interval.from ? "" : " to \(HumanFormat.moment($0))" } ?? " to the end"
         return (interval.from, until + who)
       }
       return [

@@ -28,7 +28,8 @@ package struct RunText {
     if !record.summary.replay.isEmpty { lines.append("  replay: \(record.summary.replay)") }
     // If lines are left out, the text says how many.
     if lines.count > 40 {
-      lines = Array(lines.prefix(38)) + ["  … \(lines.count - 39) more lines are in the HTML report"] + lines.suffix(1)
+      lines =
+        Array(lines.prefix(38)) + ["  … \(lines.count - 39) more lines are in the HTML report"] + lines.suffix(1)
     }
     // A name that contains a line feed must not add lines.
     return lines.map { $0.sanitizedLine + "\n" }.joined()

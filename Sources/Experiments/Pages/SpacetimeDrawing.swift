@@ -50,7 +50,9 @@ package struct SpacetimeDrawing {
     where window.contains(violation.atNS) || violation.atNS == window.upperBound {
       svg.line("violation", from: (x(violation.atNS), 4), to: (x(violation.atNS), bottom), title: violation.detail)
     }
-    if left > 0 { svg.text("the first \(Self.maxMessages) of \(Self.maxMessages + left) messages", "note", x: 92, y: 10) }
+    if left > 0 {
+      svg.text("the first \(Self.maxMessages) of \(Self.maxMessages + left) messages", "note", x: 92, y: 10)
+    }
     svg.scale(
       from: window.lowerBound, until: window.upperBound, left: self.left, width: width - self.left - 14, y: bottom)
     return svg.finished

@@ -23,14 +23,17 @@ extension RunSummary {
   }
 
   /// The outcome description, or nil for a reproducible run that passed without automatic restarts.
-  package var remark: String? { verdict == .pass && nondeterminismReason == nil && restarts.isEmpty ? nil : sentence }
+  package var remark: String? {
+    verdict == .pass && nondeterminismReason == nil && restarts.isEmpty ? nil : sentence
+  }
 
   /// A one-sentence summary, such as `leader-crash, seed 7, passed (6 checks).`
   package var headline: String { "\(scenario), seed \(seed), \(sentence)." }
 
   private var passDescription: String {
     switch expectations.count {
-    case 1... where expectations.allSatisfy({ $0.name.hasPrefix("replay of ") }): "passed: the replay matched the recording"
+    case 1... where expectations.allSatisfy({ $0.name.hasPrefix("replay of ") }):
+      "passed: the replay matched the recording"
     case 0: "passed: no invariant was violated"
     default: "passed (\(HumanFormat.count(UInt64(expectations.count), "check")))"
     }
@@ -90,7 +93,9 @@ extension FaultRecord {
   /// The effects of the fault: `1 process crashed, 3 unsynced records lost`, with U+00A0 after the numbers.
   package var inWords: String {
     var phrases = Effect.allCases.filter { count($0) > 0 }.map { Self.phrase($0, count($0)) + caveat(after: $0) }
-    if count(.recordsSpared) > 0 { phrases[phrases.count - 1] += " by the disk budget (\(Self.unlimitedBudget) lifts it)" }
+    if count(.recordsSpared) > 0 {
+      phrases[phrases.count - 1] += " by the disk budget (\(Self.unlimitedBudget) lifts it)"
+    }
     if withoutTarget > 0 {
       let times = withoutTarget == 1 ? "once" : "\(HumanFormat.count(withoutTarget))\u{A0}times"
       phrases.append("\(times) without a target")

@@ -22,7 +22,8 @@ extension TerminalReport {
           StyledText("✚ ", incident.isTrue ? .plain : .warning),
           StyledText("\(incident.node)\u{A0}at\u{A0}\(HumanFormat.duration(incident.atNS)) ", .faint),
           StyledText(what, .strong), StyledText(incident.diagnosedBy.map { " (\($0))" } ?? ""),
-          StyledText(incident.isTrue ? " — " : ", which no fault explains — "), StyledText(story.joined(separator: ", ")),
+          StyledText(incident.isTrue ? " — " : ", which no fault explains — "),
+          StyledText(story.joined(separator: ", ")),
         ], hanging: 4)
     }
     let rest = summary.incidents.count - Self.maxIncidents

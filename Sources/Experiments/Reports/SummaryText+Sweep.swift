@@ -91,7 +91,9 @@ extension TerminalReport {
     let inconclusiveReason = verdict == worst ? "" : ", but the result is inconclusive: see above"
     let isAlone = scenarios.count == 1
     let sentence = isAlone ? Self.sentence(summaries) : Self.sentence(scenarios.map(\.runs))
-    item(verdict.mark, isAlone ? scenarios[0].name : "", [StyledText(" \(sentence)\(inconclusiveReason).", verdict.textTone)])
+    item(
+      verdict.mark, isAlone ? scenarios[0].name : "",
+      [StyledText(" \(sentence)\(inconclusiveReason).", verdict.textTone)])
   }
 
   /// Summarizes the verdicts per scenario rather than per run, such as `1 of 3 scenarios failed`.
@@ -111,15 +113,19 @@ extension TerminalReport {
     let failing = Verdict.allCases.dropLast().flatMap { verdict in summaries.filter { $0.verdict == verdict } }
     guard !failing.isEmpty || !inconclusiveReasons.isEmpty else { return }
     terminal.gap()
-    for inconclusiveReason in inconclusiveReasons { terminal.line([StyledText("? ", .warning), StyledText("\(inconclusiveReason).")], hanging: 4) }
+    for inconclusiveReason in inconclusiveReasons {
+      terminal.line([StyledText("? ", .warning), StyledText("\(inconclusiveReason).")], hanging: 4)
+    }
     for summary in failing.prefix(listed) {
       item(
-        summary.verdict.mark, "\(summary.scenario), seed\u{A0}\(summary.seed)", [StyledText(" \(summary.sentence).")])
+        summary.verdict.mark, "\(summary.scenario), seed\u{A0}\(summary.seed)",
+        [StyledText(" \(summary.sentence).")])
       terminal.verbatim([StyledText(summary.replay, .accent)], indent: 4)
       if let artifacts = summary.artifacts { terminal.verbatim([StyledText(artifacts, .accent)], indent: 4) }
     }
     if failing.count > listed {
-      terminal.line([StyledText("… and \(HumanFormat.count(UInt64(failing.count - listed))) more.", .faint)], indent: 4)
+      terminal.line(
+        [StyledText("… and \(HumanFormat.count(UInt64(failing.count - listed))) more.", .faint)], indent: 4)
     }
   }
 

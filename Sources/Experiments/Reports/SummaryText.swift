@@ -60,7 +60,10 @@ package struct TerminalReport {
     terminal.gap()
     item(
       summary.verdict.mark, summary.scenario,
-      [StyledText(" \(summary.sentence).", summary.verdict.textTone), StyledText(" Seed\u{A0}\(summary.seed).", .faint)])
+      [
+        StyledText(" \(summary.sentence).", summary.verdict.textTone),
+        StyledText(" Seed\u{A0}\(summary.seed).", .faint),
+      ])
     if !summary.description.isEmpty { terminal.line([StyledText(summary.description, .faint)], indent: 4) }
   }
 
@@ -93,7 +96,9 @@ package struct TerminalReport {
     let rest =
       missing.isEmpty ? "" : "; not \(missing.prefix(5).joined(separator: ", "))\(missing.count > 5 ? ", …" : "")"
     terminal.gap()
-    labeled("assertions", [StyledText("\(all.count - missing.count) of \(all.count) reached"), StyledText(rest, .warning)])
+    labeled(
+      "assertions",
+      [StyledText("\(all.count - missing.count) of \(all.count) reached"), StyledText(rest, .warning)])
   }
 
   mutating func traffic(_ summary: RunSummary) {
@@ -118,7 +123,8 @@ package struct TerminalReport {
       ]
       if measure[.mean] == 0, rare.contains(measure.name) { continue }
       let precision = measure.precision.map { [StyledText(", \($0)", .faint)] } ?? []
-      labeled(measure.name.inWords, [StyledText(HumanFormat.figure(measure[.mean], unit: measure.unit))] + precision)
+      labeled(
+        measure.name.inWords, [StyledText(HumanFormat.figure(measure[.mean], unit: measure.unit))] + precision)
     }
   }
 
@@ -146,7 +152,8 @@ package struct TerminalReport {
       [
         StyledText("\(HumanFormat.count(count("snapshots_taken")))\u{A0}taken "),
         StyledText("· \(HumanFormat.count(count("snapshots_installed")))\u{A0}installed "),
-        StyledText("· \(HumanFormat.count(bytes))\u{A0}bytes, \(HumanFormat.share(saved, of: bytes + saved)) saved"),
+        StyledText(
+          "· \(HumanFormat.count(bytes))\u{A0}bytes, \(HumanFormat.share(saved, of: bytes + saved)) saved"),
       ])
   }
 

@@ -20,7 +20,8 @@ package enum Comparison {
     }
     guard !verdicts.isEmpty else {
       throw .bad(
-        path: after.directory, "has no seed in common with \(before.directory); expected sweeps of the same scenarios")
+        path: after.directory,
+        "has no seed in common with \(before.directory); expected sweeps of the same scenarios")
     }
     let adjusted = PairedTests.holm(differences.map(\.wilcoxon))
     for index in differences.indices {
@@ -28,7 +29,8 @@ package enum Comparison {
       differences[index].change = change(differences[index])
     }
     return SweepComparison(
-      before: before.directory, after: after.directory, verdicts: verdicts, differences: differences, notes: pairing.notes
+      before: before.directory, after: after.directory, verdicts: verdicts, differences: differences,
+      notes: pairing.notes
     )
   }
 
@@ -105,7 +107,8 @@ package enum Comparison {
       if earlier.isFailure, !row.verdict.isFailure { newlyPassing += 1 }
     }
     return SweepComparison.Verdicts(
-      scenario: pair.scenario, settings: pair.settings, pairs: pairs, newlyFailing: newlyFailing, newlyPassing: newlyPassing,
+      scenario: pair.scenario, settings: pair.settings, pairs: pairs, newlyFailing: newlyFailing,
+      newlyPassing: newlyPassing,
       pValue: PairedTests.sign(newlyFailing, newlyPassing), example: example)
   }
 

@@ -78,7 +78,8 @@ package struct ComparisonPage {
       let same = comparison.differences.filter { $0.change == .same }
       guard !same.isEmpty else { return }
       html.element("details") { html in
-        html.element("summary", "\(HumanFormat.count(UInt64(same.count), "difference")) without statistical significance")
+        html.element(
+          "summary", "\(HumanFormat.count(UInt64(same.count), "difference")) without statistical significance")
         table(same, &html)
       }
     }

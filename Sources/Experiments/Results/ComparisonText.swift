@@ -85,7 +85,10 @@ extension TerminalReport {
     let newlyPassing = HumanFormat.count(UInt64(found.newlyPassing))
     item(
       (found.newlyFailing > 0 ? Verdict.violation : .pass).mark, pointName,
-      [StyledText(": \(newlyFailing) newly failing, \(newlyPassing) fixed (\(ComparisonText.pValue(found.pValue))).")])
+      [
+        StyledText(
+          ": \(newlyFailing) newly failing, \(newlyPassing) fixed (\(ComparisonText.pValue(found.pValue))).")
+      ])
     if let example = found.example {
       terminal.line([StyledText("seed\u{A0}\(example.seed) \(example.sentence).")], indent: 4)
       terminal.verbatim([StyledText(example.replay, .accent)], indent: 4)

@@ -61,7 +61,8 @@ extension ResultSet {
         if let change = version.change(from: earlier) {
           throw .bad(
             path: part.directory,
-            "contains '\(set.scenario)' with another version of the program: \(change); expected shards of one version")
+            "contains '\(set.scenario)' with another version of the program: \(change); expected shards of one version"
+          )
         }
         version.merge(earlier)
         try store(version, of: set.scenario)

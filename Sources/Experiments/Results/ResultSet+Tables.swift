@@ -1,4 +1,5 @@
 import FaultlineOutcomes
+import FaultlineReports
 import FaultlineSQL
 
 extension ResultSet {

@@ -11,7 +11,9 @@ package struct ResultSet: Sendable {
 
   package var path: String { Self.path(in: directory) }
 
-  static func path(in directory: String) -> String { (directory.hasSuffix("/") ? directory : directory + "/") + fileName }
+  static func path(in directory: String) -> String {
+    (directory.hasSuffix("/") ? directory : directory + "/") + fileName
+  }
 
   // MARK: Opening
 

@@ -40,7 +40,8 @@ extension TerminalReport {
     let virtual = summary.points.map(\.virtualNS).clampedSum
     let events = summary.points.map(\.events).clampedSum
     labeled(
-      "simulated", [StyledText("\(HumanFormat.duration(virtual))\u{A0}· \(HumanFormat.count(UInt64(events), "event"))")])
+      "simulated",
+      [StyledText("\(HumanFormat.duration(virtual))\u{A0}· \(HumanFormat.count(UInt64(events), "event"))")])
     labeled("version", [StyledText(summary.version)])
     if !summary.isComplete {
       let requested = HumanFormat.count(UInt64(summary.requested))
@@ -55,7 +56,9 @@ extension TerminalReport {
   /// Lists random faults that never had an effect, and expected rare events that never occurred.
   mutating func inconclusiveReasons(_ summary: SweepSummary) {
     if !summary.inconclusiveReasons.isEmpty { terminal.gap() }
-    for inconclusiveReason in summary.inconclusiveReasons { terminal.line([StyledText("? ", .warning), StyledText(inconclusiveReason)], hanging: 4) }
+    for inconclusiveReason in summary.inconclusiveReasons {
+      terminal.line([StyledText("? ", .warning), StyledText(inconclusiveReason)], hanging: 4)
+    }
   }
 
   mutating func failureGroups(_ summary: SweepSummary, listed: Int) {
@@ -73,7 +76,10 @@ extension TerminalReport {
     }
     if summary.groups.count > listed {
       terminal.line(
-        [StyledText("… and \(HumanFormat.count(UInt64(summary.groups.count - listed))) more distinct failures.", .faint)],
+        [
+          StyledText(
+            "… and \(HumanFormat.count(UInt64(summary.groups.count - listed))) more distinct failures.", .faint)
+        ],
         indent: 4)
     }
   }
@@ -81,11 +87,14 @@ extension TerminalReport {
   mutating func point(_ point: SweepSummary.Point) {
     terminal.gap()
     let title = point.settings.isEmpty ? point.scenario : "\(point.scenario) · \(point.settings)"
-    terminal.line([StyledText(title, .strong), StyledText(" over \(HumanFormat.count(UInt64(point.runs), "seed")):", .faint)])
+    terminal.line([
+      StyledText(title, .strong), StyledText(" over \(HumanFormat.count(UInt64(point.runs), "seed")):", .faint),
+    ])
     let failing = Self.share(point.failing)
     labeled("failing", [StyledText(failing, point.failing.value > 0 ? .bad : .plain)])
     for expectation in point.expectations where expectation.violated > 0 {
-      labeled("violated", [StyledText("\(expectation.name) "), StyledText(Self.share(expectation.violatedShare), .bad)])
+      labeled(
+        "violated", [StyledText("\(expectation.name) "), StyledText(Self.share(expectation.violatedShare), .bad)])
     }
     for mark in point.marks {
       let seen = "in \(HumanFormat.count(UInt64(mark.seen))) of \(HumanFormat.count(UInt64(mark.runs), "seed"))"

@@ -117,7 +117,8 @@ package struct SweepPage {
     }
     html.element("h3", "Expectations")
     html.table(
-      headers: ["", "", "passed", "violated", "not checked", "violation rate (95 % interval)"], numbers: [2, 3, 4, 5],
+      headers: ["", "", "passed", "violated", "not checked", "violation rate (95 % interval)"],
+      numbers: [2, 3, 4, 5],
       rows: rows)
   }
 }

@@ -75,7 +75,8 @@ package struct Threshold: Hashable, Sendable {
     }
     return comparison.verdicts.map { found in
       SweepComparison.Gate(
-        text: text, scenario: found.scenario, settings: found.settings, holds: Double(found.newlyFailing) <= maximum,
+        text: text, scenario: found.scenario, settings: found.settings,
+        holds: Double(found.newlyFailing) <= maximum,
         detail: "\(HumanFormat.count(UInt64(found.newlyFailing), "seed")) newly failing")
     }
   }

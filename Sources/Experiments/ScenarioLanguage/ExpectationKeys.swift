@@ -56,7 +56,10 @@ struct ExpectationParameters {
   static let words: [(name: String, explanation: String, expectation: Scenario.Expectation)] =
     [
       ("safety", "No invariant of the program is violated.", .safety),
-      ("linearizable", "The clients' operations are linearizable.", .linearizable(budget: Scenario.defaultSearchBudget)),
+      (
+        "linearizable", "The clients' operations are linearizable.",
+        .linearizable(budget: Scenario.defaultSearchBudget)
+      ),
       ("read_your_writes", "A client's read reflects all its completed writes.", .readYourWrites),
       ("monotonic_reads", "A client never reads an older state than it has read before.", .monotonicReads),
       ("monotonic_writes", "A client's writes take effect in the order in which it issued them.", .monotonicWrites),
@@ -130,7 +133,9 @@ extension ScenarioSchema {
     let words = ExpectationParameters.words.map {
       ["const": .text($0.name), "description": .text($0.explanation)] as SchemaValue
     }
-    let maps = ExpectationParameters.maps.map { map($0.explanation, required: [$0.name], [($0.name, $0.keys.schema)]) }
+    let maps = ExpectationParameters.maps.map {
+      map($0.explanation, required: [$0.name], [($0.name, $0.keys.schema)])
+    }
     let mark: SchemaValue = ["enum": .words(Scenario.marks.map(\.name))]
     let sometimes = map(
       "Rare events that must each occur with at least one seed. Checked only with 1,000 seeds or more.",

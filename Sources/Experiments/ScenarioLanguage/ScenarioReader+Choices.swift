@@ -58,7 +58,8 @@ private struct ChoiceReader {
       choices.append(NamedChoice(about, number: number, purpose, try value(field, purpose)))
     }
     guard !choices.isEmpty else {
-      throw element.error("this choice has no value; expected \(alternatives(words.map(NamedChoice.Purposes.word)))")
+      throw element.error(
+        "this choice has no value; expected \(alternatives(words.map(NamedChoice.Purposes.word)))")
     }
     return choices
   }

@@ -25,7 +25,8 @@ extension ScenarioReader {
       guard !Grammar.domainWords.contains(entry.key) else {
         throw ScenarioError(
           at: entry.location,
-          "\(field.name): found the name \(quoted(entry.key)); expected another name: this one is a reserved selector")
+          "\(field.name): found the name \(quoted(entry.key)); expected another name: this one is a reserved selector"
+        )
       }
       let members = Field(name: "\(field.name).\(entry.key)", keyLocation: entry.location, value: entry.value)
       let found = try hosts.hosts(members, nodesOnly: true)

@@ -29,12 +29,14 @@ extension ScenarioReader {
       let expectation = try expectation(element, program, workload: workload)
       _ = try element.inner("eventually")?.inner("node")?.word(of: nodes)
       if !identity, case .measure(let bound) = expectation, Scenario.identityMeasures.contains(bound.measure) {
-        throw ScenarioError(at: element.value.location, "'\(bound.measure.name)' needs `identity`, and there is none")
+        throw ScenarioError(
+          at: element.value.location, "'\(bound.measure.name)' needs `identity`, and there is none")
       }
       if let type = operations?.name, operations.map(expectation.fits) == false {
         throw ScenarioError(
           at: element.value.location,
-          "this expectation applies to \(expectation.subject), which the workload '\(type)' does not use; remove it")
+          "this expectation applies to \(expectation.subject), which the workload '\(type)' does not use; remove it"
+        )
       }
       guard seen.insert(expectation).inserted else {
         throw ScenarioError(at: element.value.location, "this expectation appears twice; expected it once")

@@ -88,7 +88,8 @@ extension ScenarioReader {
       terms.trigger?.nodes = named.isEmpty ? all : named
     }
     let name = terms.name ?? context.hosts.name(schedule, at: terms.trigger)
-    var fault = PlannedFault(id: terms.id ?? UInt32(position), name: name, schedule: schedule, trigger: terms.trigger)
+    var fault = PlannedFault(
+      id: terms.id ?? UInt32(position), name: name, schedule: schedule, trigger: terms.trigger)
     fault.choiceKey = terms.choiceKey
     if let length = terms.length, length != .constant(length.limit) { fault.length = length }
     return fault

@@ -83,7 +83,9 @@ private struct Lines {
     if let program = cluster.program.varied, !program.variantNames.isEmpty {
       open("variants", level: 1)
       for (index, name) in program.variantNames.enumerated() {
-        add(CanonicalYAML.word(name), CanonicalYAML.map([(key, CanonicalYAML.map(program.written(ofVariant: index)))]), level: 2)
+        add(
+          CanonicalYAML.word(name),
+          CanonicalYAML.map([(key, CanonicalYAML.map(program.written(ofVariant: index)))]), level: 2)
       }
     }
     if !cluster.zones.isEmpty { add("zones", CanonicalYAML.domains(cluster.zones, hosts), level: 1) }
@@ -110,7 +112,9 @@ private struct Lines {
     guard !network.exceptions.isEmpty else { return }
     open("links", level: 1)
     for exception in network.exceptions {
-      let ends = [("from", CanonicalYAML.hosts(exception.from, hosts)), ("to", CanonicalYAML.hosts(exception.to, hosts))]
+      let ends = [
+        ("from", CanonicalYAML.hosts(exception.from, hosts)), ("to", CanonicalYAML.hosts(exception.to, hosts)),
+      ]
       item(CanonicalYAML.map(ends + LinkChange.keys.write(exception.change)), level: 2)
     }
   }
@@ -126,7 +130,8 @@ private struct Lines {
     open("hosts", level: 1)
     for exception in settings.exceptions {
       item(
-        CanonicalYAML.map([("nodes", CanonicalYAML.hosts(exception.hosts, hosts))] + spell(exception.profile)), level: 2)
+        CanonicalYAML.map([("nodes", CanonicalYAML.hosts(exception.hosts, hosts))] + spell(exception.profile)),
+        level: 2)
     }
   }
 
@@ -141,7 +146,8 @@ private struct Lines {
     let context = FaultContext(hosts: hosts)
     let once = FaultParameters.once(hosts)
     for (position, fault) in faults.enumerated() {
-      var terms = FaultParameters(id: fault.id, name: fault.name, choiceKey: fault.choiceKey, trigger: fault.trigger)
+      var terms = FaultParameters(
+        id: fault.id, name: fault.name, choiceKey: fault.choiceKey, trigger: fault.trigger)
       switch fault.schedule {
       case .once(let at, let until, let action):
         terms.at = at

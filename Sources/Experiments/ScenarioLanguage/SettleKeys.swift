@@ -20,7 +20,8 @@ extension SettlePlan {
       read: { field throws(ScenarioError) in
         try field.oneOrMore("check names").map { name throws(ScenarioError) in try name.word(DefaultCheck.self)
         }
-      }, write: { CanonicalYAML.list($0.map(\.rawValue)) }, schema: ["anyOf": [name, ["type": "array", "items": name]]])
+      }, write: { CanonicalYAML.list($0.map(\.rawValue)) },
+      schema: ["anyOf": [name, ["type": "array", "items": name]]])
   }
 }
 

@@ -78,11 +78,13 @@ package enum SourceText {
         guard isText(scalar) else {
           let code = String(scalar.value, radix: 16, uppercase: true)
           let padded = String(repeating: "0", count: max(0, 4 - code.count)) + code
-          throw ScenarioError(at: location, "the character U+\(padded) is not allowed; expected a text file in UTF-8")
+          throw ScenarioError(
+            at: location, "the character U+\(padded) is not allowed; expected a text file in UTF-8")
         }
         // Scenarios need no directives, and the parser's time is quadratic in the number of `%TAG` lines.
         guard scalar != "%" || column > 1 else {
-          throw ScenarioError(at: location, "a line that begins with '%' is a YAML directive, which is not supported")
+          throw ScenarioError(
+            at: location, "a line that begins with '%' is a YAML directive, which is not supported")
         }
         text.append(scalar)
         // These are the line breaks of YAML 1.1, so that positions agree with the parser's.

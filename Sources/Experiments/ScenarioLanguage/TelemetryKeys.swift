@@ -7,8 +7,7 @@ extension TelemetrySettings {
   /// Returns the maximum number of metric samples in a run. More samples would take gigabytes.
   package static func maxSamples(nodes: Int) -> Int64 { Int64(max(20, 15_000 / max(5, nodes))) }
 
-  static let keys = Section("Settings for spans and metrics. They do not affect the run.", TelemetrySettings())
-  {
+  static let keys = Section("Settings for spans and metrics. They do not affect the run.", TelemetrySettings()) {
     Key("sampler", \.sampler, .sampler, "Which spans are recorded.")
       .otherwise("all spans, except in a mesh with many requests").page("reference/telemetry.md#sampling")
     Key("tail", \.tail, TailSampler.keys.format, TailSampler.keys.explanation).listing(TailSampler.keys).otherwise(
@@ -170,7 +169,9 @@ extension Format<TelemetrySettings.Propagation> {
       return propagation
     },
     write: { propagation in
-      let hosts = propagation.hosts.sorted { $0.key < $1.key }.map { (CanonicalYAML.word($0.key), list.write($0.value)) }
+      let hosts = propagation.hosts.sorted { $0.key < $1.key }.map {
+        (CanonicalYAML.word($0.key), list.write($0.value))
+      }
       let others = list.write(propagation.others)
       return hosts.isEmpty ? others : CanonicalYAML.map(hosts + [("others", others)])
     },

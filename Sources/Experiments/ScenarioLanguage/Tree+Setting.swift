@@ -33,7 +33,8 @@ extension Tree {
     var location = start
     for (path, value) in zip(parts, values) {
       try set(path: path, at: location, to: value)
-      location = FileLocation(file: location.file, line: location.line, column: location.column + path.unicodeScalars.count + 1)
+      location = FileLocation(
+        file: location.file, line: location.line, column: location.column + path.unicodeScalars.count + 1)
     }
   }
 
@@ -90,7 +91,8 @@ extension Tree {
   }
 
   private static func entry(
-    _ step: (key: String, location: FileLocation), _ rest: ArraySlice<(key: String, location: FileLocation)>, _ value: Tree
+    _ step: (key: String, location: FileLocation), _ rest: ArraySlice<(key: String, location: FileLocation)>,
+    _ value: Tree
   ) throws(ScenarioError) -> Entry {
     guard let next = rest.first else { return Entry(key: step.key, location: step.location, value: value) }
     var inner = Tree(location: next.location, content: .map([]))

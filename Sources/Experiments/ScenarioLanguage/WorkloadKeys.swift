@@ -39,7 +39,8 @@ extension Scenario.WorkloadPlan {
   /// Returns the section as YAML.
   func written(for client: ClientDescription) -> CanonicalYAML.Pairs {
     let workload = operations.base
-    let type = workload.name == client.defaultWorkload ? [] : [(key: "type", value: CanonicalYAML.word(workload.name))]
+    let type =
+      workload.name == client.defaultWorkload ? [] : [(key: "type", value: CanonicalYAML.word(workload.name))]
     let keys = Self.keys(workload, Units.maxDuration, ownKeys: workload.erasedKeys)
     return type + keys.write(self).filter { Self.has($0.key, workload, client) }
   }
@@ -144,7 +145,8 @@ extension Scenario.WorkloadPlan {
     guard start >= stop else { return }
     throw ScenarioError(
       at: (first ?? last)?.value.location ?? fields.location,
-      "\(fields.name): the start, \(CanonicalYAML.moment(start)), is not before the stop, \(CanonicalYAML.moment(stop))")
+      "\(fields.name): the start, \(CanonicalYAML.moment(start)), is not before the stop, \(CanonicalYAML.moment(stop))"
+    )
   }
 
   /// Schedules the final reads after the workload, the faults and a recovery period.

@@ -150,7 +150,9 @@ package struct YAMLTree {
     return entries + inherited.filter { seen.insert($0.key).inserted }
   }
 
-  private mutating func expansion(of name: String, at location: FileLocation, depth: Int) throws(ScenarioError) -> Tree {
+  private mutating func expansion(of name: String, at location: FileLocation, depth: Int) throws(ScenarioError)
+    -> Tree
+  {
     guard let target = anchors[name] else {
       throw ScenarioError(
         at: location,
@@ -192,7 +194,9 @@ package struct YAMLTree {
   // MARK: Yams errors
 
   private func scenarioError(about error: any Error, in masked: String) -> ScenarioError {
-    guard let error = error as? YamlError else { return ScenarioError(at: FileLocation(file: file), "invalid YAML") }
+    guard let error = error as? YamlError else {
+      return ScenarioError(at: FileLocation(file: file), "invalid YAML")
+    }
     switch error {
     case .scanner(let context, let problem, let mark, _), .parser(let context, let problem, let mark, _):
       if problem.hasPrefix("Maximum nesting level") {

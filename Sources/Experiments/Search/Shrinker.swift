@@ -165,7 +165,9 @@ package struct Shrinker {
     witnesses = (1...4).map { unpinned.scenario.seed &+ $0 }
     refuted = []
     while shouldContinue {
-      if acceptFirst([unpinned.scenario], "other seeds") == nil, acceptFirst(candidates, "fixed choices") == nil { break }
+      if acceptFirst([unpinned.scenario], "other seeds") == nil, acceptFirst(candidates, "fixed choices") == nil {
+        break
+      }
       minimizeChoices()
       // If there is a seed without the failure, a choice was removed too early. The seed becomes a witness and the
       // search is repeated.

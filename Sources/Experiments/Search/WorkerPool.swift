@@ -138,7 +138,8 @@ package struct WorkerPool {
         requests[requests.count - 1].seeds.append(job.seed)
       } else {
         let isNew = worker.knownPoints.insert(job.point).inserted
-        requests.append(WorkerRequest(point: job.point, scenario: isNew ? scenario(job.point) : nil, seeds: [job.seed]))
+        requests.append(
+          WorkerRequest(point: job.point, scenario: isNew ? scenario(job.point) : nil, seeds: [job.seed]))
       }
     }
     for request in requests { worker.process.send(request.line) }
@@ -196,7 +197,10 @@ package struct WorkerPool {
       case (nil, let number?): "terminated by signal \(number) (\(String(cString: strsignal(number))))"
       case (nil, nil): "closed its output but did not exit"
       }
-    return (worker.jobs.popFirst(), Self.indicatesOutOfMemory(errorOutput) ? .outOfMemory : .crashed(reason: reason, errorOutput: errorOutput))
+    return (
+      worker.jobs.popFirst(),
+      Self.indicatesOutOfMemory(errorOutput) ? .outOfMemory : .crashed(reason: reason, errorOutput: errorOutput)
+    )
   }
 
   /// Whether the error output contains a message of the Swift or C++ runtime about a failed allocation.

@@ -1,5 +1,6 @@
 import ArgumentParser
-import Faultline
+import FaultlineArtifacts
+import FaultlineCommandCore
 import FaultlineExperiments
 import FaultlineObservability
 import FaultlineOutcomes
@@ -97,7 +98,8 @@ struct AlertsCommand: AsyncParsableCommand {
     let maxSampleCount = TelemetrySettings.maxSamples(nodes: scenario.cluster.nodes.count)
     guard samples <= maxSampleCount else {
       throw CommandError(
-        .badInput, "\(file.path): --shorten \(shorten) needs \(samples) samples; expected at most \(maxSampleCount)")
+        .badInput, "\(file.path): --shorten \(shorten) needs \(samples) samples; expected at most \(maxSampleCount)"
+      )
     }
     return interval
   }
@@ -121,7 +123,9 @@ struct AlertsCommand: AsyncParsableCommand {
       let summary = result.summary(
         version: Version.current, wall: start.elapsed, replay: planned.replay(settings: settings.texts))
       let alerts = RunStore.File(FiringAlert.file, JSONText.document(evaluation.firings.map(\.alert), .indented))
-      let directory = try store.keep(result, summary, rendersReport: result.events <= Run.maxRenderedEvents, adding: [alerts]) {
+      let directory = try store.keep(
+        result, summary, rendersReport: result.events <= Run.maxRenderedEvents, adding: [alerts]
+      ) {
         !Interruption.isRequested
       }
       display.clear()

@@ -1,4 +1,5 @@
 import ArgumentParser
+import FaultlineCommandCore
 import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePages
@@ -79,7 +80,8 @@ struct BranchCommand: ParsableCommand {
     }
     var points: [BranchPoint] = []
     try run.branch(
-      at: moments(moments ?? (isReal ? 8 : 16), of: original), seeds: seeds, like: original.fingerprint, jobs: jobs.count,
+      at: moments(moments ?? (isReal ? 8 : 16), of: original), seeds: seeds, like: original.fingerprint,
+      jobs: jobs.count,
       shouldContinue: { !Interruption.isRequested },
       onPoint: { point in
         points.append(point)
@@ -90,10 +92,14 @@ struct BranchCommand: ParsableCommand {
         }
       })
     if Interruption.isRequested { throw ExitCode.interrupted }
-    let criticalInterval = original.fingerprint == nil ? nil : CriticalInterval(points, until: original.failedAt ?? original.end, original.recording)
+    let criticalInterval =
+      original.fingerprint == nil
+      ? nil : CriticalInterval(points, until: original.failedAt ?? original.end, original.recording)
     if format == .text, let criticalInterval { try Terminal.print(BranchText.text(criticalInterval)) }
     guard let report else { return }
-    try OutputFile.write(BranchPage(summary, seedCount: seedCount, points: points, criticalInterval: criticalInterval).bytes, to: report)
+    try OutputFile.write(
+      BranchPage(summary, seedCount: seedCount, points: points, criticalInterval: criticalInterval).bytes,
+      to: report)
   }
 
   private func rejectTimes(after end: Instant) throws {

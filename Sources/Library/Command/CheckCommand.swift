@@ -1,4 +1,5 @@
 import ArgumentParser
+import FaultlineCommandCore
 import FaultlineHistories
 import FaultlineLanguage
 import FaultlineNode

@@ -1,5 +1,5 @@
 import ArgumentParser
-import Faultline
+import FaultlineCommandCore
 import FaultlineExperiments
 import FaultlineLanguage
 import FaultlineOutcomes
@@ -93,14 +93,16 @@ struct CrashesCommand: AsyncParsableCommand {
         ExitCode(min(first.verdict, .inconclusive).exitCode), "Without a crash, \(first.summary().headline)")
     }
     let selected = first.crashPoints.filter(isSelected)
-    let all = CrashTrials(of: first, at: selected, parts: states ?? (selected.count > 1_000 ? 1 : 4), downtime: down.time)
+    let all = CrashTrials(
+      of: first, at: selected, parts: states ?? (selected.count > 1_000 ? 1 : 4), downtime: down.time)
     let points = HumanFormat.count(UInt64(selected.count), "crash point")
     try Terminal.print(
       "\(first.scenario.name), seed \(first.seed): \(points), at which the rules of "
         + "\(first.scenario.fileSystem.rawValue) give \(HumanFormat.count(UInt64(all.trials.count), "different state")).\n"
     )
     guard !selected.isEmpty else {
-      throw CommandError(ExitCode(Verdict.inconclusive.exitCode), "no node changes its disk in the selected interval")
+      throw CommandError(
+        ExitCode(Verdict.inconclusive.exitCode), "no node changes its disk in the selected interval")
     }
     if let trial = all.trials.first, let notice = first.scenario.notice(ofExpectationsMissingIn: trial.scenario) {
       try Terminal.print("\(notice)\n")

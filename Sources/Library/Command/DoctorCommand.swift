@@ -1,4 +1,5 @@
 import ArgumentParser
+import FaultlineCommandCore
 import FaultlineProcesses
 import FaultlineSystem
 import Foundation
@@ -54,18 +55,24 @@ struct DoctorCommand: ParsableCommand {
 
   private static var tools: [Check] {
     func check(_ name: String, _ use: String, isInstalled: Bool) -> Check {
-      (name, use, isInstalled ? nil : "it is not installed", "On Debian and Ubuntu, run: sudo apt-get install \(name)")
+      (
+        name, use, isInstalled ? nil : "it is not installed",
+        "On Debian and Ubuntu, run: sudo apt-get install \(name)"
+      )
     }
     // Simulated hosts do not inherit the user's PATH.
     let hasPython = ["/usr/bin/python3", "/usr/local/bin/python3"].contains(where: CommandResolver.isProgram)
     let cache = ImageCache.directory
     let existing =
-      sequence(first: cache) { ($0 as NSString).deletingLastPathComponent }.first(where: CommandResolver.exists) ?? "/"
+      sequence(first: cache) { ($0 as NSString).deletingLastPathComponent }.first(where: CommandResolver.exists)
+      ?? "/"
     let free = (try? FileManager.default.attributesOfFileSystem(forPath: existing))?[.systemFreeSize] as? NSNumber
     let problem =
       !FileManager.default.isWritableFile(atPath: existing)
       ? "it is not writable" : free?.intValue ?? .max < 1 << 30 ? "it has less than 1 GiB of free space" : nil
-    return ["skopeo", "umoci"].map { check($0, "images", isInstalled: CommandResolver.resolve([$0], in: "/dev") != nil) }
+    return ["skopeo", "umoci"].map {
+      check($0, "images", isInstalled: CommandResolver.resolve([$0], in: "/dev") != nil)
+    }
       + [
         check("python3", "built-in clients", isInstalled: hasPython),
         ("the cache \(cache)", "images", problem, "Set FAULTLINE_CACHE to another directory."),

@@ -1,10 +1,12 @@
 import ArgumentParser
+import FaultlineCommandCore
 import FaultlineExperiments
 import FaultlineObservability
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineReports
 import FaultlineResults
+import FaultlineScenarioLanguage
 import FaultlineSystem
 import Foundation
 
@@ -68,7 +70,9 @@ package struct ExportCommand: ParsableCommand, Sendable {
 
   package func validate() throws {
     guard (csv == nil) != (otlp == nil) else { throw ValidationError("expected either --otlp or --csv") }
-    guard csv == nil || directories.count == 1 else { throw ValidationError("--csv accepts only one sweep or one run") }
+    guard csv == nil || directories.count == 1 else {
+      throw ValidationError("--csv accepts only one sweep or one run")
+    }
     guard batch >= TelemetrySource.itemsPerLine else {
       throw ValidationError("--batch must be at least \(TelemetrySource.itemsPerLine)")
     }
@@ -106,7 +110,8 @@ package struct ExportCommand: ParsableCommand, Sendable {
     let files = try signals.flatMap { signal in try directories.map { try OTLPFile(signal, of: $0) } }
     guard let end = files.map(\.end).max(), end > 0 else {
       throw CommandError(
-        .badInput, "\(directories[0]): the run recorded no \(signals.map(\.rawValue).joined(separator: " and no "))")
+        .badInput, "\(directories[0]): the run recorded no \(signals.map(\.rawValue).joined(separator: " and no "))"
+      )
     }
     let shift =
       shiftToNow ? (Int64(Date().timeIntervalSince1970) - (end + 999_999_999) / 1_000_000_000) * 1_000_000_000 : 0

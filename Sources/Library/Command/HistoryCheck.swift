@@ -148,7 +148,8 @@ struct HistoryCheck {
     switch workload.check(history) {
     case .passed(let words):
       return Result(workload.name, .passed, "no invariant was violated: \(words)", operations: count)
-    case .inconclusive(let inconclusiveReason): return Result(workload.name, .inconclusive, inconclusiveReason, operations: count)
+    case .inconclusive(let inconclusiveReason):
+      return Result(workload.name, .inconclusive, inconclusiveReason, operations: count)
     case .violated(let anomaly):
       let line = history.origins[anomaly.call.position].endLine
       let proof = anomaly.proof(in: history)
@@ -170,7 +171,8 @@ struct HistoryCheck {
     case .violated(let sentence): Result(name, .violated, sentence, operations: count)
     case .unchecked:
       Result(
-        name, .inconclusive, "not checked: \(guarantee.uncheckedReason), or no response carries a log index", operations: count)
+        name, .inconclusive, "not checked: \(guarantee.uncheckedReason), or no response carries a log index",
+        operations: count)
     }
   }
 

@@ -1,5 +1,5 @@
 import ArgumentParser
-import Faultline
+import FaultlineCommandCore
 import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives
@@ -112,7 +112,8 @@ struct HuntCommand: AsyncParsableCommand {
 
   private func points(of run: Run) throws -> [HuntPoint] {
     guard run.scenario.cluster.program.processes?.isRealTime != true else {
-      throw CommandError(.badInput, "\(path): the processes run in real time, so findings would not be reproducible")
+      throw CommandError(
+        .badInput, "\(path): the processes run in real time, so findings would not be reproducible")
     }
     let variations = try variations(of: run.scenario)
     let points = variations.map { scenario, settings in
@@ -187,7 +188,9 @@ struct HuntCommand: AsyncParsableCommand {
 
   /// Runs the shards as a Slurm job array that writes to `directory`. Blocks until all finish or Ctrl-C cancels
   /// them.
-  private func searchWithSlurm(in directory: String, parts: Int, identity: String, _ system: SystemUnderTest?) throws {
+  private func searchWithSlurm(in directory: String, parts: Int, identity: String, _ system: SystemUnderTest?)
+    throws
+  {
     let slurm = Slurm(jobDirectory: URL(fileURLWithPath: "\(directory)/slurm").path, options: engine.sbatch)
     try OutputFile.prepare("\(slurm.jobDirectory)/array.sh")
     var arguments = [Invocation.executable.path, "hunt", path, "--out", directory, "--jobs", "1", "--no-report"]
@@ -237,7 +240,9 @@ struct HuntCommand: AsyncParsableCommand {
     }
     do {
       try await inOrder(jobs: jobs.count, next: next) { number, job -> (Int, HuntState.Outcome)? in
-        guard shouldContinue(), let result = try? job.run(budget: budget).perform(progress: { _ in shouldContinue() }) else {
+        guard shouldContinue(),
+          let result = try? job.run(budget: budget).perform(progress: { _ in shouldContinue() })
+        else {
           return nil
         }
         // An interrupt also reaches the processes of a run, which then seem to fail.

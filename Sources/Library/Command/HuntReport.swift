@@ -1,7 +1,9 @@
-import Faultline
+import FaultlineArtifacts
+import FaultlineCommandCore
 import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives
+import FaultlineReports
 import FaultlineResults
 import FaultlineScenarioLanguage
 import FaultlineScenarios
@@ -133,7 +135,9 @@ struct HuntReport {
   /// Writes an example scenario for the most frequent inconclusive reason, and returns a description of it.
   private func mostFrequentInconclusiveReason() throws -> String {
     let groups = rows.map(\.row).filter { $0.verdict == .inconclusive }.grouped(by: \.fingerprint).map(\.elements)
-    guard let row = groups.max(by: { $0.count < $1.count })?.first, let trial = row.inconclusiveTrial else { return "" }
+    guard let row = groups.max(by: { $0.count < $1.count })?.first, let trial = row.inconclusiveTrial else {
+      return ""
+    }
     let command = try write(
       hunt.corpus.points[trial.point].scenario(of: trial), as: "inconclusive", comment: row.sentence)
     return "Example of the most frequent inconclusive result: \(row.sentence).\n  \(command)\n"
@@ -143,7 +147,8 @@ struct HuntReport {
     let missed = hunt.marks.filter { !$0.value && MarkCount.isProperty($0.key) }.keys.sorted()
     let isConclusive = (verdicts[.inconclusive] ?? 0) * 2 < rows.count || hunt.baseline.verdict == .violation
     let conclusivePoints = Set(rows.filter { $0.row.verdict != .inconclusive }.map(\.row.feedback?.point))
-    let inconclusiveSettings = hunt.corpus.points.enumerated().filter { !conclusivePoints.contains($0.offset) }.map(\.element.settings)
+    let inconclusiveSettings = hunt.corpus.points.enumerated().filter { !conclusivePoints.contains($0.offset) }.map(
+      \.element.settings)
     var inconclusiveReasons = missed.map { "No run reached “\($0)”." }
     if hunt.openFailures > 0 {
       inconclusiveReasons.append("Failures of an earlier version have not been rerun yet: \(hunt.openFailures).")
@@ -166,7 +171,8 @@ struct HuntReport {
     if !rows.contains(where: { $0.row.feedback?.hadFault == true }) {
       inconclusiveReasons.append("No fault had an effect in any run.")
     }
-    return inconclusiveReasons + inconclusiveSettings.filter { !$0.isEmpty }.map { "No run with \($0) was conclusive." }
+    return inconclusiveReasons
+      + inconclusiveSettings.filter { !$0.isEmpty }.map { "No run with \($0) was conclusive." }
   }
 
   // MARK: Findings
@@ -177,7 +183,8 @@ struct HuntReport {
     let ranked = groups.grouped(by: \.[0].row.cause).flatMap { $0.elements.enumerated() }.sorted {
       $0.offset < $1.offset
     }
-    let baseline = hunt.baseline.verdict == .violation ? [(number: 0, runs: 1, scenario: hunt.baseline.scenario)] : []
+    let baseline =
+      hunt.baseline.verdict == .violation ? [(number: 0, runs: 1, scenario: hunt.baseline.scenario)] : []
     return baseline
       + ranked.compactMap { _, group in
         let trial = group.compactMap(\.row.failed).min { $0.faultCount < $1.faultCount }
@@ -207,7 +214,8 @@ struct HuntReport {
     cases += try findings.enumerated().map { try keep($1, as: "finding-\($0 + 1)") }
     guard shrinkCandidates.count > Self.maxShrunkFailures else { return cases }
     try Terminal.print(
-      "\n\(shrinkCandidates.count - Self.maxShrunkFailures) more distinct failures were not shrunk. Fix those above, then hunt again.\n")
+      "\n\(shrinkCandidates.count - Self.maxShrunkFailures) more distinct failures were not shrunk. Fix those above, then hunt again.\n"
+    )
     return cases
   }
 

@@ -21,7 +21,8 @@ final class HuntState {
       // If the run ended early, only the last inconclusive finding gives the reason.
       let inconclusiveReasons = result.findings.filter { $0.outcome == .inconclusive }
       let outage = inconclusiveReasons.first { [Finding.liveness, Finding.service].contains($0.name) }
-      let inconclusiveReason = outage ?? (result.stop == .reached ? inconclusiveReasons.first : inconclusiveReasons.last)
+      let inconclusiveReason =
+        outage ?? (result.stop == .reached ? inconclusiveReasons.first : inconclusiveReasons.last)
       let otherwise = result.stop == .reached ? "no operation succeeded" : "the run did not end"
       let reason = inconclusiveReason.map { "\($0.name): \($0.detail)" } ?? otherwise
       sentence = verdict == .pass ? "" : verdict == .inconclusive ? reason : result.sentence
@@ -99,7 +100,8 @@ final class HuntState {
   /// The number of events after which a run is aborted.
   var budget: UInt64 {
     // Real programs may use the settle limit twice: once to settle and once for the final reads.
-    let settling = baseline.recovery == nil ? 0 : 2 * baseline.scenario.settle.limit.count / max(1, baseline.end.nanoseconds)
+    let settling =
+      baseline.recovery == nil ? 0 : 2 * baseline.scenario.settle.limit.count / max(1, baseline.end.nanoseconds)
     return max(baseline.events * UInt64(30 + min(settling, 10_000)), 1_000_000)
   }
 
@@ -139,8 +141,12 @@ final class HuntState {
     if !changed.isEmpty { row.marks = Dictionary(changed.map { ($0.name, $0.count > 0) }) { $0 || $1 } }
     marks.merge(row.marks ?? [:]) { $0 || $1 }
     let minFaultCount = failures[outcome.fingerprint ?? ""]
-    if outcome.verdict == .violation, outcome.trial.faultCount < minFaultCount ?? .max { row.failed = outcome.trial }
-    if outcome.verdict == .inconclusive, !inconclusiveReasons.contains(row.fingerprint) { row.inconclusiveTrial = outcome.trial }
+    if outcome.verdict == .violation, outcome.trial.faultCount < minFaultCount ?? .max {
+      row.failed = outcome.trial
+    }
+    if outcome.verdict == .inconclusive, !inconclusiveReasons.contains(row.fingerprint) {
+      row.inconclusiveTrial = outcome.trial
+    }
     note(row, isOwn: true)
     try log.append(row)
     return outcome.verdict == .violation && minFaultCount == nil

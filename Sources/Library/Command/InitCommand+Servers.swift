@@ -1,3 +1,4 @@
+import FaultlineCommandCore
 import FaultlineLanguage
 import FaultlineProcesses
 import FaultlineSystem
@@ -68,7 +69,8 @@ extension InitCommand {
     var mounts = [String]()
     for (index, word) in command.enumerated() where !word.isEmpty && (index > 0 || word.contains("/")) {
       // A directory argument is probably the data directory, which must be on the node's disk.
-      guard case let path = absolutePath(word, in: ""), CommandResolver.exists(path), !CommandResolver.exists(path + "/.")
+      guard case let path = absolutePath(word, in: ""), CommandResolver.exists(path),
+        !CommandResolver.exists(path + "/.")
       else { continue }
       arguments[index] = path.isWithin(directory) ? "/scenario/" + relativePath(path, from: directory) : path
       if !path.isWithin(directory), MachineImage.canMount(at: path) { mounts.append(CanonicalYAML.quoted(path)) }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import FaultlineCommandCore
 import FaultlineLanguage
 import FaultlineProcesses
 import FaultlineScenarioLanguage
@@ -39,7 +40,8 @@ struct InitCommand: ParsableCommand {
   var compose: String?
 
   @Option(
-    name: .customLong("nodes"), help: ArgumentHelp("Node count. The default is 1, or 3 with --workload.", valueName: "number"))
+    name: .customLong("nodes"),
+    help: ArgumentHelp("Node count. The default is 1, or 3 with --workload.", valueName: "number"))
   var count: Int?
 
   var nodes: Int { count ?? (workload == nil ? 1 : 3) }
@@ -98,7 +100,9 @@ struct InitCommand: ParsableCommand {
   private func scenario(_ workload: String) -> String {
     var arguments = command.map { Self.relative($0, to: directory) }
     // A program name without a slash would be looked up in PATH.
-    if arguments[0] != command[0] || command[0].contains("/"), !arguments[0].contains("/") { arguments[0] = "./\(arguments[0])" }
+    if arguments[0] != command[0] || command[0].contains("/"), !arguments[0].contains("/") {
+      arguments[0] = "./\(arguments[0])"
+    }
     return """
       faultline: 1
       name: \(name)

@@ -1,4 +1,5 @@
 import ArgumentParser
+import FaultlineCommandCore
 import FaultlineExperiments
 import FaultlineLanguage
 import FaultlinePrimitives
@@ -30,7 +31,8 @@ struct MachineSelection: ParsableArguments {
     _ body: @escaping (Run.PausedRun, Int) throws -> Void
   ) throws {
     guard let moment = at.map(Run.Moment.init) ?? .time(.never) else {
-      throw ValidationError("--at must be a time such as 12.5s or an event number such as 4711; found '\(at ?? "")'")
+      throw ValidationError(
+        "--at must be a time such as 12.5s or an event number such as 4711; found '\(at ?? "")'")
     }
     let run = try Run(ofRealProgramsAt: path, seed: seed)
     let names = run.scenario.processNames
@@ -86,8 +88,9 @@ struct ShellCommand: ParsableCommand {
     }
   }
 
-  private func interact(with session: any AttachedCommand, _ halt: Run.PausedRun, _ host: Int) throws -> (Int32, String?)
-  {
+  private func interact(with session: any AttachedCommand, _ halt: Run.PausedRun, _ host: Int) throws -> (
+    Int32, String?
+  ) {
     while true {
       let (output, errors) = session.takeOutput()
       try Terminal.write(raw: output)
@@ -151,7 +154,8 @@ struct DumpCommand: ParsableCommand {
       let names = (try FileManager.default.contentsOfDirectory(atPath: out)).sorted().joined(separator: ", ")
       let state = halt.isUp(host) ? "" : ", which is down,"
       try Terminal.print(
-        "\(stacks)\(out) contains the dump of \(machine.node)\(state) at \(HumanFormat.moment(halt.now().nanoseconds)): \(names)\n")
+        "\(stacks)\(out) contains the dump of \(machine.node)\(state) at \(HumanFormat.moment(halt.now().nanoseconds)): \(names)\n"
+      )
     }
   }
 }

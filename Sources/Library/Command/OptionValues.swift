@@ -1,4 +1,5 @@
 import ArgumentParser
+import FaultlineCommandCore
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
@@ -53,21 +54,6 @@ struct ShardName: ExpressibleByArgument, Hashable, Sendable {
       (1...Shard.limit).contains(count) ? "1/\(count) to \(count)/\(count)" : "1 to \(Shard.limit) shards"
     throw CommandError(.badInput, "--shard: found \(number)/\(count); expected \(expected)")
   }
-}
-
-/// An inclusive seed range argument, written `A..B`.
-struct SeedRange: ExpressibleByArgument, Hashable, Sendable {
-  let seeds: ClosedRange<UInt64>
-
-  init?(argument: String) {
-    let ends = argument.split(separator: ".", omittingEmptySubsequences: false)
-    guard ends.count == 3, ends[1].isEmpty, let low = UInt64(ends[0]), let high = UInt64(ends[2]), low <= high,
-      high - low < 100_000_000
-    else { return nil }
-    seeds = low...high
-  }
-
-  var defaultValueDescription: String { "\(seeds.lowerBound)..\(seeds.upperBound)" }
 }
 
 /// A comma-separated list of measures, such as `availability,client_latency.p99`.

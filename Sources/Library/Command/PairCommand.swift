@@ -1,4 +1,5 @@
 import ArgumentParser
+import FaultlineCommandCore
 import FaultlineResults
 import FaultlineScenarios
 import FaultlineSystem
@@ -95,7 +96,8 @@ struct PairCommand: ParsableCommand {
 
   /// The command that regenerates the table.
   private var command: String {
-    var arguments = ["./faultline", "pair"] + paths + ["--without", without, "--seeds", seeds.defaultValueDescription]
+    var arguments =
+      ["./faultline", "pair"] + paths + ["--without", without, "--seeds", seeds.defaultValueDescription]
     arguments += settings.texts.flatMap { ["--set", $0] } + ["--measures", measures, "--out", out]
     if let report { arguments += ["--report", report] }
     return Invocation.shell(arguments)

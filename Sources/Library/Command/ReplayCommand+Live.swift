@@ -1,5 +1,6 @@
 import ArgumentParser
-import Faultline
+import FaultlineArtifacts
+import FaultlineCommandCore
 import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlineRecordings

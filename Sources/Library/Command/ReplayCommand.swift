@@ -1,5 +1,6 @@
 import ArgumentParser
-import Faultline
+import FaultlineArtifacts
+import FaultlineCommandCore
 import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives
@@ -62,7 +63,8 @@ struct ReplayCommand: AsyncParsableCommand {
     // The tape does not apply to a run with modified choices.
     var follower = directory.hasOtherChoices ? nil : TapeVerifier(directory.tape)
     let result = try? run.perform(
-      rendersReport: directory.hasOtherChoices, progress: { follower?.follows($0) != false && !Interruption.isRequested },
+      rendersReport: directory.hasOtherChoices,
+      progress: { follower?.follows($0) != false && !Interruption.isRequested },
       log: log)
     if let result { _ = follower?.ends(result) }
     // An interruption changes what real processes do.
@@ -104,7 +106,8 @@ struct ReplayCommand: AsyncParsableCommand {
 
   private static func errorOfRealProcesses(_ directory: StoredRun, from: String) -> CommandError {
     let summary = try? RunSummary(json: StoredRun.file("summary.json", of: directory.path).bytes)
-    let changes = summary?.machine.map { $0.differences(to: HostEnvironment(hashing: $0.executables.map(\.path))) } ?? []
+    let changes =
+      summary?.machine.map { $0.differences(to: HostEnvironment(hashing: $0.executables.map(\.path))) } ?? []
     guard changes.isEmpty else {
       return CommandError(.badInput, "\(directory.path): cannot be replayed: \(changes.joined(separator: "; "))")
     }

@@ -1,5 +1,6 @@
 import ArgumentParser
-import Faultline
+import FaultlineArtifacts
+import FaultlineCommandCore
 import FaultlineCompression
 import FaultlineExperiments
 import FaultlineLanguage
@@ -92,7 +93,8 @@ struct ReportCommand: ParsableCommand {
         "--text and --svg are for a run; \(path) is a sweep; use 'faultline results' for text")
     }
     let results = try ResultSet.open(path)
-    try write(SweepPage(results.summary(), results.distributions()).bytes, to: out ?? "\(path)/\(HTMLReportFile.name)")
+    try write(
+      SweepPage(results.summary(), results.distributions()).bytes, to: out ?? "\(path)/\(HTMLReportFile.name)")
   }
 
   private func write(_ bytes: [UInt8], to file: String) throws {
@@ -126,7 +128,8 @@ struct ReportCommand: ParsableCommand {
       // Report a corrupt summary before spending time on the replay.
       _ = try RunSummary(json: files("summary.json").get())
       let trace =
-        live.map(Result.success) ?? Result { () throws(RunRecord.Unreadable) in try self.trace(of: directory.get()) }
+        live.map(Result.success)
+        ?? Result { () throws(RunRecord.Unreadable) in try self.trace(of: directory.get()) }
       let record = try RunRecord(files: files, trace: trace)
       if case .success(let directory) = directory,
         directory.tape.seed != record.summary.seed

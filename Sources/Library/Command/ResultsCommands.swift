@@ -1,5 +1,6 @@
 import ArgumentParser
-import Faultline
+import FaultlineArtifacts
+import FaultlineCommandCore
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineReports
@@ -95,7 +96,8 @@ struct MergeCommand: ParsableCommand {
   var directories: [String]
 
   @Option(
-    help: ArgumentHelp("Write the merged results to this directory, which must have no results yet.", valueName: "dir")
+    help: ArgumentHelp(
+      "Write the merged results to this directory, which must have no results yet.", valueName: "dir")
   )
   var out: String
 

@@ -1,5 +1,6 @@
 import ArgumentParser
-import Faultline
+import FaultlineArtifacts
+import FaultlineCommandCore
 import FaultlineLanguage
 
 /// The root of the command line. Besides parsing arguments, this module orchestrates runs, sweeps, hunts and crash

@@ -1,4 +1,5 @@
 import ArgumentParser
+import FaultlineCommandCore
 import FaultlineLanguage
 import FaultlineReports
 import FaultlineResults
@@ -80,7 +81,8 @@ struct ScoreCommand: ParsableCommand {
     let defaults = command.isEmpty ? Self.included : [Scores.defaultPolicy]
     let named = policy.isEmpty ? defaults : policy.filter { $0 != "none" && $0 != "oracle" }
     let programs = command.distinct.map { line in
-      let words = CanonicalYAML.list(line.split(whereSeparator: \.isWhitespace).map { CanonicalYAML.word(String($0)) })
+      let words = CanonicalYAML.list(
+        line.split(whereSeparator: \.isWhitespace).map { CanonicalYAML.word(String($0)) })
       return (line, "{command: \(words), replaces: [\(replaces)]}")
     }
     return (["none"] + named.distinct).map { ($0, CanonicalYAML.word($0)) } + programs + [("oracle", "oracle")]
@@ -135,7 +137,8 @@ struct ScoreCommand: ParsableCommand {
     }
     for name in ["score.html", "runs.csv"] { try? FileManager.default.removeItem(atPath: "\(out)/\(name)") }
     let sweep = Sweep(
-      grid: grid, directory: directory, shard: .whole, retries: false, timeout: timeout, memory: 4 << 30, budget: nil,
+      grid: grid, directory: directory, shard: .whole, retries: false, timeout: timeout, memory: 4 << 30,
+      budget: nil,
       failsFast: true, workers: Jobs.count(jobs), isQuiet: quiet, continues: false)
     let (results, stop) = try sweep.run()
     if stop == .interrupted {
@@ -160,7 +163,9 @@ struct ScoreCommand: ParsableCommand {
     let directories = sequence(first: Invocation.executable.resolvingSymlinksInPath()) {
       $0.pathComponents.count > 1 ? $0.deletingLastPathComponent() : nil
     }
-    return ([suite] + directories.map { "\($0.path)/\(suite)" }).first { FileManager.default.fileExists(atPath: $0) }
+    return ([suite] + directories.map { "\($0.path)/\(suite)" }).first {
+      FileManager.default.fileExists(atPath: $0)
+    }
       ?? suite
   }
 }

@@ -1,3 +1,4 @@
+import FaultlineCommandCore
 import FaultlineProcesses
 import FaultlineSystem
 import Foundation

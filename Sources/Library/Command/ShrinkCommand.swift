@@ -1,5 +1,6 @@
 import ArgumentParser
-import Faultline
+import FaultlineArtifacts
+import FaultlineCommandCore
 import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives
@@ -126,9 +127,11 @@ struct ShrinkCommand: ParsableCommand {
       : "The search ended early, so a smaller scenario may exist."
     let seeds =
       shrinker.isPinned
-      ? ["It fails with any seed."] : pin ? ["It fails with this seed: its random choices could not be pinned."] : []
+      ? ["It fails with any seed."]
+      : pin ? ["It fails with this seed: its random choices could not be pinned."] : []
     let lines = [
-      "From \(describe(before)) of \(name) with seed \(seed)", "to \(describe(after)), in \(shrinker.runs) runs.", end,
+      "From \(describe(before)) of \(name) with seed \(seed)", "to \(describe(after)), in \(shrinker.runs) runs.",
+      end,
     ]
     return (lines + seeds).map { $0.replacing("\u{A0}", with: " ") }
   }

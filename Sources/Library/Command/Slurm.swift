@@ -1,4 +1,5 @@
 import ArgumentParser
+import FaultlineCommandCore
 import FaultlineSystem
 import Foundation
 
@@ -53,11 +54,13 @@ struct Slurm {
     try OutputFile.write(script.utf8, to: path)
     let log = name == "array" ? "%a.log" : "\(name).log"
     let own = [
-      "--parsable", "--job-name=faultline-\(name)", "--ntasks=1", "--cpus-per-task=1", "--output=\(jobDirectory)/\(log)",
+      "--parsable", "--job-name=faultline-\(name)", "--ntasks=1", "--cpus-per-task=1",
+      "--output=\(jobDirectory)/\(log)",
       "--chdir=\(FileManager.default.currentDirectoryPath)",
     ]
     // The output is `ID` or `ID;CLUSTER`.
-    return String(try Self.tool("sbatch", own + options + extraArguments + [path]).prefix { $0 != ";" && !$0.isNewline })
+    return String(
+      try Self.tool("sbatch", own + options + extraArguments + [path]).prefix { $0 != ";" && !$0.isNewline })
   }
 
   func cancel(_ jobs: [String]) { _ = try? Self.tool("scancel", jobs) }
@@ -78,7 +81,8 @@ struct Slurm {
     case 0: return text
     case 127: throw CommandError(.missingTool, "\(name) was not found; expected Slurm's commands on the PATH")
     default:
-      throw CommandError(.internalError, "\(name): \(tool.errorOutput.trimmingCharacters(in: .whitespacesAndNewlines))")
+      throw CommandError(
+        .internalError, "\(name): \(tool.errorOutput.trimmingCharacters(in: .whitespacesAndNewlines))")
     }
   }
 }

@@ -1,5 +1,6 @@
 import ArgumentParser
-import Faultline
+import FaultlineArtifacts
+import FaultlineCommandCore
 import FaultlineExperiments
 import FaultlinePrimitives
 import FaultlineReports
@@ -69,7 +70,8 @@ struct SlurmSweep {
     guard left.isEmpty, let merge else {
       let names = left.prefix(5).map { "\(part($0)) (\(jobDirectory)/\($0).log)" }.joined(separator: ", ")
       throw CommandError(
-        .internalError, "\(HumanFormat.count(UInt64(left.count), "shard")) did not finish in two attempts: \(names)")
+        .internalError, "\(HumanFormat.count(UInt64(left.count), "shard")) did not finish in two attempts: \(names)"
+      )
     }
     while slurm.isInQueue(merge), !Interruption.isRequested { usleep(300_000) }
     if Interruption.isRequested { return (try partial(), .interrupted) }

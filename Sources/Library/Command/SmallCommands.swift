@@ -1,4 +1,5 @@
 import ArgumentParser
+import FaultlineCommandCore
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
@@ -60,7 +61,9 @@ struct ListCommand: ParsableCommand {
   private static func subjects() throws -> [String] {
     let home = ScenarioFiles.included("scenarios")
     let names = (try? FileManager.default.contentsOfDirectory(atPath: home)) ?? []
-    let directories = names.sorted().map { "\(home)/\($0)" }.filter { !(ScenarioFiles.yamlFiles(in: $0) ?? []).isEmpty }
+    let directories = names.sorted().map { "\(home)/\($0)" }.filter {
+      !(ScenarioFiles.yamlFiles(in: $0) ?? []).isEmpty
+    }
     guard !directories.isEmpty else {
       throw CommandError(
         .badInput, "\(home): found no scenarios here; pass files or directories, or change to its parent directory")

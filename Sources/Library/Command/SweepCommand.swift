@@ -1,4 +1,5 @@
 import ArgumentParser
+import FaultlineCommandCore
 import FaultlineExperiments
 import FaultlineScenarios
 import FaultlineSearch
@@ -89,7 +90,8 @@ struct SweepCommand: ParsableCommand {
 
   private func local(_ grid: SweepGrid, _ shard: Shard) -> Sweep {
     Sweep(
-      grid: grid, directory: out, shard: shard, retries: retry, timeout: timeout, memory: memory.bytes, budget: budget,
+      grid: grid, directory: out, shard: shard, retries: retry, timeout: timeout, memory: memory.bytes,
+      budget: budget,
       failsFast: failFast, workers: Jobs.count(jobs), isQuiet: output.quiet, reports: reports)
   }
 

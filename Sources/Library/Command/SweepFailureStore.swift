@@ -1,5 +1,6 @@
 import ArgumentParser
-import Faultline
+import FaultlineArtifacts
+import FaultlineCommandCore
 import FaultlineExperiments
 import FaultlinePrimitives
 import FaultlineResults
@@ -28,7 +29,8 @@ struct SweepFailureStore {
 
   func keep(_ summary: SweepSummary, of grid: SweepGrid, isQuiet: Bool) throws {
     // Skip seeds that crashed, hung or ran out of memory, because they would do the same to this process.
-    let groups = summary.groups.filter { [.violation, .inconclusive].contains($0.verdict) }.prefix(Self.maxStoredFailures)
+    let groups = summary.groups.filter { [.violation, .inconclusive].contains($0.verdict) }.prefix(
+      Self.maxStoredFailures)
     let missing = groups.filter { directory(scenario: $0.scenario, seed: $0.seed, digest: $0.digest) == nil }
     if !missing.isEmpty, !isQuiet {
       Terminal.log("Replaying \(HumanFormat.count(UInt64(missing.count), "failure")) to generate reports.\n")

@@ -1,5 +1,6 @@
 import ArgumentParser
-import Faultline
+import FaultlineArtifacts
+import FaultlineCommandCore
 import FaultlineLanguage
 import FaultlineReports
 import FaultlineResults
@@ -63,7 +64,8 @@ struct SweepGrid {
       let seeds = seeds ?? file.scenario.sweep?.seeds ?? file.scenario.seed...file.scenario.seed
       guard seeds.upperBound <= SweepPlan.maxSeed else {
         throw ValidationError(
-          "\(file.path.sanitized): seeds of a sweep must not exceed \(SweepPlan.maxSeed); found \(seeds.upperBound)")
+          "\(file.path.sanitized): seeds of a sweep must not exceed \(SweepPlan.maxSeed); found \(seeds.upperBound)"
+        )
       }
       grid.add(file, points, settings, seeds)
       grid.pointsWithProcesses.append(withProcesses)

@@ -1,4 +1,5 @@
 import ArgumentParser
+import FaultlineCommandCore
 import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives

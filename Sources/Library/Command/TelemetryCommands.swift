@@ -1,4 +1,5 @@
 import ArgumentParser
+import FaultlineCommandCore
 import FaultlineObservability
 import FaultlinePrimitives
 import FaultlineReports
@@ -9,7 +10,8 @@ import Foundation
 struct DashboardsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "dashboards", abstract: "Write Grafana dashboards, Prometheus rules and an Alertmanager example.",
-    discussion: "Files with the same names in the directory are replaced. docs/how-to/dashboards.md says how to use them.")
+    discussion:
+      "Files with the same names in the directory are replaced. docs/how-to/dashboards.md says how to use them.")
 
   @Option(help: ArgumentHelp("Write the files to this directory.", valueName: "dir"))
   var out: String

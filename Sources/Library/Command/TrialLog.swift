@@ -1,4 +1,5 @@
-import Faultline
+import FaultlineArtifacts
+import FaultlineCommandCore
 import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives
@@ -84,7 +85,9 @@ final class TrialLog {
     for name in names where name.hasPrefix("trials-") && "\(directory)/\(name)" != path {
       if !isFresh || name.hasSuffix("-of-\(shard.count).jsonl") { all += read("\(directory)/\(name)") }
     }
-    if let change, own.isEmpty { Terminal.log("\(change), so earlier results in \(directory) are no longer valid.\n") }
+    if let change, own.isEmpty {
+      Terminal.log("\(change), so earlier results in \(directory) are no longer valid.\n")
+    }
     for row in all where row.identity == identity { rows[row.trial] = row }
     let isOutdated = { [rows] (row: Row) in rows[row.trial] == nil && (row.failed ?? row.feedback?.kept) != nil }
     outdated = all.filter(isOutdated).grouped(by: \.trial).map { $0.elements[0] }
@@ -112,7 +115,8 @@ final class TrialLog {
   }
 
   /// Returns the number of valid results in a shard's log.
-  static func count(in directory: String, part: Int, of parts: Int, identity: String, system: SystemUnderTest?) -> Int
+  static func count(in directory: String, part: Int, of parts: Int, identity: String, system: SystemUnderTest?)
+    -> Int
   {
     read(path(in: directory, part: part, of: parts), identity: identity, of: system).rows.count {
       $0.identity == identity
@@ -136,7 +140,8 @@ final class TrialLog {
     // A truncated last line is not corruption: its writer was killed or is still running.
     var damaged = 0
     for (index, line) in lines.enumerated() {
-      let isIntact = line.lastIndex(of: UInt8(ascii: ",")).map { line[$0...] == checksumSuffix(of: line[..<$0]) } ?? false
+      let isIntact =
+        line.lastIndex(of: UInt8(ascii: ",")).map { line[$0...] == checksumSuffix(of: line[..<$0]) } ?? false
       if isIntact, let row = try? decoder.decode(Row.self, from: line) {
         rows.append(row)
       } else if isIntact, let inputs = try? decoder.decode(Inputs.self, from: line) {

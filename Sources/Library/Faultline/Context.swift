@@ -74,7 +74,9 @@ public struct Context<N: Node> {
   ///
   /// - Parameter timer: the timer's name. A node can have up to 16 different timers.
   public mutating func setTimer(_ timer: String, after time: Duration) {
-    guard time >= .zero else { return host.reportUsageError("the node set the timer '\(timer)' for \(time), which is in the past") }
+    guard time >= .zero else {
+      return host.reportUsageError("the node set the timer '\(timer)' for \(time), which is in the past")
+    }
     guard let number = host.number(ofTimer: timer) else { return }
     effects.append(.setTimer(number, after: Nanoseconds(time)))
   }

@@ -111,7 +111,9 @@ struct GuestHost<N: Node>: Sendable {
   private var last: (bits: [UInt8], encoded: HostedValue)?
 
   /// Records an API usage error by the node. Only the first one is reported.
-  mutating func reportUsageError(_ usageError: String) { if self.usageError == nil { self.usageError = usageError } }
+  mutating func reportUsageError(_ usageError: String) {
+    if self.usageError == nil { self.usageError = usageError }
+  }
 
   mutating func number(ofTimer name: String) -> TimerID? {
     if let index = timers.firstIndex(of: name) { return TimerID(UInt8(index)) }

@@ -34,7 +34,9 @@ enum NodeHosting<Guest: Node>: Hosting {
       interface.messageKinds = Guest.messageKinds.prefix(GuestHost<Guest>.maxKinds) + ["other"]
     }
     if Guest.client != nil { interface.messageKinds.append("client") }
-    interface.tags = Guest.roles.prefix(32).enumerated().map { Tag(InternedNames.intern($0.element), bit: UInt8($0.offset)) }
+    interface.tags = Guest.roles.prefix(32).enumerated().map {
+      Tag(InternedNames.intern($0.element), bit: UInt8($0.offset))
+    }
     return interface
   }
 

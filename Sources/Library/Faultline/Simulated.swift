@@ -1,3 +1,4 @@
+import FaultlineArtifacts
 import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives
@@ -96,7 +97,8 @@ public final class Simulated: Sendable {
     }
     // Omit the scenario and the tape. Without the test's requests and rules, they cannot reproduce the run.
     let kept = try RunStore(root: directory).keep(
-      result, summary, rendersReport: result.events <= Run.maxRenderedEvents, omitting: ["scenario.yaml", TapeFile.name])
+      result, summary, rendersReport: result.events <= Run.maxRenderedEvents,
+      omitting: ["scenario.yaml", TapeFile.name])
     return HTMLReportFile.attachment(in: kept)
   }
 }

@@ -6,7 +6,9 @@ package struct ValueDecoder: Decoder {
     }
     let input = Input(bytes: bytes)
     let value = try ValueDecoder(input: input, start: 0).read(type)
-    guard try input.end(of: 0) == bytes.count else { throw input.corruption(at: 0, "trailing bytes after the value") }
+    guard try input.end(of: 0) == bytes.count else {
+      throw input.corruption(at: 0, "trailing bytes after the value")
+    }
     return value
   }
 
@@ -112,7 +114,9 @@ extension ValueDecoder: SingleValueDecodingContainer {
   }
 
   private func float(_ head: UInt8) throws -> UInt64 {
-    guard try input.byte(start) == head else { throw input.corruption(at: start, "expected a floating-point number") }
+    guard try input.byte(start) == head else {
+      throw input.corruption(at: start, "expected a floating-point number")
+    }
     return try input.argument(at: start).value
   }
 
@@ -150,7 +154,9 @@ private struct MapReader<Key: CodingKey>: KeyedDecodingContainerProtocol {
     self.decoder = decoder
     let input = decoder.input
     var (count, position) = try input.argument(at: decoder.start, major: 5)
-    guard count <= UInt64(input.bytes.count) else { throw input.corruption(at: position, "the count exceeds the input") }
+    guard count <= UInt64(input.bytes.count) else {
+      throw input.corruption(at: position, "the count exceeds the input")
+    }
     var entries: [(String, Int)] = []
     while count > 0 {
       let (key, value) = try input.text(at: position)

@@ -66,7 +66,13 @@ private struct SeededTest: Sendable {
     var inconclusiveReason: String? { state.withLock { $0.isConclusive ? nil : $0.inconclusiveReason } }
 
     func add(_ inconclusiveReason: String?) {
-      state.withLock { if let inconclusiveReason { $0.inconclusiveReason = $0.inconclusiveReason ?? inconclusiveReason } else { $0.isConclusive = true } }
+      state.withLock {
+        if let inconclusiveReason {
+          $0.inconclusiveReason = $0.inconclusiveReason ?? inconclusiveReason
+        } else {
+          $0.isConclusive = true
+        }
+      }
     }
   }
 

@@ -233,7 +233,9 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
   /// Starts background work. The resulting record is also written in the background so that replacing the file does
   /// not delay log writes.
   private func begin(_ id: WorkID) {
-    guard let work = takeWork(&program), let disk else { preconditionFailure("background work requires a work item and a disk") }
+    guard let work = takeWork(&program), let disk else {
+      preconditionFailure("background work requires a work item and a disk")
+    }
     Thread.detachNewThread { [self] in
       // With SCHED_IDLE, any other runnable thread preempts this one immediately, unlike with a high nice value
       // (sched(7)). New threads inherit the policy, so this thread must not use a dispatch queue.

@@ -101,7 +101,9 @@ package struct InputRecording: Sendable {
       }
       // Use the frame's own length field to tell a corrupt block length from a truncated file.
       let rest = Array(bytes[position...].dropFirst(4))
-      if let size = Frame.contentSize(of: rest), size <= rest.count - Frame.headerSize { throw Frame.FormatError.header }
+      if let size = Frame.contentSize(of: rest), size <= rest.count - Frame.headerSize {
+        throw Frame.FormatError.header
+      }
       if !recordings.isEmpty { recordings[recordings.count - 1].unreadBytes = bytes.count - position }
     } catch {
       throw ScenarioError(

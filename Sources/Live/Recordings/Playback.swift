@@ -126,7 +126,9 @@ package struct Playback {
     guard header.nodes.elementsEqual(plan.names.prefix(header.nodes.count)),
       plan.names.indices.contains(header.process),
       header.raft != nil || plan.workload != nil
-    else { throw ScenarioError(at: location, "the processes do not match; expected recordings of one cluster or run") }
+    else {
+      throw ScenarioError(at: location, "the processes do not match; expected recordings of one cluster or run")
+    }
     guard let text = header.raft, let tree = try YAMLTree.read(text: text, file: location.file) else {
       return plan.programs[header.process]
     }

@@ -30,7 +30,8 @@ package struct RecordedRun: Sendable {
     guard let timeline = try? JSONDecoder().decode(ProcessTimeline.self, from: Data(file.bytes)),
       timeline.origin >= 0
     else {
-      throw ScenarioError(at: FileLocation(file: file.path), "the file is corrupt; expected the timeline of a live run")
+      throw ScenarioError(
+        at: FileLocation(file: file.path), "the file is corrupt; expected the timeline of a live run")
     }
     self.init(
       try ScenarioReader.read(path: directory + "/scenario.yaml"),
@@ -125,7 +126,8 @@ package struct RecordedNodes {
         name: "replay of \(nodes[recording.header.process])", outcome: .passed,
         detail: "\(steps)\(start) reproduced the recorded effects, ending with digest \(Digest.hexadecimal(digest))"
           + (recording.unreadBytes == 0
-            ? "" : "; the file ends with an incomplete block, whose \(recording.unreadBytes) bytes were not replayed"))
+            ? ""
+            : "; the file ends with an incomplete block, whose \(recording.unreadBytes) bytes were not replayed"))
     }
     guard let result = run.evaluate(cluster, adding: findings) else { throw Run.Interrupted() }
     return (result, cluster.simulation.eventTrace())

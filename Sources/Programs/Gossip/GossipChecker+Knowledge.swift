@@ -72,7 +72,9 @@ extension GossipChecker {
   private mutating func offer(
     _ published: [UInt64], after token: WriteToken?, _ process: Int, _ now: Instant
   ) {
-    guard let token, views[process].completed.map({ token > $0 }) ?? true else { return markPublished(published, process, now) }
+    guard let token, views[process].completed.map({ token > $0 }) ?? true else {
+      return markPublished(published, process, now)
+    }
     views[process].wait(published, for: token)
   }
 

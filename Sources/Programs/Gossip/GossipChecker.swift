@@ -129,7 +129,9 @@ struct GossipView: Sendable {
     return true
   }
 
-  mutating func recordRequest(_ request: RequestID, about number: UInt64) { pendingRequests.append((request, number)) }
+  mutating func recordRequest(_ request: RequestID, about number: UInt64) {
+    pendingRequests.append((request, number))
+  }
 
   mutating func completeRequest(_ request: RequestID) -> UInt64? {
     pendingRequests.firstIndex { $0.request == request }.map { pendingRequests.remove(at: $0).number }

@@ -15,7 +15,9 @@ enum PeerRejection: Hashable {
   case noSVID, noKey, quarantined
   case violates(VerificationError.Rule)
 
-  private static let ruleLabels = VerificationError.Rule.allCases.map { (rule: $0, label: StaticText(keeping: $0.rawValue)) }
+  private static let ruleLabels = VerificationError.Rule.allCases.map {
+    (rule: $0, label: StaticText(keeping: $0.rawValue))
+  }
 
   var label: StaticText {
     switch self {
@@ -49,7 +51,9 @@ struct PeerDecision: AdministratorCommand {
 
   /// Narrows `validDuring` to the nearest of `times` on either side of `now`.
   fileprivate mutating func mayChange(at times: [UnixTime], now: UnixTime) {
-    for time in times { validDuring = validDuring.clamped(to: time <= now ? time..<UnixTime.max : UnixTime.min..<time) }
+    for time in times {
+      validDuring = validDuring.clamped(to: time <= now ? time..<UnixTime.max : UnixTime.min..<time)
+    }
   }
 }
 
@@ -60,7 +64,9 @@ extension Agent {
     Presentation(svid: persisted.workload?.svid, staple: revocation.method == .stapled ? statement : nil)
   }
 
-  func evaluate(_ presented: Presentation, of peer: NodeID, _ verifier: any SVIDVerifier, at now: UnixTime) -> PeerDecision {
+  func evaluate(_ presented: Presentation, of peer: NodeID, _ verifier: any SVIDVerifier, at now: UnixTime)
+    -> PeerDecision
+  {
     var decision = PeerDecision(peer: peer, svid: presented.svid)
     if let end = healing?.quarantined[peer] {
       decision.mayChange(at: [end], now: now)

@@ -222,7 +222,8 @@ struct Agent {
       persisted.roots = reply.roots
       persisted.sequence = reply.sequence
     }
-    if reply.entry != persisted.entry || persisted.workload.map({ !persisted.roots.contains($0.svid.root) }) == true {
+    if reply.entry != persisted.entry || persisted.workload.map({ !persisted.roots.contains($0.svid.root) }) == true
+    {
       persisted.workload?.renewAt = 0
     }
     persisted.entry = reply.entry

@@ -84,7 +84,8 @@ struct AuthenticatedLinks: MeasuredCompanion {
     let decision = agent(to).evaluate(presented, of: NodeID(UInt32(from)), verifier, at: time)
     if decision.rejection != nil || decision.needsStatus { simulation.sendCommand(decision, to: to, at: now) }
     let verdict = checker.evaluate(
-      decision, presented, attackedSince: attack?.since, receiver: agent(to), link: link, simulation.checker, at: now)
+      decision, presented, attackedSince: attack?.since, receiver: agent(to), link: link, simulation.checker,
+      at: now)
     return Session(validDuring: decision.validDuring, verdict: verdict, attack: attack.map { Int16($0.fault) })
   }
 
@@ -98,7 +99,8 @@ struct AuthenticatedLinks: MeasuredCompanion {
         presented.svid?.isForged = credentials == .foreignAuthority
         let isOld = before[host]?.occurrence == fault.number
         attacks[host] =
-          isOld ? before[host] : Attack(occurrence: fault.number, fault: fault.index, since: time, presented: presented)
+          isOld
+          ? before[host] : Attack(occurrence: fault.number, fault: fault.index, since: time, presented: presented)
       }
     }
     if before.mapValues(\.occurrence) != attacks.mapValues(\.occurrence) { attackChanges += 1 }

@@ -62,7 +62,8 @@ struct Authority {
   /// Authenticates an agent and replies with its entry and the bundle.
   func sync(_ call: Call) -> Reply {
     guard let svid = call.credential,
-      SymbolicVerifier().violatedRule(of: svid, expecting: call.host, roots: schedule.roots, nil, .off, at: call.time)
+      SymbolicVerifier().violatedRule(
+        of: svid, expecting: call.host, roots: schedule.roots, nil, .off, at: call.time)
         == nil
     else { return reply(to: call, .unauthenticated) }
     return reply(to: call, registry.isGood(serial: svid.serial, holder: agent(of: call)) ? .ok : .denied)
@@ -127,7 +128,9 @@ struct Authority {
       if command.value > 0 { try? registry.create(entry) }
       guard former?.x509Lifetime ?? 0 != entry.x509Lifetime else { return }
     default:
-      guard (try? registry.evict(agent(of: command), bans: command.kind == .ban, at: command.time)) != nil else { return }
+      guard (try? registry.evict(agent(of: command), bans: command.kind == .ban, at: command.time)) != nil else {
+        return
+      }
     }
     changes.append((index, command))
   }

@@ -85,7 +85,8 @@ struct RotateRoot: IdentityFault {
 
   static func keys(_ context: FaultContext) -> [Key<RotateRoot>] {
     settings("Adds a new root to the trust bundle.") {
-      Key("activate_after", \.activation, .wholeSeconds(from: 0), "The delay until the new root starts signing.").required
+      Key("activate_after", \.activation, .wholeSeconds(from: 0), "The delay until the new root starts signing.")
+        .required
       Key(
         "retire_after", \.retirement, .wholeSeconds(from: 0),
         "The delay from activation until the old roots are removed from the bundle."
@@ -121,7 +122,9 @@ struct ForcedRenewal: IdentityFault, HostFault {
   }
 
   func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
-    for host in fault.hosts where simulation.isUp(host.index) { simulation.dispatch(Command(), to: host, by: fault) }
+    for host in fault.hosts where simulation.isUp(host.index) {
+      simulation.dispatch(Command(), to: host, by: fault)
+    }
   }
 }
 

@@ -70,7 +70,9 @@ struct LinkChecker {
     return isLegitimate ? .accepted : .exposed
   }
 
-  private func withdrawal(of svid: SymbolicSVID, _ decision: PeerDecision, _ receiver: Agent, _ truth: IssuanceChecker)
+  private func withdrawal(
+    of svid: SymbolicSVID, _ decision: PeerDecision, _ receiver: Agent, _ truth: IssuanceChecker
+  )
     -> String?
   {
     if truth.lacksEntry(svid.subject, before: svid.serial) {
@@ -88,7 +90,8 @@ struct LinkChecker {
     guard presented.hasKey else { return "without proof of key possession" }
     guard svid.subject == decision.peer.rawValue else { return "with the SVID of \(names[Int(svid.subject)])" }
     let isValid =
-      svid.validity.notBefore <= decision.validDuring.lowerBound && decision.validDuring.upperBound - 1 <= svid.validity.notAfter
+      svid.validity.notBefore <= decision.validDuring.lowerBound
+      && decision.validDuring.upperBound - 1 <= svid.validity.notAfter
     return isValid ? nil : "outside its SVID's validity period"
   }
 

@@ -27,7 +27,9 @@ struct TrustWithdrawals {
   /// - Parameters:
   ///   - sequence: the sequence number of the receiver's bundle.
   ///   - revokedBy: the index of the command that revoked the SVID, or nil if it is not revoked.
-  func problem(of svid: SymbolicSVID, _ decision: PeerDecision, sequence: UInt64, revokedBy: UInt64?, _ mode: RevocationMode)
+  func problem(
+    of svid: SymbolicSVID, _ decision: PeerDecision, sequence: UInt64, revokedBy: UInt64?, _ mode: RevocationMode
+  )
     -> String?
   {
     if bundles[sequence]?.contains(svid.root) == false { return "under a root that was removed from its bundle" }

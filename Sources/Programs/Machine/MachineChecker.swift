@@ -48,7 +48,9 @@ package struct MachineChecker: ProgramChecker {
       point.at = .zero + (now - (readyAt ?? now))
       report.crashPoints.append(point)
     }
-    report.observations += exchange(&host.observer.observations, with: []).map { ProcessObservation($0, on: process, at: now) }
+    report.observations += exchange(&host.observer.observations, with: []).map {
+      ProcessObservation($0, on: process, at: now)
+    }
     if let probes = host.observer.probes { report.files = probes.files }
     if host.role is ServerNode { settingUp[process] = host.hasEverBeenSetUp ? nil : host.name }
     report.startedFiles.formUnion(host.startedFiles)
@@ -56,7 +58,9 @@ package struct MachineChecker: ProgramChecker {
       report.note(approximation: sentence, by: process, on: host.name)
       if sentence.hasPrefix(VirtualMachine.syncOutsideDiskPrefix) { hostsWithOffDiskData.append((host, sentence)) }
     }
-    if report.nondeterminismReason == nil, let nondeterminism = host.nondeterminism { report.nondeterminismReason = "\(host.name) \(nondeterminism)" }
+    if report.nondeterminismReason == nil, let nondeterminism = host.nondeterminism {
+      report.nondeterminismReason = "\(host.name) \(nondeterminism)"
+    }
     if report.remark == nil, host.failure == nil, host.recentOutput.hasRejectedCertificate {
       report.remark =
         "\(host.name) wrote that a certificate is not yet valid; `clocks.start` sets the date of a run"
@@ -125,10 +129,13 @@ package struct MachineChecker: ProgramChecker {
   package mutating func finish(at end: Instant) {
     if let host, host.ledger.isComplete { report.settling = host.ledger.report }
     if let host { report.unreachedTriggers = host.places.inconclusiveReasons { host.cluster.names[$0.index] } }
-    report.inconclusiveReasons += (maelstrom?.inconclusiveReasons(at: end) ?? []) + ledger.inconclusiveReasons + (host?.lifecycle.inconclusiveReasons ?? [])
+    report.inconclusiveReasons +=
+      (maelstrom?.inconclusiveReasons(at: end) ?? []) + ledger.inconclusiveReasons
+      + (host?.lifecycle.inconclusiveReasons ?? [])
     report.inconclusiveReasons += host?.lifecycle.volumes.inconclusiveReasons ?? []
     if let (host, sentence) = hostsWithOffDiskData.first(where: \.host.hasLostPower) {
-      report.inconclusiveReasons.append("\(host.name) has data that is not on its disk: a\(sentence.dropFirst().dropLast())")
+      report.inconclusiveReasons.append(
+        "\(host.name) has data that is not on its disk: a\(sentence.dropFirst().dropLast())")
     }
     if let notReadyReason = host?.lifecycle.notReadyReason { report.giveUp(notReadyReason) }
     guard violations.isEmpty, let (_, name) = settingUp.min(by: { $0.key < $1.key }) else { return }

@@ -17,7 +17,9 @@ extension MachineHost {
     expandLists(text).replacingPlaceholders { extraValues[$0] ?? placeholders[$0] }
   }
 
-  func expandLists(_ text: String) -> String { text.replacingLists { cluster.list($0, for: index, lifecycle.absent) } }
+  func expandLists(_ text: String) -> String {
+    text.replacingLists { cluster.list($0, for: index, lifecycle.absent) }
+  }
 
   /// Compiles a regular expression, replacing each placeholder with a pattern that matches its value.
   func pattern(_ text: String) -> TextPattern? {
@@ -38,7 +40,8 @@ extension MachineHost {
     guard let machine else { preconditionFailure("a host starts before its processes") }
     var command = command
     let path = command.environment["PATH"] ?? ""
-    command.arguments[0] = image?.program(command.arguments[0], searching: path, in: virtual?.root) ?? command.arguments[0]
+    command.arguments[0] =
+      image?.program(command.arguments[0], searching: path, in: virtual?.root) ?? command.arguments[0]
     if case .shared(let run) = kind { command.environment["TMPDIR"] = run.temporaryDirectory(for: name) }
     if case .realTime(let run, _) = kind { command.environment["TMPDIR"] = run.temporaryDirectory(for: name) }
     var digest = Digest()
@@ -89,7 +92,8 @@ extension MachineHost {
     (role as? ServerNode)?.read(line, on: self)
     lifecycle.template?.take(line, on: self)
     guard !takeAssertion(in: line), Value(line: line) == nil else { return }
-    stepObservations.assertions.append(.malformed("wrote '\(line.prefix(200))' as an assertion; expected a JSON object"))
+    stepObservations.assertions.append(
+      .malformed("wrote '\(line.prefix(200))' as an assertion; expected a JSON object"))
   }
 
   /// Records the assertion in an output line. Returns false if the line contains none.
@@ -121,7 +125,8 @@ extension MachineHost {
     outputRate.lines += 1 + line.utf8.count / 500
     guard outputRate.lines > Self.maxLinesPerSecond else { return }
     throw ProcessFailure(
-      limit: "the amount of output", "wrote more than \(Self.maxLinesPerSecond) lines, or 100 MB, in one virtual second")
+      limit: "the amount of output",
+      "wrote more than \(Self.maxLinesPerSecond) lines, or 100 MB, in one virtual second")
   }
 
   // MARK: Process exit

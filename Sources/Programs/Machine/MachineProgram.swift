@@ -150,7 +150,9 @@ final class MachineSystem: OperatingSystem, @unchecked Sendable {
 
   func takeCalls(of process: Int) -> [String] { hosts[process].takeCalls() }
   func update(_ process: Int, to state: HostState) -> Bool { hosts[process].update(to: state) }
-  func takeNotifications(of process: Int) -> [SystemNotification] { exchange(&hosts[process].observer.news, with: []) }
+  func takeNotifications(of process: Int) -> [SystemNotification] {
+    exchange(&hosts[process].observer.news, with: [])
+  }
 
   func endSync(_ token: WriteToken, of process: Int, _ outcome: SyncOutcome) {
     hosts[process].disk?.end(token, outcome)

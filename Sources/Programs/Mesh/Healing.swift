@@ -89,7 +89,8 @@ package struct Healing: Sendable {
     coordinators =
       settings.coordinators.contains(id)
       ? Boxed(
-        CoordinatorGroup(id: id, members: settings.coordinators, rules: settings.rules, nodes: nodes, spares: settings.spares))
+        CoordinatorGroup(
+          id: id, members: settings.coordinators, rules: settings.rules, nodes: nodes, spares: settings.spares))
       : nil
     experienceReplica = ExperienceReplica(id: id, incarnation: 0)
   }
@@ -101,7 +102,9 @@ package struct Healing: Sendable {
   /// consider live members dead, so it first gives them time to refute that.
   ///
   /// - Parameter gracePeriod: how long a new leader waits.
-  func decides(at now: Instant, gracePeriod: Nanoseconds) -> Bool { leadsSince.map { now - $0 >= gracePeriod } ?? false }
+  func decides(at now: Instant, gracePeriod: Nanoseconds) -> Bool {
+    leadsSince.map { now - $0 >= gracePeriod } ?? false
+  }
 
   // Outside of this type, an optional chain through `council` copies the whole value.
   var isCoordinator: Bool { coordinators != nil }
@@ -220,7 +223,8 @@ package struct Healing: Sendable {
       ),
       (
         "council",
-        coordinators.map { $0.value.decides ? .word("decides") : .text("\($0.value.raft.role)") } ?? .word("no member")
+        coordinators.map { $0.value.decides ? .word("decides") : .text("\($0.value.raft.role)") }
+          ?? .word("no member")
       ),
       ("lessons", .number(UInt64(experienceReplica.sharedExperience.known.entries.reduce(0) { $0 + $1.count }))),
     ]

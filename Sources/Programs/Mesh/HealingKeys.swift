@@ -23,7 +23,8 @@ extension HealingSettings {
   static func keys(_ nodes: [String]) -> Section<HealingSettings> {
     let time = Format<Nanoseconds>.duration(.milliseconds(1) ... .seconds(86_400))
     let limit = Section("A limit on the restarts, failovers and quarantines of one node.", RemedyLimit()) {
-      Key("remedies", \.remedies, .integer(1...1_000), "The maximum number of disruptive remediations within `per`.")
+      Key(
+        "remedies", \.remedies, .integer(1...1_000), "The maximum number of disruptive remediations within `per`.")
       Key("per", \.window, time, "The sliding window for the limit.")
     }
     let storm = Section("Pauses disruptive remediations if many nodes need them at once.", StormRule()) {
@@ -77,8 +78,11 @@ extension HealingSettings {
             "The limit for the latency of requests, and for the round-trip time of links."
           ).otherwise("based on earlier latencies")
         })
-      Key("detector", \.loop.detector, .word, "The anomaly detector: `threshold`, or the `ewma` or `cusum` control chart.")
-        .page("reference/healing.md#detectors")
+      Key(
+        "detector", \.loop.detector, .word,
+        "The anomaly detector: `threshold`, or the `ewma` or `cusum` control chart."
+      )
+      .page("reference/healing.md#detectors")
       Key(
         "policy", .policy,
         "The remediation policy: `none`, `rules`, `guarded`, `experience`, `what_if`, `oracle`, or an external program.",
@@ -101,15 +105,21 @@ extension HealingSettings {
       )
       .page("reference/healing.md#arrangements")
       Key(
-        "region_size", \.regionSize, .integer(1...10_000), "The number of consecutively numbered nodes in each region.")
-      Key("limit", \.loop.limit, limit.format.orNil("none"), limit.explanation).page("reference/healing.md#restraint")
-        .otherwise("`none`").listing(limit)
-      Key("storm", \.loop.storm, storm.format.orNil("none"), storm.explanation).page("reference/healing.md#restraint")
-        .otherwise("`none`").listing(storm)
+        "region_size", \.regionSize, .integer(1...10_000),
+        "The number of consecutively numbered nodes in each region.")
+      Key("limit", \.loop.limit, limit.format.orNil("none"), limit.explanation).page(
+        "reference/healing.md#restraint"
+      )
+      .otherwise("`none`").listing(limit)
+      Key("storm", \.loop.storm, storm.format.orNil("none"), storm.explanation).page(
+        "reference/healing.md#restraint"
+      )
+      .otherwise("`none`").listing(storm)
       Key("remedies", \.loop.remedies, .remedies, "The remediation actions that nodes may use.").otherwise("all")
       Key("cooldown", \.loop.cooldown, time, "The minimum time before a remediation is repeated on the same node.")
       Key(
-        "remedy_timeout", \.loop.remedyTimeout, time, "How long to wait for a remediation to take effect before trying the next.")
+        "remedy_timeout", \.loop.remedyTimeout, time,
+        "How long to wait for a remediation to take effect before trying the next.")
       Key("well_for", \.loop.healthyPeriod, time, "How long a node must be healthy before it returns to service.")
     } check: { healing, fields throws(ScenarioError) in
       try healing.rules.timing.check(fields)
@@ -238,7 +248,8 @@ extension Format<Intervals> {
         let defaults = LoopSettings.standard.intervals.times
         guard case .map = field.value.content else {
           let maxDuration = try time.read(field)
-          return Intervals(times: defaults.enumerated().map { $0.offset == 0 ? maxDuration : min(maxDuration, $0.element) })
+          return Intervals(
+            times: defaults.enumerated().map { $0.offset == 0 ? maxDuration : min(maxDuration, $0.element) })
         }
         let fields = try FieldReader(field.value, name: field.name, keys: Intervals.modes)
         var times = defaults

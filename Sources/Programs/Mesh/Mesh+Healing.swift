@@ -336,7 +336,9 @@ extension Mesh {
     guard !isApplied(decision) else { return }
     healing.proposalCount += 1
     if healing.coordinators != nil {
-      if let leader = healing.coordinators!.value.propose(decision) { send(.proposal(decision), to: leader, &effects) }
+      if let leader = healing.coordinators!.value.propose(decision) {
+        send(.proposal(decision), to: leader, &effects)
+      }
       return
     }
     // Tries the live coordinators in round-robin order.

@@ -110,7 +110,8 @@ extension Mesh {
   /// The value of `Situation.Quantity.linkExcess`, in percent.
   private var linkExcess: Int {
     let own = linkMonitor.damage(timeout: settings.value.timeout)
-    let others = neighbors.indices.filter(linkMonitor.isUp).map { Int(linkMonitor.load(over: $0).linkDamage) }.sorted()
+    let others = neighbors.indices.filter(linkMonitor.isUp).map { Int(linkMonitor.load(over: $0).linkDamage) }
+      .sorted()
     return own.isEmpty ? 0 : own[own.count / 2] - 2 * others[(others.count - 1) / 2]
   }
 

@@ -253,7 +253,9 @@ public struct Mesh: Program {
   private mutating func endRound(_ now: Instant, _ effects: inout Effects<Mesh>) {
     let neighbors = neighbors
     var changes: [LinkChange] = []
-    linkMonitor.endRound(at: now) { link, isUp in changes.append(isUp ? .up(neighbors[link]) : .down(neighbors[link])) }
+    linkMonitor.endRound(at: now) { link, isUp in
+      changes.append(isUp ? .up(neighbors[link]) : .down(neighbors[link]))
+    }
     if !changes.isEmpty { withRouting(&effects) { $0.linksChanged(changes, &$1) } }
     for (link, neighbor) in neighbors.enumerated() {
       var hello = linkMonitor.hello(over: link, registry: registry.version, at: now)

@@ -41,7 +41,8 @@ extension MeshSettings {
         "The number of nodes asked to probe indirectly when a direct probe times out.")
       Key(
         "suspicion", \.membership.suspicionMultiplier, .integer(0...1_000),
-        "The multiplier in `suspicion_formula`, which sets how long a node is suspected before it is declared dead.")
+        "The multiplier in `suspicion_formula`, which sets how long a node is suspected before it is declared dead."
+      )
       Key(
         "suspicion_formula", \.membership.suspicionFormula, .word,
         "The suspicion timeout for n nodes and a `suspicion` of m. `swim`: m × ⌈log₂(n + 1)⌉ periods. "
@@ -186,7 +187,8 @@ extension DependencySettings {
       guard settings.upstream.isEmpty, settings.nameService != nil || settings.cache > 0,
         let field = fields.optional(settings.cache > 0 ? "cache" : "name_service")
       else { return }
-      throw ScenarioError(at: field.keyLocation, "\(field.name) without 'upstream'; expected nodes to fetch data from")
+      throw ScenarioError(
+        at: field.keyLocation, "\(field.name) without 'upstream'; expected nodes to fetch data from")
     }
   }
 }

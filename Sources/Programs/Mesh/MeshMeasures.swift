@@ -7,7 +7,8 @@ extension Scenario.Measure {
   package static let falseDeaths = Scenario.Measure(
     "false_deaths", .count, "The number of times a node declared a live node dead.")
   package static let diagnosisTime = Scenario.Measure(
-    "diagnosis_time", .duration, "The time from the beginning of a fault until the first diagnosis that identifies it.")
+    "diagnosis_time", .duration,
+    "The time from the beginning of a fault until the first diagnosis that identifies it.")
   package static let healTime = Scenario.Measure(
     "heal_time", .duration, needsOperations: true,
     "The time from the start of a fault until service was restored, for faults that were healed before they ended."

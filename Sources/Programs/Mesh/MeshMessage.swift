@@ -134,7 +134,8 @@ public enum MeshMessage: WireMessage, Hashable {
     case .routing(let message): message.summary
     case .packet(let packet): packet.summary
     case .registry(let registry): registry.summary
-    case .sharedExperience(let parcel): "up to \(parcel.content.number) of incarnation \(parcel.content.incarnation)"
+    case .sharedExperience(let parcel):
+      "up to \(parcel.content.number) of incarnation \(parcel.content.incarnation)"
     case .learned(let number, let incarnation, _): "\(number) of incarnation \(incarnation)"
     }
   }

@@ -131,7 +131,8 @@ public struct MeshPacket: Hashable, Sendable {
       operation.fold(into: &digest)
     case .answer(let request), .rejection(let request): digest.fold(request.rawValue)
     case .coordinators(let message): message.fold(into: &digest)
-    case .proposal(let decision): digest.fold(UInt64(decision.node.rawValue), UInt64(decision.serviceState.rawValue))
+    case .proposal(let decision):
+      digest.fold(UInt64(decision.node.rawValue), UInt64(decision.serviceState.rawValue))
     case .call(let isResponse): digest.fold(isResponse ? 1 : 0)
     case .loop(let message): digest.fold(bytes: message.bytes)
     case .dependency(let message): digest.fold(UInt64(message.wireFields.kind), message.wireFields.number)

@@ -59,7 +59,8 @@ package struct Retries: Sendable {
 
   /// Records the end of an attempt. Returns whether the request will be retried.
   mutating func shouldRetry(_ attempt: RequestID, after outcome: MeshOutcome) -> Bool {
-    let isAllowed = attempt.retries + 1 < settings.attempts && (settings.budget == nil || remainingBudget >= Self.wholeRetry)
+    let isAllowed =
+      attempt.retries + 1 < settings.attempts && (settings.budget == nil || remainingBudget >= Self.wholeRetry)
     guard outcome.kind != .ok, isAllowed, let operation = operations[attempt.clientRequest] else {
       operations[attempt.clientRequest] = nil
       return false

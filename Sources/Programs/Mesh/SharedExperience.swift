@@ -133,7 +133,9 @@ package struct SharedExperience: Sendable {
     replica.rawValue << 16 & 0xFFFF_FFFF_FFFF_0000 | UInt64(id.rawValue & 0xFFFF)
   }
 
-  private mutating func add(_ amount: UInt64, to key: UInt64, as replica: ReplicaID, _ delta: inout SharedExperience) {
+  private mutating func add(
+    _ amount: UInt64, to key: UInt64, as replica: ReplicaID, _ delta: inout SharedExperience
+  ) {
     var counter = counts[key] ?? GCounter()
     delta.counts[key] = counter.add(amount, by: replica)
     counts[key] = counter

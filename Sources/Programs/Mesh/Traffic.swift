@@ -150,7 +150,8 @@ extension TrafficShape {
         return try keys(kind).read(inner)
       }
     },
-    write: { CanonicalYAML.list($0.map(\.written)) }, schema: ["anyOf": [schema, ["type": "array", "items": schema]]])
+    write: { CanonicalYAML.list($0.map(\.written)) },
+    schema: ["anyOf": [schema, ["type": "array", "items": schema]]])
 
   private static var schema: SchemaValue {
     let trace = DataFile.schema("A CSV file with seconds and rates.", [("speed", speed.schema)])

@@ -51,7 +51,9 @@ extension KVClient {
     guard let pendingOpen = session.pendingOpen, answer.requestID == pendingOpen.request else { return }
     guard answer.session == 0 else {
       // A late response still counts.
-      if pendingOpen.call.phase == .inFlight { end(.sessionAttempt(pendingOpen.request, pendingOpen.call.attempt), nil, context, &effects) }
+      if pendingOpen.call.phase == .inFlight {
+        end(.sessionAttempt(pendingOpen.request, pendingOpen.call.attempt), nil, context, &effects)
+      }
       leader = server
       if suspect == server { suspect = nil }
       session.open(answer.session)
@@ -67,7 +69,8 @@ extension KVClient {
 
   /// Handles a failed attempt to open a session, by retrying immediately or backing off.
   mutating func failSessionRequest(
-    _ failure: Call.Failure, canRetryNow: Bool = false, _ context: inout StepContext, _ effects: inout Effects<RaftKV>
+    _ failure: Call.Failure, canRetryNow: Bool = false, _ context: inout StepContext,
+    _ effects: inout Effects<RaftKV>
   ) {
     guard var pendingOpen = session.pendingOpen else { return }
     end(.sessionAttempt(pendingOpen.request, pendingOpen.call.attempt), failure, context, &effects)

@@ -28,7 +28,8 @@ extension KVClient {
   }
 
   /// Ends the span of a session request that no operation needs anymore.
-  func abandon(_ pendingOpen: KVClientSession.PendingOpen, _ context: StepContext, _ effects: inout Effects<RaftKV>) {
+  func abandon(_ pendingOpen: KVClientSession.PendingOpen, _ context: StepContext, _ effects: inout Effects<RaftKV>)
+  {
     guard context.telemetry, pendingOpen.call.phase == .inFlight else { return }
     effects.report(.end(.sessionAttempt(pendingOpen.request, pendingOpen.call.attempt), .error("abandoned")))
     effects.report(.add(SeriesKey(.clientAttempts, "abandoned")))

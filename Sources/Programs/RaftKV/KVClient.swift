@@ -19,7 +19,9 @@ package struct KVClient: Sendable {
     /// The session of the last attempt, by which the store recognizes duplicates; 0 if there was none.
     var session: LogIndex = 0
 
-    var idempotency: Call.Idempotency { operation.kind == .get ? .readOnly : session != 0 ? .deduplicated : .nonIdempotent }
+    var idempotency: Call.Idempotency {
+      operation.kind == .get ? .readOnly : session != 0 ? .deduplicated : .nonIdempotent
+    }
   }
 
   static let timer = TimerID(0)
@@ -66,7 +68,9 @@ package struct KVClient: Sendable {
       }
       fail(position, .unreachable, &context, &effects)
     case .undelivered(.openSession(let request), let peer):
-      guard let pendingOpen = session.inFlight, pendingOpen.request == request.requestID, pendingOpen.server == peer.host else { return }
+      guard let pendingOpen = session.inFlight, pendingOpen.request == request.requestID,
+        pendingOpen.server == peer.host
+      else { return }
       failSessionRequest(.unreachable, &context, &effects)
     case .message, .undelivered, .started, .writeCompleted, .writeFailed, .workDone, .resources, .admin: break
     }

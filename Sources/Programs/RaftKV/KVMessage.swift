@@ -111,7 +111,8 @@ extension KVMessage: WireMessage {
     case .openSession(let request): "request \(request.requestID.rawValue)"
     case .sessionOpened(let answer):
       answer.session == 0
-        ? "request \(answer.requestID.rawValue) rejected" : "request \(answer.requestID.rawValue), session \(answer.session)"
+        ? "request \(answer.requestID.rawValue) rejected"
+        : "request \(answer.requestID.rawValue), session \(answer.session)"
     case .versionRefused(let header): "supports versions up to \(header.highest.rawValue)"
     }
   }

@@ -134,7 +134,8 @@ extension KVServer {
   ) {
     trace.replyCount += 1
     guard trace.isTraced else { return }
-    effects.start(SpanKey(type, trace.replyCount, UInt32(clamping: detail)), parent: .incoming, as: &trace.replySpan)
+    effects.start(
+      SpanKey(type, trace.replyCount, UInt32(clamping: detail)), parent: .incoming, as: &trace.replySpan)
   }
 
   mutating func traceCompletion(of token: WriteToken, _ effects: inout Effects<RaftKV>) {

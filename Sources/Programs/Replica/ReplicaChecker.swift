@@ -150,10 +150,14 @@ public struct ReplicaChecker: Checker {
       case .reply(let request, let outcome):
         switch (pendingRequests.removeValue(forKey: request.rawValue), outcome) {
         case (.change(let dot)?, _):
-          if !views[process].durable.contains(dot) { prematureAction = "answered request \(request.rawValue) based on" }
+          if !views[process].durable.contains(dot) {
+            prematureAction = "answered request \(request.rawValue) based on"
+          }
           if let index = spreadIndices[dot] { spreads[index].isAcknowledged = true }
         case (.read(let state, let known)?, .read(let reading)):
-          if !views[process].durable.covers(known) { prematureAction = "answered request \(request.rawValue) based on" }
+          if !views[process].durable.covers(known) {
+            prematureAction = "answered request \(request.rawValue) based on"
+          }
           if !state.reads(as: reading) { wrong = request }
         case (.read?, .done), (nil, _): break
         }
@@ -257,7 +261,9 @@ public struct ReplicaChecker: Checker {
         continue
       }
       for number in before[replica] + 1...count {
-        guard let index = spreadIndices[Dot(replica, number)], spreads[index].knownAt[process] == nil else { continue }
+        guard let index = spreadIndices[Dot(replica, number)], spreads[index].knownAt[process] == nil else {
+          continue
+        }
         spreads[index].knownAt[process] = now
       }
     }
@@ -284,7 +290,8 @@ public struct ReplicaChecker: Checker {
       let origin = difference.slot.flatMap { history.origin(of: $0, in: program.known) } ?? ""
       record(
         ReplicaInvariant.stateFollowsChanges, process, now,
-        "n\(process + 1) has values that do not match the changes that it knows: \(difference.description)\(origin).")
+        "n\(process + 1) has values that do not match the changes that it knows: \(difference.description)\(origin)."
+      )
     } else if let character = history.misplacedCharacter(in: found.text) {
       record(
         ReplicaInvariant.textKeepsOrder, process, now,

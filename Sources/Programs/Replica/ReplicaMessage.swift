@@ -34,7 +34,9 @@ public struct ReplicaMessage: WireMessage, Hashable {
     let bytes = try reader.string()
     try reader.end()
     let message = ReplicaMessage(try SyncMessage(decoding: bytes), bytes: bytes)
-    guard message.kind == kind else { throw WireError(position: 0, expected: "a message kind that matches the content") }
+    guard message.kind == kind else {
+      throw WireError(position: 0, expected: "a message kind that matches the content")
+    }
     return message
   }
 

@@ -151,7 +151,8 @@ extension TextRuns {
     var added: [(shared: Int, steps: Slice<TextPosition>)] = []
     for (runIndex, run) in runs.enumerated() {
       let position = run.position(0)
-      let shared = runIndex > 0 ? runs[runIndex - 1].position(runs[runIndex - 1].count - 1).sharedSteps(with: position) : 0
+      let shared =
+        runIndex > 0 ? runs[runIndex - 1].position(runs[runIndex - 1].count - 1).sharedSteps(with: position) : 0
       added.append((shared, position[shared...]))
       for step in position[shared...] { replicas.insert(step.replica) }
     }

@@ -48,7 +48,8 @@ public struct CertificateAuthority: Sendable {
     guard parsed.isAuthority, parsed.key == key.publicKey else {
       throw MalformedData("expected a CA certificate that matches the key")
     }
-    let identifier = try parsed.certificate.extensions.subjectKeyIdentifier ?? SubjectKeyIdentifier(hash: parsed.key)
+    let identifier =
+      try parsed.certificate.extensions.subjectKeyIdentifier ?? SubjectKeyIdentifier(hash: parsed.key)
     keyIdentifier = try .init(AuthorityKeyIdentifier(keyIdentifier: identifier.keyIdentifier), critical: false)
   }
 

@@ -188,7 +188,9 @@ struct SignedEnvelope {
 
   /// Checks that the algorithm inside the signed content matches the outer one (RFC 5280, 4.1.1.2).
   func check(repeated algorithm: ASN1Node) throws {
-    if algorithm.encodedBytes != identifier { throw MalformedData("the inner and outer signature algorithms differ") }
+    if algorithm.encodedBytes != identifier {
+      throw MalformedData("the inner and outer signature algorithms differ")
+    }
   }
 
   func isSigned(by key: Certificate.PublicKey) -> Bool {

@@ -54,7 +54,9 @@ final class ParsedCertificate: Sendable {
     keyBits = try fields.next().children()[1].bytes().dropFirst()
 
     let extensions = certificate.extensions
-    guard certificate.version == .v3 || extensions.isEmpty else { throw MalformedData("extensions require version 3") }
+    guard certificate.version == .v3 || extensions.isEmpty else {
+      throw MalformedData("extensions require version 3")
+    }
     basicConstraints = try extensions.basicConstraints
     keyUsage = try extensions.keyUsage
     extendedKeyUsage = try extensions.extendedKeyUsage

@@ -18,7 +18,9 @@ struct PathSearch {
   /// The first rejection of a complete path, and the error from the incomplete path that got closest to a root.
   private var rejection, deadEnd: VerificationError?
 
-  init(anchors: [Validator.Anchor], intermediates: ArraySlice<ParsedCertificate>, validatePath: @escaping PathValidator) {
+  init(
+    anchors: [Validator.Anchor], intermediates: ArraySlice<ParsedCertificate>, validatePath: @escaping PathValidator
+  ) {
     self.anchors = anchors
     self.intermediates = intermediates
     self.validatePath = validatePath
@@ -47,7 +49,9 @@ struct PathSearch {
     where !path.contains(where: { $0.subject == issuer.subject && $0.keyBits == issuer.keyBits }) {
       if try isIssuer(issuer, of: last, depth), let chain = try extend(path + [issuer]) { return chain }
     }
-    if rejection == nil { recordDeadEnd(last.rejection(.unknownIssuer, depth, "the issuer is in neither a bundle nor the chain")) }
+    if rejection == nil {
+      recordDeadEnd(last.rejection(.unknownIssuer, depth, "the issuer is in neither a bundle nor the chain"))
+    }
     return nil
   }
 
@@ -68,10 +72,13 @@ struct PathSearch {
 
   private mutating func hasAcceptedKey(_ certificate: ParsedCertificate, _ depth: Int) -> Bool {
     guard let bits = certificate.unacceptedKeySize else { return true }
-    recordDeadEnd(certificate.rejection(.algorithm, depth, "found an RSA key of \(bits) bits; expected 2,048 to 8,192"))
+    recordDeadEnd(
+      certificate.rejection(.algorithm, depth, "found an RSA key of \(bits) bits; expected 2,048 to 8,192"))
     return false
   }
 
-  private mutating func recordDeadEnd(_ new: VerificationError) { if new.depth ?? 0 > deadEnd?.depth ?? -1 { deadEnd = new } }
+  private mutating func recordDeadEnd(_ new: VerificationError) {
+    if new.depth ?? 0 > deadEnd?.depth ?? -1 { deadEnd = new }
+  }
 }
 #endif

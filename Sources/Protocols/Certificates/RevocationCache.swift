@@ -56,7 +56,8 @@ public actor RevocationCache {
       all.add(await statement(from: url, isOCSP: false, certificate, issuer, now))
     }
     let deltas =
-      certificate.deltaPoints + all.lists.filter { $0.signatureProblem(signer: issuer) == nil }.flatMap(\.deltaPoints)
+      certificate.deltaPoints
+      + all.lists.filter { $0.signatureProblem(signer: issuer) == nil }.flatMap(\.deltaPoints)
     for url in Set(deltas.flatMap(\.urls)).sorted() {
       all.add(await statement(from: url, isOCSP: false, certificate, issuer, now))
     }
@@ -86,7 +87,9 @@ public actor RevocationCache {
         validity = isKnown ? new.responses.first?.singles(about: certificate, issuer: issuer).first?.validity : nil
       } else {
         new = RevocationEvidence(crls: [try await fetch(url, nil)])
-        validity = new.lists.first { $0.reasons(for: certificate) != 0 && $0.signatureProblem(signer: issuer) == nil }?.validity
+        validity =
+          new.lists.first { $0.reasons(for: certificate) != 0 && $0.signatureProblem(signer: issuer) == nil }?
+          .validity
       }
       if let validity { store(new, validity, as: key) }
       evidence.add(new)

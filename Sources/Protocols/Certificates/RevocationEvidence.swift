@@ -93,7 +93,8 @@ public struct RevocationEvidence: Sendable {
     }
     let reasons = all.compactMap { if case .unknown(let reason) = $0 { reason } else { nil } } + problems
     return .unknown(
-      reason: reasons.isEmpty ? "no CRL or OCSP response covers the certificate" : reasons.prefix(4).joined(separator: "; "))
+      reason: reasons.isEmpty
+        ? "no CRL or OCSP response covers the certificate" : reasons.prefix(4).joined(separator: "; "))
   }
 
   private func notCurrent(_ what: String, _ validity: Validity) -> RevocationStatus {
@@ -138,7 +139,8 @@ public struct RevocationEvidence: Sendable {
           return .unknown(reason: "an OCSP response does not echo the request's nonce")
         }
         return single.isGood
-          ? .good(.ocsp, until: single.validity.notAfter) : .unknown(reason: "the OCSP responder does not know the certificate")
+          ? .good(.ocsp, until: single.validity.notAfter)
+          : .unknown(reason: "the OCSP responder does not know the certificate")
       }
     }
   }
@@ -151,7 +153,8 @@ public struct RevocationEvidence: Sendable {
     var statuses: [RevocationStatus] = []
     var verified: [RevocationList] = []
     for list in lists where list.reasons(for: certificate) != 0 {
-      if let signatureProblem = list.signatureProblem(signer: signers[0]), signers.dropFirst().allSatisfy({ list.signatureProblem(signer: $0) != nil })
+      if let signatureProblem = list.signatureProblem(signer: signers[0]),
+        signers.dropFirst().allSatisfy({ list.signatureProblem(signer: $0) != nil })
       {
         statuses.append(.unknown(reason: signatureProblem))
       } else {

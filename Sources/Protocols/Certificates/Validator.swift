@@ -75,7 +75,8 @@ public struct Validator: Sendable {
   )
     throws(VerificationError) -> ValidatedChain
   {
-    var search = PathSearch(anchors: anchors, intermediates: chain.dropFirst()) { path, domain throws(VerificationError) in
+    var search = PathSearch(anchors: anchors, intermediates: chain.dropFirst()) {
+      path, domain throws(VerificationError) in
       try check(path, at: now)
       return ValidatedChain(
         id: try id(of: path, in: domain, expecting: ids), trustDomain: domain, revocationMode: revocation,
@@ -96,7 +97,8 @@ public struct Validator: Sendable {
         let isAlgorithm =
           MalformedData(error) == .keySize || code == .unsupportedPublicKeyAlgorithm
           || code == .unsupportedSignatureAlgorithm
-        throw VerificationError(isAlgorithm ? .algorithm : .malformed, MalformedData(error).description, depth: depth)
+        throw VerificationError(
+          isAlgorithm ? .algorithm : .malformed, MalformedData(error).description, depth: depth)
       }
     }
   }
@@ -127,7 +129,8 @@ public struct Validator: Sendable {
       if depth < path.count - 1,
         !policies.process(certificate.policies, isSelfIssued: certificate.isSelfIssued, isLeaf: depth == 0)
       {
-        throw certificate.rejection(.policy, depth, "an explicit policy is required, but the path has no common policy")
+        throw certificate.rejection(
+          .policy, depth, "an explicit policy is required, but the path has no common policy")
       }
     }
     if purpose != .any, path[0].keyUsage?.digitalSignature == false {
@@ -135,7 +138,9 @@ public struct Validator: Sendable {
     }
   }
 
-  private func check(authority: ParsedCertificate, over below: ArraySlice<ParsedCertificate>) throws(VerificationError) {
+  private func check(authority: ParsedCertificate, over below: ArraySlice<ParsedCertificate>)
+    throws(VerificationError)
+  {
     let depth = below.count
     guard case .isCertificateAuthority(let limit)? = authority.basicConstraints else {
       throw authority.rejection(.basicConstraints, depth, "the issuer is not a CA")
@@ -164,7 +169,8 @@ public struct Validator: Sendable {
 
   // MARK: SPIFFE
 
-  private func id(of path: [ParsedCertificate], in domain: TrustDomain, expecting ids: [SPIFFEID]?) throws(VerificationError)
+  private func id(of path: [ParsedCertificate], in domain: TrustDomain, expecting ids: [SPIFFEID]?)
+    throws(VerificationError)
     -> SPIFFEID?
   {
     guard profile == .spiffe || ids != nil else { return nil }

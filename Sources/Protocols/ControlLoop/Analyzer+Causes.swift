@@ -3,7 +3,8 @@ import FaultlinePrimitives
 extension Analyzer {
   /// Returns the current diagnoses, most severe first.
   mutating func analyze(
-    _ readings: ContiguousArray<Reading>, _ context: LoopContext, _ settings: LoopSettings, _ analysisContext: AnalysisContext
+    _ readings: ContiguousArray<Reading>, _ context: LoopContext, _ settings: LoopSettings,
+    _ analysisContext: AnalysisContext
   ) -> [Diagnosis] {
     var analysis = AnalysisState(readings: readings, settings: settings, analysisContext: analysisContext)
     if !symptoms.isEmpty {
@@ -142,7 +143,9 @@ private struct AnalysisState {
   /// Whether at least half of the CPU is available for this node's own work; true if unknown. Without this check,
   /// an idle node would look healthy even if another process used most of its CPU.
   var hasSpareCPU: Bool {
-    guard let busy = fresh(.cpu, analysisContext.id), let own = fresh(.ownCPU, analysisContext.id) else { return true }
+    guard let busy = fresh(.cpu, analysisContext.id), let own = fresh(.ownCPU, analysisContext.id) else {
+      return true
+    }
     return busy.value - own.value <= 500_000
   }
 

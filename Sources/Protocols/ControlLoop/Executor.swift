@@ -95,7 +95,9 @@ public struct Executor: Hashable, Sendable {
     return results
   }
 
-  private mutating func startBlockedActions(at now: Instant, _ settings: LoopSettings, _ effects: inout Outbox<LoopEffect>) {
+  private mutating func startBlockedActions(
+    at now: Instant, _ settings: LoopSettings, _ effects: inout Outbox<LoopEffect>
+  ) {
     blockedUntil = nil
     starts.removeAll { $0 + settings.rateWindow <= now }
     for index in actions.indices where actions[index].isBlocked {
@@ -173,7 +175,8 @@ public struct Executor: Hashable, Sendable {
   }
 
   private mutating func end(
-    _ index: Int, _ outcome: ActionOutcome, at now: Instant, _ settings: LoopSettings, _ effects: inout Outbox<LoopEffect>
+    _ index: Int, _ outcome: ActionOutcome, at now: Instant, _ settings: LoopSettings,
+    _ effects: inout Outbox<LoopEffect>
   ) -> ActionResult {
     let action = actions.remove(at: index)
     let old = breakers.firstIndex { $0.remedy == action.remedy }

@@ -150,7 +150,8 @@ public struct Policy: Hashable, Sendable {
       throw PolicyError(
         "chose \(remedy.word) for \(question.cause.summary); expected one of "
           + question.remedies.map(\.word).joined(separator: ", "))
-    case .wait, .escalate, .pause: throw PolicyError("chose no action; expected a remediation or a positive wait time")
+    case .wait, .escalate, .pause:
+      throw PolicyError("chose no action; expected a remediation or a positive wait time")
     }
   }
 
@@ -161,7 +162,9 @@ public struct Policy: Hashable, Sendable {
       for command in commands { try Self.check(command, at: observation.node, context.settings) }
       return .commands(commands)
     }
-    guard var analyzer = base as? any FaultAnalyzer else { preconditionFailure("the policy must be a FaultAnalyzer") }
+    guard var analyzer = base as? any FaultAnalyzer else {
+      preconditionFailure("the policy must be a FaultAnalyzer")
+    }
     let diagnoses = try analyzer.analyze(observation, &context)
     base = analyzer
     for diagnosis in diagnoses { try Self.check(diagnosis, at: observation.node, context.settings) }

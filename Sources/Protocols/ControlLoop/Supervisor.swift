@@ -73,7 +73,8 @@ public struct Supervisor: Sendable {
     if index == members.count || members[index].loop.id != node {
       let loop = StandardLoop(id: node, settings: settings)
       members.insert(
-        Member(loop: loop, status: status, lastStatusAt: now, directive: Directive(interval: loop.interval)), at: index)
+        Member(loop: loop, status: status, lastStatusAt: now, directive: Directive(interval: loop.interval)),
+        at: index)
     } else if status.stamp <= members[index].status.stamp {
       return
     }

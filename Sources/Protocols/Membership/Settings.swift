@@ -63,7 +63,8 @@ extension Membership {
       let minTimeout = Double(period.count) * Double(suspicionMultiplier) * scale
       let expected = expectedConfirmations(members: members)
       guard confirmations < expected else { return Nanoseconds(Int64(minTimeout)) }
-      let progress = PortableMath.logarithm(Double(confirmations + 1)) / PortableMath.logarithm(Double(expected + 1))
+      let progress =
+        PortableMath.logarithm(Double(confirmations + 1)) / PortableMath.logarithm(Double(expected + 1))
       return Nanoseconds(Int64(minTimeout * (6 - 5 * progress)))
     }
 

@@ -46,7 +46,8 @@ extension Membership {
     /// under another name. Here it comes back with a higher incarnation, which overrides an earlier Confirm and is not
     /// overridden by it.
     public func overrides(_ current: Update) -> Bool {
-      incarnation != current.incarnation ? incarnation > current.incarnation : status.rawValue > current.status.rawValue
+      incarnation != current.incarnation
+        ? incarnation > current.incarnation : status.rawValue > current.status.rawValue
     }
   }
 }

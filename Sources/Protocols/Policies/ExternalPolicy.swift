@@ -179,7 +179,8 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
         "did not respond within \(Units.text(command.timeout)) of real time; expected one flushed line per request"
       )
     }
-    guard let response = parsed?.text == lastResponse ? parsed?.value : try? Value(json: Array(lastResponse.utf8)) else {
+    guard let response = parsed?.text == lastResponse ? parsed?.value : try? Value(json: Array(lastResponse.utf8))
+    else {
       throw invalidResponse("JSON on one line; write log messages to standard error")
     }
     parsed = (lastResponse, response)

@@ -27,7 +27,8 @@ public struct CallPolicy: Hashable, Sendable {
 
   /// - Precondition: `attemptTimeout` is above zero, and `attempts` is at least one.
   public init(
-    attemptTimeout: Nanoseconds, backoff: Backoff = .callDefault, attempts: UInt32? = nil, repeats: RetryMode = .safe,
+    attemptTimeout: Nanoseconds, backoff: Backoff = .callDefault, attempts: UInt32? = nil,
+    repeats: RetryMode = .safe,
     deliversOnce: Bool = true
   ) {
     precondition(attemptTimeout > .zero && attempts != 0)

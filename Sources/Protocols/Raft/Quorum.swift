@@ -42,7 +42,8 @@ public struct Quorum: Hashable, Sendable {
   /// - Parameter members: the members of the configuration, in ascending order.
   public init(_ configuration: Configuration, among members: [NodeID]) {
     func voterSet(_ voters: [NodeID]) -> VoterSet {
-      VoterSet(count: voters.count, memberIndices: voters == members ? nil : voters.map { members.firstIndex(of: $0)! })
+      VoterSet(
+        count: voters.count, memberIndices: voters == members ? nil : voters.map { members.firstIndex(of: $0)! })
     }
     incoming = voterSet(configuration.voters)
     outgoing = configuration.isJoint ? voterSet(configuration.outgoing) : nil

@@ -86,7 +86,8 @@ public struct Limits: Hashable, Sendable {
   public init(
     entriesPerMessage: Int = 100, bytesPerMessage: Int = 1 << 20, entriesInFlight: Int = 1_000,
     bytesInFlight: Int = 4 << 20, entriesUncommitted: Int = 10_000, bytesUncommitted: Int = 64 << 20,
-    reads: Int = 10_000, segment: Int = 1_024, snapshotChunkBytes: Int = 256 << 10, snapshotBytesInFlight: Int = 1 << 20,
+    reads: Int = 10_000, segment: Int = 1_024, snapshotChunkBytes: Int = 256 << 10,
+    snapshotBytesInFlight: Int = 1 << 20,
     snapshotBytes: Int = 4 << 30, trailing: Int = 5_000
   ) {
     let least = min(

@@ -62,7 +62,9 @@ public struct Replicator<State: CRDT>: Sendable {
     _ id: ReplicaID, members: [NodeID], settings: ReplicatorSettings = ReplicatorSettings(),
     stored: [Versioned<State>] = []
   ) {
-    precondition(members.contains(id.node) && Set(members).count == members.count, "members must be unique and include this node")
+    precondition(
+      members.contains(id.node) && Set(members).count == members.count,
+      "members must be unique and include this node")
     self.id = id
     self.members = members
     self.settings = settings

@@ -117,7 +117,9 @@ extension LinkState {
 
   // MARK: Repair
 
-  func summary(isResponse: Bool) -> Summary { Summary(count: UInt32(adverts.count), sum: sum, isResponse: isResponse) }
+  func summary(isResponse: Bool) -> Summary {
+    Summary(count: UInt32(adverts.count), sum: sum, isResponse: isResponse)
+  }
 
   /// Sends a summary to the next neighbor in round-robin order, skipping links that are down.
   mutating func sendNextSummary(_ actions: inout Outbox<Action>) {

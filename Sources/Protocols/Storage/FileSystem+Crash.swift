@@ -112,7 +112,9 @@ extension FileSystem {
     var state = CrashState(names: durableNames, identity: 0)
     for (entry, node) in kept.flatMap({ journal[$0].entries }) { state.names[entry] = node }
     for (node, survivingContent) in full.contents.sorted(by: { $0.key < $1.key }) {
-      if let file = files[node], let loss = loss(of: node, file, leaving: survivingContent, base), mayLose(loss.sentence) {
+      if let file = files[node], let loss = loss(of: node, file, leaving: survivingContent, base),
+        mayLose(loss.sentence)
+      {
         state.contents[node] = survivingContent
         state.losses.append(loss)
       } else {
@@ -169,13 +171,16 @@ extension FileSystem {
   /// - Parameters:
   ///   - forced: the change number up to which all writes survive.
   ///   - limit: the first change number whose size change is always lost.
-  private func survivingContent(of file: File, _ node: Node, forced: UInt64, limit: UInt64, _ chooser: inout SurvivalChooser) -> (
+  private func survivingContent(
+    of file: File, _ node: Node, forced: UInt64, limit: UInt64, _ chooser: inout SurvivalChooser
+  ) -> (
     SparseBytes, identity: UInt64
   ) {
     let writes = Array(file.writes)
     let minWrites = writes.count { $0.number <= forced }
     // With a journal, an explicit resize survives only if its record does.
-    let maxWrites = writes[minWrites...].firstIndex { $0.number >= limit || $0.isResize && rules.hasJournal } ?? writes.count
+    let maxWrites =
+      writes[minWrites...].firstIndex { $0.number >= limit || $0.isResize && rules.hasJournal } ?? writes.count
     let sized = chooser.choose(minWrites...maxWrites)
     var size = writes[..<sized].last?.size ?? file.durable.size
     // The kernel may have written a part of the next append: whole pages with a journal, and otherwise whole sectors.
@@ -192,7 +197,8 @@ extension FileSystem {
     var floors: [Int: Int] = [:]
     for (position, write) in writes[..<end].enumerated() {
       let isAppended = rules.hasJournal && position <= sized && write.sizeBefore < size
-      let needed = position < minWrites ? write : isAppended ? write.part(write.sizeBefore..<size) : write.part(0..<0)
+      let needed =
+        position < minWrites ? write : isAppended ? write.part(write.sizeBefore..<size) : write.part(0..<0)
       for page in needed.pages { floors[page] = position + 1 }
     }
     // In the worst case, a page is in flight at the power loss. Each of its sectors then has one of two versions.

@@ -1,5 +1,5 @@
 import ArgumentParser
-import FaultlineCommand
+import FaultlineCommandCore
 import FaultlineExperiments
 
 /// `faultline-lab digests`: prints the digests of scenarios, for a golden file.

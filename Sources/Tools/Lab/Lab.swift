@@ -1,6 +1,5 @@
 import ArgumentParser
-import Faultline
-import FaultlineCommand
+import FaultlineArtifacts
 import FaultlineIncludedPrograms
 
 /// The command line of `faultline-lab`.
@@ -10,7 +9,8 @@ import FaultlineIncludedPrograms
     abstract: "Test and measure Faultline itself. These commands are for its maintainers.",
     version: Version.text,
     subcommands: [
-      DigestsCommand.self, MutantsCommand.self, ReferenceExperimentsCommand.self, RaftScriptCommand.self, BenchCommand.self,
+      DigestsCommand.self, MutantsCommand.self, ReferenceExperimentsCommand.self, RaftScriptCommand.self,
+      BenchCommand.self,
     ])
 
   static func main() async {

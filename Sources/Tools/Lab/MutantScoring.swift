@@ -1,5 +1,5 @@
 import ArgumentParser
-import FaultlineCommand
+import FaultlineCommandCore
 import FaultlineMutants
 import FaultlinePrimitives
 import FaultlineSystem
@@ -46,7 +46,9 @@ struct MutantScoring {
     if !trials.problems.isEmpty { throw ExitCode(1) }
   }
 
-  private func hunt(_ mutant: Mutant, _ executable: String, _ ledger: inout MutantHuntLedger) throws -> Scoreboard.Entry {
+  private func hunt(_ mutant: Mutant, _ executable: String, _ ledger: inout MutantHuntLedger) throws
+    -> Scoreboard.Entry
+  {
     let line = StatusLine(isOn: !command.quiet)
     var hunts: [MutantHunt.State] = []
     for file in files where !Interruption.isRequested {

@@ -1,5 +1,5 @@
 import ArgumentParser
-import FaultlineCommand
+import FaultlineCommandCore
 import FaultlineMutants
 import FaultlineScenarios
 import FaultlineSystem

@@ -1,5 +1,5 @@
 import ArgumentParser
-import FaultlineCommand
+import FaultlineCommandCore
 import FaultlineTranscripts
 import Foundation
 

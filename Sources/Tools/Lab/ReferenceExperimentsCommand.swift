@@ -1,11 +1,12 @@
 import ArgumentParser
-import FaultlineCommand
+import FaultlineCommandCore
+import FaultlineExperiments
 import FaultlineLanguage
 import FaultlinePrimitives
+import FaultlineReferenceExperiments
 import FaultlineScenarios
 import FaultlineSearch
 import FaultlineSystem
-import FaultlineYardsticks
 import Foundation
 
 /// `faultline-lab yardsticks`: reproduces published experiments, and compares the results.
@@ -58,7 +59,8 @@ struct ReferenceExperimentsCommand: ParsableCommand {
     try Jobs.check(jobs)
     guard (1...10).contains(rounds) else { throw ValidationError("--rounds must be a number from 1 to 10") }
     if let trials, !(1...ReferenceExperiment.maxTrials).contains(trials) {
-      throw ValidationError("--trials must be a number from 1 to \(HumanFormat.count(UInt64(ReferenceExperiment.maxTrials)))")
+      throw ValidationError(
+        "--trials must be a number from 1 to \(HumanFormat.count(UInt64(ReferenceExperiment.maxTrials)))")
     }
     guard from <= .max / 2 else { throw ValidationError("--from must be at most \(UInt64.max / 2)") }
   }
@@ -175,7 +177,8 @@ struct ReferenceExperimentsCommand: ParsableCommand {
     } catch {
       // The results took long to produce, so they are printed if they cannot be stored.
       try Terminal.print(ReferenceExperimentReport(command: command, comparisons, charts: [:]).markdown)
-      throw CommandError(.inputOutput, "\(out): cannot write to the directory; printed the report to standard output")
+      throw CommandError(
+        .inputOutput, "\(out): cannot write to the directory; printed the report to standard output")
     }
     let held = comparisons.count { $0.passes }
     try Terminal.print(

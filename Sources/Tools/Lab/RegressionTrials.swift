@@ -1,5 +1,5 @@
 import ArgumentParser
-import FaultlineCommand
+import FaultlineCommandCore
 import FaultlineMutants
 import FaultlinePrimitives
 import FaultlineSystem
@@ -25,7 +25,8 @@ struct RegressionTrials {
     var isSound = true
     for file in try ScenarioFiles.read(paths) {
       guard let regression = Regression(path: file.path) else {
-        Terminal.logError("\(file.path): found an invalid file name; expected one such as D01-election-safety-2.yaml")
+        Terminal.logError(
+          "\(file.path): found an invalid file name; expected one such as D01-election-safety-2.yaml")
         isSound = false
         continue
       }

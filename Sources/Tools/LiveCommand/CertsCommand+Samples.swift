@@ -1,4 +1,5 @@
 #if Live
+import FaultlineCommandCore
 import ArgumentParser
 import FaultlineCertificates
 import FaultlineCommand
@@ -85,11 +86,14 @@ extension CertsCommand {
         "delegated.ocsp", [delegated.response(about: svid[0], .good, validity: day)],
         "like good.ocsp, from a delegated responder")
       try write(
-        "wrongly-signed.ocsp", [forger.response(about: svid[0], .good, validity: day)], "like good.ocsp, signed with the wrong key")
+        "wrongly-signed.ocsp", [forger.response(about: svid[0], .good, validity: day)],
+        "like good.ocsp, signed with the wrong key")
       try write("stale.ocsp", [own.response(about: svid[0], .good, validity: past)], "like good.ocsp, but expired")
-      try write("revoked.ocsp", [own.response(about: svid[0], .revoked(at: now), validity: day)], "svid.pem is revoked")
       try write(
-        "unknown.ocsp", [own.response(about: svid[0], .unknown, validity: day)], "svid.pem is unknown to the responder")
+        "revoked.ocsp", [own.response(about: svid[0], .revoked(at: now), validity: day)], "svid.pem is revoked")
+      try write(
+        "unknown.ocsp", [own.response(about: svid[0], .unknown, validity: day)],
+        "svid.pem is unknown to the responder")
     }
   }
 

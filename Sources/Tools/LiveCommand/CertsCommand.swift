@@ -1,7 +1,7 @@
 #if Live
+import FaultlineCommandCore
 import ArgumentParser
 import FaultlineCertificates
-import FaultlineCommand
 import Foundation
 import FaultlineIdentity
 import FaultlineLive
@@ -109,15 +109,18 @@ struct CertsCommand: ParsableCommand {
       while let line = readLine() {
         let response: ValidationResponse
         do {
-          response = try await respond(to: JSONDecoder().decode(ValidationRequest.self, from: Data(line.utf8)), cache)
+          response = try await respond(
+            to: JSONDecoder().decode(ValidationRequest.self, from: Data(line.utf8)), cache)
         } catch let rejection as VerificationError {
-          response = ValidationResponse(rule: rejection.rule.rawValue, depth: rejection.depth, detail: rejection.detail)
+          response = ValidationResponse(
+            rule: rejection.rule.rawValue, depth: rejection.depth, detail: rejection.detail)
         } catch { response = ValidationResponse(error: "\(error)") }
         try Terminal.write(response.json + [10])
       }
     }
 
-    private func respond(to request: ValidationRequest, _ cache: RevocationCache) async throws -> ValidationResponse {
+    private func respond(to request: ValidationRequest, _ cache: RevocationCache) async throws -> ValidationResponse
+    {
       func bytes(_ list: [Data]?) -> [[UInt8]] { list?.map(Array.init) ?? [] }
       let bundles = try request.trust.sorted { $0.key < $1.key }.map {
         try TrustBundle(TrustDomain($0), content: Array($1))

@@ -1,4 +1,5 @@
 #if Live
+import FaultlineCommandCore
 import ArgumentParser
 import FaultlineCommand
 import Foundation
@@ -74,7 +75,8 @@ struct KVCommand: ParsableCommand {
         try await cluster.client().compareAndSet(
           Array(key.utf8), expected: expect.map { Array($0.utf8) }, new: Array(value.utf8))
       else {
-        throw CommandError(.failure, expect.map { "\(key) does not have the value \($0)" } ?? "\(key) already exists")
+        throw CommandError(
+          .failure, expect.map { "\(key) does not have the value \($0)" } ?? "\(key) already exists")
       }
     }
   }

@@ -1,8 +1,9 @@
 #if Live
+import FaultlineArtifacts
+import FaultlineCommandCore
 import ArgumentParser
 import FaultlineCertificates
 import FaultlineIdentity
-import Faultline
 import FaultlineCommand
 import FaultlineIncludedPrograms
 import Foundation

@@ -1,6 +1,7 @@
 #if Live
+import FaultlineArtifacts
+import FaultlineCommandCore
 import ArgumentParser
-import Faultline
 import FaultlineCommand
 import FaultlineSystem
 import Foundation
@@ -83,7 +84,8 @@ struct Serve: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Run a shared service with a web UI and an HTTP API for submitting scenarios.")
 
-  @Option(help: ArgumentHelp("The listen address. Non-loopback addresses require --token-file.", valueName: "host:port"))
+  @Option(
+    help: ArgumentHelp("The listen address. Non-loopback addresses require --token-file.", valueName: "host:port"))
   var listen = Address("127.0.0.1", 7_100)
 
   @Option(help: ArgumentHelp("Store jobs and their files in this directory.", valueName: "dir"))

@@ -1,7 +1,8 @@
 #if Live
+import FaultlineArtifacts
+import FaultlineCommandCore
 import ArgumentParser
 import FaultlineExperiments
-import Faultline
 import FaultlineCommand
 import FaultlineSystem
 import Foundation
@@ -49,7 +50,8 @@ struct ScenarioOptions: ParsableArguments {
     if Interruption.isRequested { throw Run.Interrupted() }
     let (result, trace) = try run.evaluate()
     let store = RunStore(root: out)
-    let directory = store.directory(scenario: result.scenario.name, seed: result.seed, digest: result.digest.hexadecimal)
+    let directory = store.directory(
+      scenario: result.scenario.name, seed: result.seed, digest: result.digest.hexadecimal)
     let simulator = Invocation.program.replacing(/-live$/, with: "")
     var summary = result.summary(
       version: Version.current, wall: result.scenario.duration,
@@ -129,7 +131,8 @@ struct Bench: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Benchmark puts on three nodes with fsync, compared with the raw write-ahead log and etcd.",
     discussion:
-      "64 clients write 100-byte values. The benchmarks are interleaved, and the table shows the median round of each.")
+      "64 clients write 100-byte values. The benchmarks are interleaved, and the table shows the median round of each."
+  )
 
   @Option(help: ArgumentHelp("The duration of each benchmark in each round.", valueName: "time"))
   var duration = TimeSpan(argument: "5s")!
@@ -141,7 +144,8 @@ struct Bench: AsyncParsableCommand {
   var data = "results/runs"
 
   @Option(
-    help: ArgumentHelp("Run only the log baseline and benchmarks whose name contains this string.", valueName: "text"))
+    help: ArgumentHelp(
+      "Run only the log baseline and benchmarks whose name contains this string.", valueName: "text"))
   var only: String?
 
   @Option(

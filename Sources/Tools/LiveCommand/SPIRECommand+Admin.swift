@@ -1,4 +1,5 @@
 #if Live
+import FaultlineCommandCore
 import ArgumentParser
 import FaultlineCertificates
 import FaultlineCommand
@@ -13,7 +14,8 @@ struct ServerOptions: ParsableArguments {
   var server = ["results/spire/admin.sock"]
   @Option(help: ArgumentHelp("The bundle that authenticates a server over TCP.", valueName: "domain=file"))
   var trust: String?
-  @Option(help: ArgumentHelp("A directory with an administrator's svid.pem and svid.key, for TCP.", valueName: "dir"))
+  @Option(
+    help: ArgumentHelp("A directory with an administrator's svid.pem and svid.key, for TCP.", valueName: "dir"))
   var `as`: String?
   @Option(help: ArgumentHelp("The timeout for each call, per server.", valueName: "time")) var timeout =
     TimeSpan(argument: "10s")!
@@ -214,7 +216,8 @@ extension SPIRECommand {
 
     struct Set: ServerCommand {
       static let configuration = CommandConfiguration(abstract: "Store the bundles of other trust domains.")
-      @Argument(help: ArgumentHelp("The bundles, each a JWK set or PEM file.", valueName: "domain=file")) var bundles: [String]
+      @Argument(help: ArgumentHelp("The bundles, each a JWK set or PEM file.", valueName: "domain=file"))
+      var bundles: [String]
       @OptionGroup var options: ServerOptions
 
       func run(_ client: SPIREClient) async throws {
@@ -267,7 +270,8 @@ extension SPIRECommand {
     }
 
     struct Delete: ServerCommand {
-      static let configuration = CommandConfiguration(abstract: "Delete federation relationships, keeping their bundles.")
+      static let configuration = CommandConfiguration(
+        abstract: "Delete federation relationships, keeping their bundles.")
       @Argument(help: "The federated trust domains.", transform: TrustDomain.init) var domains: [TrustDomain]
       @OptionGroup var options: ServerOptions
 

@@ -1,4 +1,5 @@
 #if Live
+import FaultlineCommandCore
 import ArgumentParser
 import FaultlineCertificates
 import FaultlineCommand
@@ -30,8 +31,8 @@ struct SPIRECommand: ParsableCommand {
       TimeSpan(argument: "1h")!
     @Option(help: ArgumentHelp("The root lifetime; at least six times the SVID lifetime.", valueName: "time"))
     var rootTTL = TimeSpan(argument: "24h")!
-    @Option(help: ArgumentHelp("Also serve the Server API on this address, with TLS.", valueName: "host:port")) var listen:
-      Address?
+    @Option(help: ArgumentHelp("Also serve the Server API on this address, with TLS.", valueName: "host:port"))
+    var listen: Address?
     @Option(
       help: ArgumentHelp(
         "Also serve the Workload API at a path that other users can reach, or at tcp://127.0.0.1:PORT.",
@@ -39,7 +40,8 @@ struct SPIRECommand: ParsableCommand {
       transform: SPIREAddress.init)
     var workloadAPI: [SPIREAddress] = []
     @Option(
-      help: ArgumentHelp("Serve CRLs and OCSP on this address, and include it in each SVID.", valueName: "host:port"))
+      help: ArgumentHelp(
+        "Serve CRLs and OCSP on this address, and include it in each SVID.", valueName: "host:port"))
     var http: Address?
     @Option(
       help: ArgumentHelp("The root certificates trusted for agent attestation (x509pop).", valueName: "file")

@@ -100,7 +100,9 @@ package final class MutantBuilder: Sendable {
       // Executables from earlier versions of the patch are no longer needed.
       for name in try manager.contentsOfDirectory(atPath: "\(tree.directory)/bin")
       where name.hasPrefix("\(mutant.id)-") && name.hasSuffix("-debug") == (configuration == .debug) {
-        if "\(tree.directory)/bin/\(name)" != partial { try manager.removeItem(atPath: "\(tree.directory)/bin/\(name)") }
+        if "\(tree.directory)/bin/\(name)" != partial {
+          try manager.removeItem(atPath: "\(tree.directory)/bin/\(name)")
+        }
       }
       try manager.moveItem(atPath: partial, toPath: executable)
     } catch {

@@ -35,7 +35,8 @@ package struct Regression: Hashable, Sendable {
   ) throws -> String? {
     func state(of program: String) throws -> MutantHunt.State {
       var state = MutantHunt.State(key: "", mutant: mutant, scenario: path, firstSeed: firstSeed)
-      let hunt = MutantHunt(executable: program, scenarioPath: path, log: log, jobs: 1, isInterrupted: isInterrupted)
+      let hunt = MutantHunt(
+        executable: program, scenarioPath: path, log: log, jobs: 1, isInterrupted: isInterrupted)
       try hunt.resume(&state, upTo: Self.seeds) { _ in }
       return state
     }

@@ -104,7 +104,8 @@ package struct Scoreboard: Sendable {
       ]
       return "| \(cells.joined(separator: " | ")) |"
     }
-    let head = "| | defect | kind | found by | seeds to detection | scenario | CPU s |\n|---|---|---|---|---|---|---|"
+    let head =
+      "| | defect | kind | found by | seeds to detection | scenario | CPU s |\n|---|---|---|---|---|---|---|"
     return ([head] + rows).joined(separator: "\n")
   }
 

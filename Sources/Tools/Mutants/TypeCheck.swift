@@ -68,7 +68,9 @@ package struct TypeCheck: Sendable {
       .filter { FileManager.default.fileExists(atPath: "\($0)/module.modulemap") }.flatMap { ["-I", $0] }
   }
 
-  private func compile(_ target: String, _ files: [String], _ mode: [String], _ destination: String) throws -> String? {
+  private func compile(_ target: String, _ files: [String], _ mode: [String], _ destination: String) throws
+    -> String?
+  {
     let arguments = [
       "-module-name", target, "-parse-as-library", "-package-name", package, "-swift-version", "6",
       "-enable-upcoming-feature", "ExistentialAny", "-I", destination, "-I", modules,

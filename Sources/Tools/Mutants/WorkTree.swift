@@ -26,7 +26,8 @@ package struct WorkTree: Sendable {
     let below = try FileManager.default.subpathsOfDirectory(atPath: "\(home)/Sources").map { "Sources/\($0)" }
     for path in ["Package.swift", "Package.resolved"] + below where path != Self.profile {
       var isDirectory: ObjCBool = false
-      guard FileManager.default.fileExists(atPath: "\(home)/\(path)", isDirectory: &isDirectory), !isDirectory.boolValue
+      guard FileManager.default.fileExists(atPath: "\(home)/\(path)", isDirectory: &isDirectory),
+        !isDirectory.boolValue
       else { continue }
       sources[path] = try String(contentsOfFile: "\(home)/\(path)", encoding: .utf8)
     }
@@ -72,7 +73,8 @@ package struct WorkTree: Sendable {
     var digest = Digest()
     digest.fold(bytes: Array(mutant.text.utf8))
     for (path, text) in sources.sorted(by: { $0.key < $1.key })
-    where path.hasSuffix(".swift") && (comparesItself || !irrelevantDirectories.contains { path.hasPrefix("Sources/\($0)/") })
+    where path.hasSuffix(".swift")
+      && (comparesItself || !irrelevantDirectories.contains { path.hasPrefix("Sources/\($0)/") })
     {
       digest.fold(bytes: Array(path.utf8))
       digest.fold(bytes: Array(text.utf8))

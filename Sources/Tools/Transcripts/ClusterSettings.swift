@@ -56,7 +56,8 @@ struct ClusterSettings: Hashable, Sendable {
         let other = log(of: right)
         guard let last = zip(mine, other).enumerated().filter({ $1.0 == $1.1 }).last?.offset else { continue }
         if mine[...last] != other[...last] {
-          return "\(TranscriptText.node(right)) and \(TranscriptText.node(left)) agree at index \(last + 1) and not before it"
+          return
+            "\(TranscriptText.node(right)) and \(TranscriptText.node(left)) agree at index \(last + 1) and not before it"
         }
       }
     }

@@ -62,7 +62,9 @@ struct LineReader {
   var nodeRange: String { nodes == 0 ? "add nodes first" : nodes == 1 ? "the node n1" : "a node, n1 to n\(nodes)" }
 
   static func node(_ text: some StringProtocol, nodes: Int) -> Int? {
-    guard text.first == "n", let number = parseNumber(text.dropFirst()), number >= 1, number <= nodes else { return nil }
+    guard text.first == "n", let number = parseNumber(text.dropFirst()), number >= 1, number <= nodes else {
+      return nil
+    }
     return Int(number) - 1
   }
 
@@ -86,7 +88,9 @@ struct LineReader {
   static func duration(_ text: some StringProtocol) -> Nanoseconds? {
     let units: [(String, Int64)] = [("ms", 1_000_000), ("us", 1_000), ("s", 1_000_000_000)]
     for (unit, size) in units where text.hasSuffix(unit) {
-      return parseNumber(text.dropLast(unit.count)).flatMap { $0 <= 1_000_000 ? Nanoseconds(Int64($0) * size) : nil }
+      return parseNumber(text.dropLast(unit.count)).flatMap {
+        $0 <= 1_000_000 ? Nanoseconds(Int64($0) * size) : nil
+      }
     }
     return nil
   }
@@ -95,7 +99,8 @@ struct LineReader {
     let token = take()
     guard let value = Self.duration(token.text), value > .zero, value <= longest else {
       throw ScriptError(
-        at: token, expected: "\(what) such as 250us, 50ms or 2s, above 0 and at most \(TranscriptText.duration(longest))")
+        at: token,
+        expected: "\(what) such as 250us, 50ms or 2s, above 0 and at most \(TranscriptText.duration(longest))")
     }
     return value
   }

@@ -185,7 +185,8 @@ struct ScriptCommand {
       let node = try reader.node()
       return ScriptCommand(condition: .isWriting(node)) { stage in
         stage.emit(
-          "\(TranscriptText.node(node))'s write \(stage.servers[node].writes[0].number) fails, and with it the node")
+          "\(TranscriptText.node(node))'s write \(stage.servers[node].writes[0].number) fails, and with it the node"
+        )
         stage.crash(node, keepsLog: false)
       }
     default: preconditionFailure("'\(word)' is listed as a command but not implemented")
@@ -201,7 +202,8 @@ struct ScriptCommand {
   }
 
   private static func forMessages(
-    _ reader: inout LineReader, ignoresLimit: Bool = false, _ perform: @escaping (inout ScriptedCluster, Selection) -> Void
+    _ reader: inout LineReader, ignoresLimit: Bool = false,
+    _ perform: @escaping (inout ScriptedCluster, Selection) -> Void
   ) throws(ScriptError) -> ScriptCommand {
     let selection = try reader.selection()
     return ScriptCommand(condition: .areInFlight(selection.numbers), ignoresLimit: ignoresLimit) {

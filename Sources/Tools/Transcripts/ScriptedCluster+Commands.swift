@@ -139,7 +139,9 @@ extension ScriptedCluster {
     let snapshot = servers[node].snapshot
     var isSaved = true
     step(node) { raft, _, actions in isSaved = raft.saveSnapshot(snapshot, &actions) }
-    if !isSaved { emit("\(TranscriptText.node(node)) takes no snapshot: it has one of as much, or one is being stored") }
+    if !isSaved {
+      emit("\(TranscriptText.node(node)) takes no snapshot: it has one of as much, or one is being stored")
+    }
   }
 
   // MARK: Selected messages
@@ -271,7 +273,9 @@ extension ScriptedCluster {
           case .replicate: "replicating, \(progress.entriesInFlight) in flight"
           case .snapshot: "sent a snapshot"
           }
-        emit("  \(TranscriptText.node(raft.members[position])): next \(progress.next), match \(progress.match), \(mode)")
+        emit(
+          "  \(TranscriptText.node(raft.members[position])): next \(progress.next), match \(progress.match), \(mode)"
+        )
       }
     }
   }

@@ -82,7 +82,9 @@ struct ScriptedCluster: Sendable {
         // With prompt disks the message is sent immediately afterwards, so the delay is not reported.
         let reason = after.map { "write \($0)" } ?? "its turn"
         if !promptDisks {
-          emit("\(name) keeps for \(TranscriptText.node(to)) until \(reason): \(TranscriptText.message(message))", .traffic)
+          emit(
+            "\(name) keeps for \(TranscriptText.node(to)) until \(reason): \(TranscriptText.message(message))",
+            .traffic)
         }
       } else {
         send(message, from: node, to: to.index)
@@ -173,7 +175,8 @@ struct ScriptedCluster: Sendable {
     let to = envelope.to
     let name = "m\(envelope.number) (\(envelope.message.scriptName) from \(TranscriptText.node(from)))"
     guard servers[to].isUp, !cuts.contains([from, to]) else {
-      emit("\(name) is lost: \(TranscriptText.node(to)) is \(servers[to].isUp ? "cut off from it" : "down")", .traffic)
+      emit(
+        "\(name) is lost: \(TranscriptText.node(to)) is \(servers[to].isUp ? "cut off from it" : "down")", .traffic)
       return
     }
     emit("\(TranscriptText.node(to)) receives \(name)", .traffic)

@@ -37,9 +37,13 @@ package struct ServerState: Sendable {
   /// The state as a readable line.
   var summary: String {
     let name = TranscriptText.node(id)
-    guard isUp else { return "\(name): down, term \(term), vote \(TranscriptText.name(vote)), log \(TranscriptText.log(self))" }
-    return "\(name): \(role.name) in term \(term), vote \(TranscriptText.name(vote)), leader \(TranscriptText.name(leader)), "
-      + "commit \(commit), log \(TranscriptText.log(self))" + (isFirst ? "" : ", of \(TranscriptText.configuration(configuration))")
+    guard isUp else {
+      return "\(name): down, term \(term), vote \(TranscriptText.name(vote)), log \(TranscriptText.log(self))"
+    }
+    return
+      "\(name): \(role.name) in term \(term), vote \(TranscriptText.name(vote)), leader \(TranscriptText.name(leader)), "
+      + "commit \(commit), log \(TranscriptText.log(self))"
+      + (isFirst ? "" : ", of \(TranscriptText.configuration(configuration))")
   }
 
   /// The state as a JSON object on one line.

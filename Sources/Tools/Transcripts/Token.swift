@@ -43,7 +43,8 @@ struct Token: Hashable, Sendable {
         position += 2
       } else {
         let start = position
-        while position < letters.count, !letters[position].isWhitespace, letters[position] != "|", letters[position] != "\"",
+        while position < letters.count, !letters[position].isWhitespace, letters[position] != "|",
+          letters[position] != "\"",
           !isArrow(letters, position)
         { position += 1 }
         tokens.append(Token(kind: .word, text: String(letters[start..<position]), column: start + 1))

@@ -48,7 +48,9 @@ package enum SessionGuarantee: String, Sendable, CaseIterable {
       let requiredState = self == .monotonicReads ? clients[process].read : clients[process].written
       if isChecked(read: isRead), let requiredState {
         checked = true
-        if requiredState.index > operation.index { return .violated(sentence(history, position, after: requiredState.position)) }
+        if requiredState.index > operation.index {
+          return .violated(sentence(history, position, after: requiredState.position))
+        }
       }
       clients[process].add(.init(index: operation.index, position: position), isRead: isRead)
     }

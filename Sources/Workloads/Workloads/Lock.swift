@@ -104,7 +104,8 @@ package struct Lock: Workload {
           related: [other])
       }
       if let latest, grant.end < latest.grant.call {
-        let phrase = "gave \(latest.grant.client) the token \(latest.token) after \(grant.client) had received \(token)"
+        let phrase =
+          "gave \(latest.grant.client) the token \(latest.token) after \(grant.client) had received \(token)"
         return Anomaly("tokens-increase", latest.grant, phrase, related: [grant])
       }
       if grant.call > latest?.grant.call ?? .min { latest = (token, grant) }

@@ -333,7 +333,9 @@ private struct KnownLogs {
         return Anomaly("offsets-ascend", call, "returned offset \(offset) of \(key); expected at least \(minimum)")
       }
       if let anomaly = enter(pair.elements[1], key, offset, call) { return anomaly }
-      let passed = logs[key]!.acknowledged[firstAcknowledged(in: key, from: minimum)...].prefix { $0.offset < offset }
+      let passed = logs[key]!.acknowledged[firstAcknowledged(in: key, from: minimum)...].prefix {
+        $0.offset < offset
+      }
       if let skipped = passed.first(where: { $0.after <= call.position })?.offset {
         return Anomaly(
           "no-message-is-skipped", call,

@@ -25,7 +25,8 @@ package struct UniqueIDs: Workload {
       guard let other = owners.updateValue(call, forKey: identifier) else { continue }
       return Anomaly(
         "identifiers-are-unique", call,
-        "gave \(call.client) the identifier \(identifier), which \(other.client) had already received", related: [other])
+        "gave \(call.client) the identifier \(identifier), which \(other.client) had already received",
+        related: [other])
     }
     return nil
   }

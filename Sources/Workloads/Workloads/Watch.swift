@@ -192,7 +192,8 @@ package struct Watch: Workload {
     guard from == requested || from > requested && isCompacted else {
       return Anomaly(
         "watches-resume", watch,
-        "resumed a watch at revision \(from) instead of \(requested), although no client compacted at that revision")
+        "resumed a watch at revision \(from) instead of \(requested), although no client compacted at that revision"
+      )
     }
     func missing(_ position: Int, _ phrase: String) -> Anomaly {
       let (revision, change) = known[position]
@@ -209,7 +210,9 @@ package struct Watch: Workload {
           "events-are-ordered", watch,
           "reported revision \(revision) again or too late, in a watch from revision \(from)")
       }
-      guard revision == known[position].key else { return missing(position, "which continued with revision \(revision)") }
+      guard revision == known[position].key else {
+        return missing(position, "which continued with revision \(revision)")
+      }
       position += 1
     }
     guard watch.isFinal, let last = known[position...].firstIndex(where: { $0.value.call.end < watch.call }) else {

@@ -1,4 +1,4 @@
-// Internal functions shared by the files of this target. Only host.h includes this file.
+// Internal functions shared by the files of this target. Only tracer.h includes this file.
 
 // MARK: calls/
 
@@ -165,7 +165,7 @@ bool waits_in_loop(thread *);
 /// Blocks the thread again and returns true if it is still in its previously detected spin loop.
 bool stays_in_loop(thread *);
 
-// places.c
+// triggers.c
 /// Notifies the observer of the trigger point before the thread's call. Returns WAITS if the machine halts there, a
 /// negative `errno` if the call must fail, SHORT for a short write, and 0 otherwise. The paths are absolute or
 /// NULL.

@@ -49,7 +49,8 @@ package struct BaselineBehavior: Sendable {
   }
 
   private init?(running program: some ProgramSettings, in baseline: Scenario) {
-    var simulation = program.simulation(of: baseline, seed: Self.seed, .off, digests: false, eventRecording: .nothing)
+    var simulation = program.simulation(
+      of: baseline, seed: Self.seed, .off, digests: false, eventRecording: .nothing)
     guard simulation.run(until: .never, while: { !Interruption.isRequested }) != nil else { return nil }
     var checker = simulation.checker
     checker.finish(at: simulation.now)

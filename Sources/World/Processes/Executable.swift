@@ -204,10 +204,12 @@ struct FileBytes: Sendable {
     guard sections.contains(where: { $0.name.hasPrefix(".go") && $0.name != ".got" && $0.name != ".got.plt" })
     else { return nil }
     let headers: [UInt64] = [0x0801_0000_FFFF_FFF1, 0x0801_0000_FFFF_FFF0, 0x0801_0000_FFFF_FFFA]
-    let candidates = sections.filter { $0.name.hasSuffix(".gopclntab") } + sections.filter { $0.name == ".data.rel.ro" }
-    return candidates.lazy.flatMap { stride(from: $0.offset, to: max($0.offset, $0.offset &+ $0.size), by: 8) }.first {
-      headers.contains(self[$0])
-    }
+    let candidates =
+      sections.filter { $0.name.hasSuffix(".gopclntab") } + sections.filter { $0.name == ".data.rel.ro" }
+    return candidates.lazy.flatMap { stride(from: $0.offset, to: max($0.offset, $0.offset &+ $0.size), by: 8) }
+      .first {
+        headers.contains(self[$0])
+      }
   }
 
   private func function(_ name: String, from start: UInt64, to end: UInt64) -> Executable.Function? {

@@ -94,7 +94,8 @@ package final class HostedDisk {
 
   /// Imports the files from the disk of a machine with a different image, and makes them durable.
   package func adopt(_ old: HostedDisk, of image: MachineImage) {
-    directory.adopt(old.directory, volumes: [MachineImage.workingDirectory] + (image.container?.volumes ?? [:]).keys)
+    directory.adopt(
+      old.directory, volumes: [MachineImage.workingDirectory] + (image.container?.volumes ?? [:]).keys)
     makeDurable()
   }
 

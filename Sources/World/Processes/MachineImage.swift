@@ -136,7 +136,9 @@ package struct MachineImage: Hashable, Sendable {
     let entries = entries
     let paths = entries.map(\.path)
     return entries.filter { $0.kind == VT_TEMPORARY }.map { "/" + $0.path }.map { directory in
-      let fixed = paths.filter { ("/" + $0).hasPrefix(directory + "/") }.map { String($0.dropFirst(directory.count)) }
+      let fixed = paths.filter { ("/" + $0).hasPrefix(directory + "/") }.map {
+        String($0.dropFirst(directory.count))
+      }
       return NodeDirectory(path: root + directory, fixed: Set(fixed))
     }
   }

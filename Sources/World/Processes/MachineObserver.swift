@@ -53,7 +53,8 @@ package final class WatchedTriggers {
         let similar = Executable.names(like: name, in: Array(executables.values))
         let hint =
           similar.isEmpty
-          ? "function triggers require native code with symbols" : "similar names: \(similar.joined(separator: ", "))"
+          ? "function triggers require native code with symbols"
+          : "similar names: \(similar.joined(separator: ", "))"
         return "\(start): no loaded executable or library defines this function; \(hint)"
       }
       return "\(start): the run had \(watch.seen == 0 ? "none" : "only \(HumanFormat.count(UInt64(watch.seen)))")"

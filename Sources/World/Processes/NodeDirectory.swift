@@ -34,7 +34,9 @@ package final class NodeDirectory {
 
   /// Converts a root-relative path to the form that programs use: relative to the working directory, or else
   /// absolute.
-  func displayPath(_ path: String) -> String { path.hasPrefix(base) ? String(path.dropFirst(base.count)) : "/" + path }
+  func displayPath(_ path: String) -> String {
+    path.hasPrefix(base) ? String(path.dropFirst(base.count)) : "/" + path
+  }
   /// Whether a program created the file in a data location: the working directory, or anywhere in a container.
   func hasData(at path: String) -> Bool {
     (path.hasPrefix(base) || !initial.isEmpty) && !providedPaths.contains(path) && !fixed.contains(path)
@@ -207,7 +209,8 @@ package final class NodeDirectory {
     func mode(_ node: FileSystem.Node) -> mode_t { model.files[node]?.mode ?? 0 }
     func lacksOwnerAccess(_ node: FileSystem.Node) -> Bool { mode(node) != mode(node).withOwnerAccess }
     func each(
-      _ paths: [Path], where isIncluded: (FileSystem.Node) -> Bool, _ body: (Int32, [CChar], FileSystem.Node) -> Void
+      _ paths: [Path], where isIncluded: (FileSystem.Node) -> Bool,
+      _ body: (Int32, [CChar], FileSystem.Node) -> Void
     ) {
       for path in paths where isIncluded(path[path.count - 1].node) {
         let directory = openDirectory(path.dropLast().map(\.name)[...])
@@ -230,12 +233,15 @@ package final class NodeDirectory {
     }
     each(new, where: moved.contains) { directory, name, node in
       if mode(node) & S_IFMT == S_IFDIR {
-        if staged.remove(node) == nil { return Self.make(name, in: directory, mode: mode(node).withOwnerAccess, SparseBytes()) }
+        if staged.remove(node) == nil {
+          return Self.make(name, in: directory, mode: mode(node).withOwnerAccess, SparseBytes())
+        }
         renameat(root, stagingName(node), directory, name)
         return
       }
       if staged.insert(node).inserted {
-        Self.make(Array(stagingName(node).utf8).text, in: root, mode: mode(node).withOwnerAccess, model.content(of: node))
+        Self.make(
+          Array(stagingName(node).utf8).text, in: root, mode: mode(node).withOwnerAccess, model.content(of: node))
       }
       if linkat(root, stagingName(node), directory, name, 0) != 0 { vt_fail("restoring a link after a power loss") }
     }
@@ -253,7 +259,9 @@ package final class NodeDirectory {
     var directories = Set<FileSystem.Node>()
     func visit(_ directory: FileSystem.Node, _ path: Path) {
       guard directories.insert(directory).inserted else { return }
-      for (entry, node) in (entries[directory] ?? []).sorted(by: { $0.key.name.lexicographicallyPrecedes($1.key.name) }
+      for (entry, node) in (entries[directory] ?? []).sorted(by: {
+        $0.key.name.lexicographicallyPrecedes($1.key.name)
+      }
       ) {
         paths.append(path + [Step(name: entry.name, node: node)])
         visit(node, paths[paths.count - 1])
@@ -335,7 +343,8 @@ package final class NodeDirectory {
         defer { closedir(list) }
         for inner in Self.names(in: list) {
           let path = (found.path.isEmpty ? "" : found.path + "/") + String(decoding: inner, as: UTF8.self)
-          let entry = VisitedFile(directory: dirfd(list), directoryInode: UInt64(found.status.st_ino), name: inner, path: path)
+          let entry = VisitedFile(
+            directory: dirfd(list), directoryInode: UInt64(found.status.st_ino), name: inner, path: path)
           visit(entry, on: found.status.st_dev)
         }
       }

@@ -148,7 +148,8 @@ package struct RecentOutput: Sendable {
     guard let last = informative.last ?? recent.last else { return [] }
     // A long report may follow a clear error message, as after a Redis crash.
     let best =
-      informative.last(where: Self.certainReason.matches) ?? informative.suffix(50).last(where: Self.likelyReason.matches)
+      informative.last(where: Self.certainReason.matches)
+      ?? informative.suffix(50).last(where: Self.likelyReason.matches)
     guard let best, best != last else { return [last] }
     return [best, last]
   }

@@ -1,5 +1,6 @@
 import CFaultlineVirtualTime
 import FaultlineSockets
+import FaultlineSystem
 import Foundation
 
 /// Resource limits shared by all programs of a machine.
@@ -32,7 +33,8 @@ package final class VirtualMachine: HostedMachine {
   /// - Parameter logsCalls: whether `takeCalls` returns the system calls.
   /// - Throws: `ProcessError` if the host does not support virtual time.
   package init(
-    directory: String, limits: MachineLimits = .init(), _ observer: MachineObserver = .init(), logsCalls: Bool = false
+    directory: String, limits: MachineLimits = .init(), _ observer: MachineObserver = .init(),
+    logsCalls: Bool = false
   ) throws {
     network = nil
     self.observer = observer
@@ -73,13 +75,15 @@ package final class VirtualMachine: HostedMachine {
       settings.entry_count = entries.count
       settings.volume_store = volumeStore?.machine
       settings.is_container = image.container != nil
-      return try Self.create(settings, directory: MachineImage.workingDirectory, limits, observer, logsCalls: logsCalls)
+      return try Self.create(
+        settings, directory: MachineImage.workingDirectory, limits, observer, logsCalls: logsCalls)
     }
     tracker?.attach(root: root)
   }
 
   private static func create(
-    _ settings: vt_settings, directory: String, _ limits: MachineLimits, _ observer: MachineObserver, logsCalls: Bool
+    _ settings: vt_settings, directory: String, _ limits: MachineLimits, _ observer: MachineObserver,
+    logsCalls: Bool
   )
     throws -> OpaquePointer
   {
@@ -133,12 +137,10 @@ package final class VirtualMachine: HostedMachine {
   /// The host path of the machine's root directory.
   package var root: String { "/proc/\(vt_pid(machine))/root/." }
 
-  /// Permanently stops all machines from running their programs. Safe to call from a signal handler.
-  package static func abandonRuns() { vt_abandon_runs() }
-
   package func start(_ command: ProcessCommand, seed: UInt64, hasInput: Bool, mergesOutput: Bool) throws
     -> any HostedProcess
   {
+    Interruption.setHandler(vt_abandon_runs)
     vt_observe(machine, observer.interest)
     tracker?.track(command)
     return try VirtualProcess(command, on: self, seed: seed, hasInput: hasInput, mergesOutput: mergesOutput)

@@ -15,7 +15,8 @@ package final class VirtualProcess: HostedProcess {
     let strings = CStrings()
     defer { extendLifetime(strings) }
     let environment = command.environment.sorted { $0.key < $1.key }.map { strings.keep("\($0.key)=\($0.value)") }
-    program = try (command.arguments.map(strings.keep) + [nil] + environment + [nil]).withUnsafeBufferPointer { lists in
+    program = try (command.arguments.map(strings.keep) + [nil] + environment + [nil]).withUnsafeBufferPointer {
+      lists in
       var settings = vt_command(
         arguments: lists.baseAddress, environment: lists.baseAddress! + command.arguments.count + 1, seed: seed,
         shuffles_threads: command.shufflesThreads, is_covered: command.isCovered, has_no_input: !hasInput,

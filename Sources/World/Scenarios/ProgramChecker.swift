@@ -18,7 +18,8 @@ package protocol ProgramChecker: Checker {
   ///
   /// - Throws: `Interrupted` if `shouldContinue` stops a comparison run.
   func healing(
-    in scenario: Scenario, seed: UInt64, _ recording: Recording, until end: Instant, while shouldContinue: () -> Bool
+    in scenario: Scenario, seed: UInt64, _ recording: Recording, until end: Instant,
+    while shouldContinue: () -> Bool
   )
     throws(Interrupted) -> HealingReport?
   /// Checks the invariants that can only be evaluated at the end of the run.
@@ -54,7 +55,8 @@ extension ProgramChecker {
     programs.map { $0.status.epoch << 32 | UInt64($0.status.tags) }
   }
   package func healing(
-    in scenario: Scenario, seed: UInt64, _ recording: Recording, until end: Instant, while shouldContinue: () -> Bool
+    in scenario: Scenario, seed: UInt64, _ recording: Recording, until end: Instant,
+    while shouldContinue: () -> Bool
   )
     throws(Interrupted) -> HealingReport?
   { nil }

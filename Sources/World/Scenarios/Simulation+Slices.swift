@@ -13,7 +13,9 @@ extension Simulation where J: ProgramChecker {
   /// Never runs past the end of the simulation.
   ///
   /// - Returns: nil if `shouldContinue` returned false.
-  package mutating func run(until time: Instant, budget: UInt64 = .max, while shouldContinue: () -> Bool) -> StopReason? {
+  package mutating func run(until time: Instant, budget: UInt64 = .max, while shouldContinue: () -> Bool)
+    -> StopReason?
+  {
     var left = budget
     while true {
       let slice = min(eventsBetweenChecks, left)

@@ -63,6 +63,8 @@ extension Figures {
     let times = requiredSpreads.map { $0.time(to: live) }
     return Figures(
       .spreadTime, times.compactMap { $0.map { Double($0.count) } },
-      unfinished: zip(requiredSpreads, times).filter { $1 == nil }.map { spread, _ in Double((end - spread.begunAt).count) })
+      unfinished: zip(requiredSpreads, times).filter { $1 == nil }.map { spread, _ in
+        Double((end - spread.begunAt).count)
+      })
   }
 }

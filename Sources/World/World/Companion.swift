@@ -176,7 +176,9 @@ extension Companion {
     }
     recording.traces.append(own.traces)
     // On shared hosts, generic process metrics are skipped, because their labels would collide with the program's.
-    recording.metrics.series += own.metrics.series.filter { $0.metric.isIdentityMetric || $0.process ?? 0 >= shared }
+    recording.metrics.series += own.metrics.series.filter {
+      $0.metric.isIdentityMetric || $0.process ?? 0 >= shared
+    }
     complete(&recording)
   }
 

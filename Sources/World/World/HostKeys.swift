@@ -8,7 +8,8 @@ extension DiskChange {
     Key("sync", \.sync, .distribution, "The latency of a sync, which makes all earlier writes durable.")
     Key(
       "failure", \.failure, .percentage,
-      "The percentage of syncs that report failure. The writes that they cover are lost, even if a later sync succeeds.")
+      "The percentage of syncs that report failure. The writes that they cover are lost, even if a later sync succeeds."
+    )
     Key(
       "lost", \.lost, .percentage,
       "The percentage of syncs that report success but do nothing. A crash before the next working sync can lose the writes that they cover."
@@ -64,12 +65,13 @@ extension ClockProfile {
       "The maximum rate error of clocks. Each host's error is constant and sampled uniformly from −drift to +drift.",
       get: { $0.slowest == -$0.fastest ? $0.fastest : nil },
       set: {
-          $0.slowest = -$1
-          $0.fastest = $1
+        $0.slowest = -$1
+        $0.fastest = $1
       })
     Key(
       "offset", \.offset, .duration,
-      "The maximum offset of wall clocks. Each host's offset is constant and sampled uniformly from −offset to +offset.")
+      "The maximum offset of wall clocks. Each host's offset is constant and sampled uniformly from −offset to +offset."
+    )
   }
 
   /// The scenario keys for per-host clock overrides, which require exactly one of `drift`, `fast` and `slow`.
@@ -78,15 +80,15 @@ extension ClockProfile {
       "fast", .clockError, "The clocks run fast by exactly this percentage.",
       get: { $0.slowest == $0.fastest && $0.fastest > 0 ? $0.fastest : nil },
       set: {
-          $0.slowest = $1
-          $0.fastest = $1
+        $0.slowest = $1
+        $0.fastest = $1
       })
     Key(
       "slow", .clockError, "The clocks run slow by exactly this percentage.",
       get: { $0.slowest == $0.fastest && $0.fastest < 0 ? -$0.fastest : nil },
       set: {
-          $0.slowest = -$1
-          $0.fastest = -$1
+        $0.slowest = -$1
+        $0.fastest = -$1
       })
     keys.keys
   } check: { _, fields throws(ScenarioError) in

@@ -4,7 +4,8 @@ import FaultlineRPC
 
 extension LinkChange {
   /// The scenario keys for the default link settings, per-link overrides and link faults.
-  package static let keys = Section("Link latency, bandwidth and failure settings.", LinkProfile.standard.asChange) {
+  package static let keys = Section("Link latency, bandwidth and failure settings.", LinkProfile.standard.asChange)
+  {
     Key(
       "transport", \.transport, .word,
       "With `stream`, messages arrive in order, and a loss or a partition resets the connection. With `datagram`, messages are independent of each other."
@@ -136,7 +137,7 @@ extension Backoff {
     throw ScenarioError(
       at: (last ?? first)?.value.location ?? fields.location,
       "\(fields.name): the initial delay, \(Units.text(initial)), exceeds the maximum, \(Units.text(longest)); "
-          + "expected 'initial' to be at most 'max'")
+        + "expected 'initial' to be at most 'max'")
   }
 }
 

@@ -91,6 +91,7 @@ extension Simulation {
     drop(.processDown)
     if links.links[number].profile.transport == .stream { reset(number, .processDown) }
     guard let response = plan.system?.refusal(of: delivery.message, by: target) else { return }
-    transmit(response, from: target, to: processes[Int(delivery.from)].endpoint, fingerprint: response.fingerprint, nil)
+    transmit(
+      response, from: target, to: processes[Int(delivery.from)].endpoint, fingerprint: response.fingerprint, nil)
   }
 }

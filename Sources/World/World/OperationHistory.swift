@@ -7,7 +7,9 @@ import FaultlineTelemetry
 @usableFromInline struct OperationHistory<P: Program>: Sendable {
   @usableFromInline enum EntryKind: UInt8, Sendable { case invoked, completed, lost }
 
-  @usableFromInline var entries = ChunkedArray<(number: UInt64, at: Instant, process: Int32, entryKind: EntryKind)>()
+  @usableFromInline var entries = ChunkedArray<
+    (number: UInt64, at: Instant, process: Int32, entryKind: EntryKind)
+  >()
   /// The responses of completed operations, in history order.
   @usableFromInline var responses = ChunkedArray<P.Response>()
   /// The reasons why operations were lost, in history order.

@@ -105,7 +105,8 @@ extension RecordFiles {
   }
 
   private mutating func settle(
-    _ record: Record, of file: FileID, _ tail: inout Tail, _ rule: inout CrashRule<FileID>, _ crashOutcome: inout CrashCounts
+    _ record: Record, of file: FileID, _ tail: inout Tail, _ rule: inout CrashRule<FileID>,
+    _ crashOutcome: inout CrashCounts
   ) {
     let index = Int(file.rawValue)
     let first = tail.bytes ?? durable[index].records.reduce(0) { $0 + $1.storedSize }

@@ -61,7 +61,8 @@ extension Simulation {
   }
 
   private func acting(_ fault: ActiveFault) -> ActiveFaultReference {
-    ActiveFaultReference(fault: fault.index, branch: faults.records[fault.index].occurrences[fault.occurrence].branch)
+    ActiveFaultReference(
+      fault: fault.index, branch: faults.records[fault.index].occurrences[fault.occurrence].branch)
   }
 
   /// The active faults that keep messages of one process from reaching the other.

@@ -60,7 +60,10 @@ extension Simulation {
     let name = event.process.map { plan.names[$0] } ?? ""
     return switch event {
     case .delivery(let delivery):
-      (.message, "\(name) ← \(plan.names[Int(delivery.from)]) \(describe(delivery.message))\(outcomeSuffix(of: delivery))")
+      (
+        .message,
+        "\(name) ← \(plan.names[Int(delivery.from)]) \(describe(delivery.message))\(outcomeSuffix(of: delivery))"
+      )
     case .timer(_, let timer): (.timer, "\(name) timer \(timer.rawValue) fires")
     case .sync(let process, let incarnation, _, _) where processes[Int(process)].incarnation != incarnation:
       (.disk, "a sync of a terminated process is ignored")
@@ -72,7 +75,10 @@ extension Simulation {
     case .turn: (.operation, "\(name) may send its next request")
     case .ready: (.process, "\(name) is ready for the next input")
     case .faultBegins(let fault, let occurrence):
-      (.fault, "fault \(plan.faults[Int(fault)].id) begins, occurrence \(occurrence): \(plan.faults[Int(fault)].name)")
+      (
+        .fault,
+        "fault \(plan.faults[Int(fault)].id) begins, occurrence \(occurrence): \(plan.faults[Int(fault)].name)"
+      )
     case .faultEnds(let number): (.fault, "fault occurrence \(number) ends")
     case .faultPhaseEnds(let number): (.fault, "a phase of fault occurrence \(number) ends")
     case .companion: (.process, "identity: events are due")
@@ -104,7 +110,10 @@ extension Simulation {
     case .replace(let file, _): (.disk, "replaces file \(file.rawValue)")
     case .sync(let token, _): (.disk, "begins sync \(token.rawValue)")
     case .reply(let request, let response):
-      (.operation, "operation \(request.rawValue) ends \(response.kind.rawValue) \(Self.describe(response.results))")
+      (
+        .operation,
+        "operation \(request.rawValue) ends \(response.kind.rawValue) \(Self.describe(response.results))"
+      )
     case .exit(let reason): (.process, "exits: \(reason)")
     case .work(let work, let demand):
       (.process, "begins work \(work.rawValue) of \(HumanFormat.duration(demand.time.count))")

@@ -61,7 +61,8 @@ extension Simulation {
     let key = Entities.message(from: from.word, to: to.word, kind: kind, group: 0)
     if recorder.isOn { recordSending(of: message, from: index, to: target, ordinal) }
     if !links.links[number].dependsOnKind {
-      scheduleDelivery(message, from: index, to: target, over: number, kind, key, ordinal, fingerprint: fingerprint, context)
+      scheduleDelivery(
+        message, from: index, to: target, over: number, kind, key, ordinal, fingerprint: fingerprint, context)
     } else {
       scheduleDeliveryByKind(
         message, from: index, to: target, over: number, kind, key, ordinal, fingerprint: fingerprint, context)
@@ -77,7 +78,8 @@ extension Simulation {
     let baseProfile = links.links[number].profile
     links.links[number].profile = faults.profile(
       from: links.links[number].from, to: links.links[number].to, plan.network, kind: kind)
-    scheduleDelivery(message, from: index, to: target, over: number, kind, key, ordinal, fingerprint: fingerprint, context)
+    scheduleDelivery(
+      message, from: index, to: target, over: number, kind, key, ordinal, fingerprint: fingerprint, context)
     links.links[number].profile = baseProfile
   }
 

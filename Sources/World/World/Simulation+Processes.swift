@@ -161,7 +161,8 @@ extension Simulation {
       recorder.handleWaiting(from: from.host.index, by: index)
     }
     switch waiting {
-    case .input(let input, let context): take(input, by: index, context, fingerprint: plan.digests ? input.fingerprint : 0)
+    case .input(let input, let context):
+      take(input, by: index, context, fingerprint: plan.digests ? input.fingerprint : 0)
     case .timer(let timer): step(.timerFired(timer), index, nil, fingerprint: 3 | UInt64(timer.rawValue) << 8)
     }
   }

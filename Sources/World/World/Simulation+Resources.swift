@@ -27,7 +27,8 @@ extension Simulation {
     resources[index].held &-= job.memory
     rescheduleWork(of: index)
     if job.memory > 0 { rescheduleOutOfMemory(of: index) }
-    dispatch(.workDone(job.id), to: index, nil, fingerprint: plan.digests ? Input<P>.workDone(job.id).fingerprint : 0)
+    dispatch(
+      .workDone(job.id), to: index, nil, fingerprint: plan.digests ? Input<P>.workDone(job.id).fingerprint : 0)
   }
 
   /// Accounts for the CPU time used up to now.
@@ -198,7 +199,8 @@ extension Simulation {
     guard isReachable(from: index, to: target) else { return }
     let profile = plan.network.profile(from: processes[index].endpoint.host, to: endpoint.host)
     let route = Entities(processes[index].endpoint.word, endpoint.word)
-    let latency = choices.choose(.restartRequestLatency, route, processes[index].restartRequests, from: profile.latency)
+    let latency = choices.choose(
+      .restartRequestLatency, route, processes[index].restartRequests, from: profile.latency)
     queue.push(.restart(Int32(target)), at: now + latency)
   }
 

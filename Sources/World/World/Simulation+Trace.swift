@@ -27,8 +27,8 @@ extension Simulation {
     var message: UInt32 = 0
     switch event {
     case .delivery(let delivery):
-        entry.kind = .message
-        message = delivery.traced
+      entry.kind = .message
+      message = delivery.traced
     case .timer(_, let timer):
       entry.kind = .timer
       entry.detail = UInt32(timer.rawValue)
@@ -55,8 +55,8 @@ extension Simulation {
     case .work, .outOfMemory, .restart: entry.kind = .resources
     }
     if message > 0 {
-        entry.detail = message
-        entry.cause = recorder.trace.messages[Int(message) - 1].sentIn
+      entry.detail = message
+      entry.cause = recorder.trace.messages[Int(message) - 1].sentIn
     }
     recorder.begin(entry)
     if case .delivery = event {

@@ -75,7 +75,8 @@ extension Simulation {
     operations.invoke(number, by: index, at: now)
     if telemetry.isOn { telemetry.invoke(number, request.name, by: index, at: now) }
     if recorder.keepsTrace { recorder.beginOperation(number) }
-    let fingerprint = plan.digests ? ProgramInput<P.Message, P.Record, P.Request>.fingerprint(of: request, number) : 0
+    let fingerprint =
+      plan.digests ? ProgramInput<P.Message, P.Record, P.Request>.fingerprint(of: request, number) : 0
     dispatch(.request(RequestID(number), consume request), to: index, nil, fingerprint: fingerprint)
   }
 

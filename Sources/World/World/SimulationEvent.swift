@@ -82,7 +82,8 @@ extension SimulationEvent {
 
   @inlinable
   init(
-    message: Message, from: Int, to: Int, link: Int, connection: UInt32, fingerprint: UInt64, context: TraceContext?,
+    message: Message, from: Int, to: Int, link: Int, connection: UInt32, fingerprint: UInt64,
+    context: TraceContext?,
     traced: UInt32
   ) {
     self.message = message

@@ -175,7 +175,9 @@ package struct ProgramInterface: Sendable {
 
   /// Whether any request numbered `number` or higher may still be issued.
   @inlinable
-  package func shouldContinue(from number: UInt64) -> Bool { only.map { ($0.last ?? 0) >= number && !$0.isEmpty } ?? true }
+  package func shouldContinue(from number: UInt64) -> Bool {
+    only.map { ($0.last ?? 0) >= number && !$0.isEmpty } ?? true
+  }
 
   /// Creates an arrival schedule. Requires `start < stop`, at least one target, and a positive rate.
   @usableFromInline package init(source: Source, pacing: Pacing, start: Instant, stop: Instant, targets: Range<Int>)

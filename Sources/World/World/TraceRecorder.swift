@@ -121,7 +121,9 @@ package enum EventRecording: Sendable {
   private mutating func end(_ outcome: EventTrace.Message.Outcome, in event: UInt32) {
     let position = Int(currentMessage) - 1
     // The message was just queued at a paused or slow process, but is now lost or held.
-    if trace.messages[position].outcome == .waited { _ = processes[Int(trace.messages[position].to)].waiting.popLast() }
+    if trace.messages[position].outcome == .waited {
+      _ = processes[Int(trace.messages[position].to)].waiting.popLast()
+    }
     trace.messages[position].outcome = outcome
     trace.messages[position].endIn = event
   }
@@ -229,7 +231,9 @@ package enum EventRecording: Sendable {
       let name = nameIndex(of: detail.name, details[...index].count { $0.name == detail.name })
       return TrackedDetail(name: detail.name, nameIndex: name, value: before.first { $0.nameIndex == name }?.value)
     }
-    for old in before where !now.contains(where: { $0.nameIndex == old.nameIndex }) { change(of: process, old.nameIndex, "") }
+    for old in before where !now.contains(where: { $0.nameIndex == old.nameIndex }) {
+      change(of: process, old.nameIndex, "")
+    }
     processes[process].details = now
   }
 

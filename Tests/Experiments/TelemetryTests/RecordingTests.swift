@@ -64,7 +64,7 @@ struct RecordingTests {
       ])
     #expect(try OTelEnvironment(variables.mapValues { _ in "" }).settings().isEmpty)
     for name in variables.keys {
-      #expect(throws: ObservabilityError.self) {
+      #expect(throws: OTelEnvironment.InvalidVariable.self) {
         try OTelEnvironment(variables.merging([name: "nan"]) { $1 }).settings()
       }
     }

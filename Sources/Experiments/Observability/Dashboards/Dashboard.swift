@@ -47,7 +47,8 @@ struct Dashboard {
         .lines("Followers", .raftFollowers),
         .totals("Elections", .raftElections, by: ["instance"]),
         .traces(
-          "Elections", "Election traces, with the votes as child spans.", "name = \"\(SpanType.election.definition.name)\""),
+          "Elections", "Election traces, with the votes as child spans.",
+          "name = \"\(SpanType.election.definition.name)\""),
         .lines("Pending proposals", .raftProposalsPending),
         .lines("Failed proposals", .raftProposalsFailed),
         .heatmap("Commit latency", .raftReplicationDuration),
@@ -66,7 +67,8 @@ struct Dashboard {
         .states,
         .topology,
         .traces(
-          "Incidents", "Incident traces, with the actions as child spans.", "name = \"\(SpanType.incident.definition.name)\""),
+          "Incidents", "Incident traces, with the actions as child spans.",
+          "name = \"\(SpanType.incident.definition.name)\""),
         .lines("Connectivity", .meshConnectivity),
         .lines("Suspected nodes", .meshSuspects),
         .lines("Resources", .mapekUsage),

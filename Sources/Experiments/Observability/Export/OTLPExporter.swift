@@ -100,7 +100,8 @@ package struct OTLPExporter: Sendable {
     let lines = Dictionary((own + headers).map { ($0.name.lowercased(), $0) }) { $1 }.values.map {
       "\($0.name):\($0.value.isEmpty ? "" : " ")\($0.value)\n"
     }.joined()
-    let (exit, output, responseBody) = try curl.run(files: ["body": body, "headers": Array(lines.utf8)]) { directory in
+    let (exit, output, responseBody) = try curl.run(files: ["body": body, "headers": Array(lines.utf8)]) {
+      directory in
       [
         "--disable", "--silent", "--show-error", "--dump-header", "-", "--output", "\(directory)/result",
         "--suppress-connect-headers", "--globoff",

@@ -82,7 +82,8 @@ package struct RehearsalReport: Encodable {
       scenario: scenario, fault: incidents[0].name, incidents: incidents.count,
       harmful: incidents.count(where: \.affectsClients),
       covered: incidents.count { $0.delays.isEmpty && $0.isCovered }, missed: missed.count,
-      missed_harmful: missed.count(where: \.affectsClients), missed_share: .share(missed.count, of: incidents.count),
+      missed_harmful: missed.count(where: \.affectsClients),
+      missed_share: .share(missed.count, of: incidents.count),
       alerts: responses.sorted { $0.median_delay_ns.value < $1.median_delay_ns.value })
   }
 
@@ -90,7 +91,9 @@ package struct RehearsalReport: Encodable {
     delays.isEmpty ? nil : Intervals.percentile(50, sorted: delays.map(Double.init).sorted())
   }
 
-  private static func inconclusiveReason(to rule: Int, _ rules: RuleSet, _ runs: [RehearsedRun], hasFired: Bool) -> String? {
+  private static func inconclusiveReason(to rule: Int, _ rules: RuleSet, _ runs: [RehearsedRun], hasFired: Bool)
+    -> String?
+  {
     let expressions = rules.closure(of: rule).map(\.expression)
     let known =
       Metric.allCases.flatMap(\.seriesNames) + ["up"] + rules.producedNames + Set(runs.flatMap(\.scraped)).sorted()

@@ -32,7 +32,9 @@ package struct RuleSet: Sendable {
   /// - Parameter divisor: the factor by which to divide all durations in the rules.
   package init(_ text: String, file: String, shortenedBy divisor: Int64 = 1) throws {
     func list(_ field: Field?) -> [Field] { (try? field?.list("a list")) ?? [] }
-    let root = try YAMLTree.read(text: text, file: file).map { Field(name: "rules", keyLocation: $0.location, value: $0) }
+    let root = try YAMLTree.read(text: text, file: file).map {
+      Field(name: "rules", keyLocation: $0.location, value: $0)
+    }
     for group in list(root?.inner("groups")) {
       if let field = group.inner("query_offset") ?? group.inner("limit") {
         throw field.keyError("this key is not supported in a rehearsal; remove it")
@@ -49,7 +51,8 @@ package struct RuleSet: Sendable {
           Rule(
             name: value("alert") + value("record"), isAlert: !value("alert").isEmpty,
             expression: RuleExpression(value("expr"), shortenedBy: divisor), pending: duration("for"),
-            keepFiringFor: duration("keep_firing_for"), labels: Dictionary(labels) { $1 }, line: rule.value.location.line))
+            keepFiringFor: duration("keep_firing_for"), labels: Dictionary(labels) { $1 },
+            line: rule.value.location.line))
       }
     }
     guard !alerts.isEmpty else {

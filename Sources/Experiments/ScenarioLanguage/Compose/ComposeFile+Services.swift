@@ -31,7 +31,9 @@ extension ComposeFile {
     for (own, key) in ["user": "user", "workdir": "working_dir", "hostname": "hostname"] {
       keys[own] = field.given(key)?.value
     }
-    if let words = try field.given("entrypoint")?.words(&variables) { keys["entrypoint"] = Tree(words, at: location) }
+    if let words = try field.given("entrypoint")?.words(&variables) {
+      keys["entrypoint"] = Tree(words, at: location)
+    }
     if let words = try field.given("command")?.words(&variables), !words.isEmpty {
       keys["command"] = Tree(words, at: location)
     }
@@ -96,14 +98,16 @@ extension ComposeFile {
       let (key, assigned) = variables.assignment(name)
       values[key] = value.isNull ? assigned : try service.element(value).text("a string")
     }
-    return Tree(values.mapValues { Tree($0.asScenarioString, at: service.value.location) }, at: service.value.location)
+    return Tree(
+      values.mapValues { Tree($0.asScenarioString, at: service.value.location) }, at: service.value.location)
   }
 
   private mutating func dependencies(of service: Service) throws(ScenarioError) -> Tree {
     let words = [
       "service_started": "started", "service_healthy": "ready", "service_completed_successfully": "finished",
     ]
-    let field = service.field.given("depends_on") ?? service.field.element(Tree([:], at: service.field.value.location))
+    let field =
+      service.field.given("depends_on") ?? service.field.element(Tree([:], at: service.field.value.location))
     var awaited = try field.pairs()
     for link in try service.field.given("links")?.texts() ?? [] {
       awaited.merge([String(link.prefix { $0 != ":" }): Tree([:], at: field.value.location)]) { own, _ in own }
@@ -201,7 +205,8 @@ extension ComposeFile {
         let source = absolutePath(try file.text("a path"), in: file.value.location.directory)
         if kind == "secrets" { variables.secretFiles.insert(source) }
         let target = try use.inner("target")?.text("a path") ?? name
-        volumes.append(Tree("\(source):\(target.hasPrefix("/") ? "" : directory)\(target):ro", at: use.value.location))
+        volumes.append(
+          Tree("\(source):\(target.hasPrefix("/") ? "" : directory)\(target):ro", at: use.value.location))
       }
     }
     keys["volumes"] = Tree(location: service.field.value.location, content: .list(volumes))

@@ -163,13 +163,16 @@ struct ComposeFile {
     let hasHealthChecks = nodes.contains { $0.whole.inner("server")?.inner("health") != nil }
     var scenario = try defaults(workload: additions.whole.inner("workload"), hasHealthChecks: hasHealthChecks)
     scenario.merge(Tree(["cluster": Tree(cluster, at: location)], at: location))
-    if let sources = variables.sources(usedIn: scenario) { scenario.merge(Tree(["variables": sources], at: location)) }
+    if let sources = variables.sources(usedIn: scenario) {
+      scenario.merge(Tree(["variables": sources], at: location))
+    }
     for (key, field) in additions.without("images", "client").whole.entries ?? [] {
       if key.contains(".") {
         try scenario.set(key, at: field.keyLocation, to: field.value)
       } else {
         scenario.merge(
-          Tree(location: location, content: .map([.init(key: key, location: field.keyLocation, value: field.value)])))
+          Tree(
+            location: location, content: .map([.init(key: key, location: field.keyLocation, value: field.value)])))
       }
     }
     return scenario
@@ -178,7 +181,8 @@ struct ComposeFile {
   private func defaults(workload: Field?, hasHealthChecks: Bool) throws(ScenarioError) -> Tree {
     let type = try? workload?.inner("type")?.text("")
     let defaultChecks = ScenarioReader.defaultExpectations(for: AnyWorkload.all.first { $0.name == type })
-    let expectations = defaultChecks.map(ExpectationParameters.text) + (hasHealthChecks ? ["{recovers: {within: 30s}}"] : [])
+    let expectations =
+      defaultChecks.map(ExpectationParameters.text) + (hasHealthChecks ? ["{recovers: {within: 30s}}"] : [])
     let spared = services.filter(isSpared).flatMap(\.nodes)
     let sparesSome = !spared.isEmpty && spared.count < services.flatMap(\.nodes).count
     let text = """

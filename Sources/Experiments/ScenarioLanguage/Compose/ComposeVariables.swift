@@ -104,7 +104,8 @@ struct ComposeVariables {
       }
       let location = FileLocation(file: file, line: 1 + text.utf8[..<rest.startIndex].count { $0 == 10 })
       guard let (line, key, single, double, plain) = rest.prefixMatch(of: assignment)?.output else {
-        throw ScenarioError(at: location, "found \(quoted(String(rest.prefix { $0 != "\n" }))); expected NAME=value")
+        throw ScenarioError(
+          at: location, "found \(quoted(String(rest.prefix { $0 != "\n" }))); expected NAME=value")
       }
       rest = rest[line.endIndex...]
       let name = String(key)
@@ -171,7 +172,8 @@ struct ComposeVariables {
   }
 
   /// - Parameter body: the text between the braces.
-  private mutating func value(of body: Substring, at location: FileLocation, conceals: Bool, depth: Int) throws(ScenarioError)
+  private mutating func value(of body: Substring, at location: FileLocation, conceals: Bool, depth: Int)
+    throws(ScenarioError)
     -> String
   {
     let name = String(Self.name(in: body))

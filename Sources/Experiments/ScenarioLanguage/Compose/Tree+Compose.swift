@@ -50,7 +50,9 @@ extension Tree {
 
   // MARK: Building
 
-  init(_ text: String, at location: FileLocation) { self.init(location: location, content: .text(text, plain: false)) }
+  init(_ text: String, at location: FileLocation) {
+    self.init(location: location, content: .text(text, plain: false))
+  }
   init(_ texts: [String], at location: FileLocation) {
     self.init(location: location, content: .list(texts.map { Tree($0, at: location) }))
   }

@@ -129,13 +129,17 @@ package struct Corpus {
     let weights = zip(pointStates, points).map { $0.weight(nodes: $1.baseline.cluster.nodes.count) }
     let point = due?.point ?? (isWeighted ? draws.index(weighted: weights) : roundRobinPoint(number))
     let entries = isGuided ? pointStates[point].entries : [:]
-    let entry = due == nil ? Self.choose(from: entries, nodes: points[point].baseline.cluster.nodes.count, &draws) : nil
+    let entry =
+      due == nil ? Self.choose(from: entries, nodes: points[point].baseline.cluster.nodes.count, &draws) : nil
     var trial = entry?.trial ?? HuntTrial(point: point, rules: points[point].rules, environmentSeed: draws.word())
     // The baseline has no environment seed. Assign one, because other runs reach the same sites.
-    if trial.environmentSeed == nil, trial.faults.isEmpty, entry?.site.kind != .progress { trial.environmentSeed = draws.word() }
+    if trial.environmentSeed == nil, trial.faults.isEmpty, entry?.site.kind != .progress {
+      trial.environmentSeed = draws.word()
+    }
     let timeouts = isGuided ? pointStates[point].timeouts : []
     var faults = HuntFaults(points[point], environmentSeed: trial.environmentSeed, timeouts: timeouts, draws)
-    faults.triggers = entries[.call]?.compactMap { entry in entry.site.trigger.map { ($0, entry.site.count) } } ?? []
+    faults.triggers =
+      entries[.call]?.compactMap { entry in entry.site.trigger.map { ($0, entry.site.count) } } ?? []
     if let entry {
       faults.mutate(entry.trial, at: entry.site, tries: entry.tries)
     } else if let due {

@@ -53,7 +53,8 @@ struct FeatureExtractor {
       case .call(let call, let path): addCall(call, of: path, observation)
       case .function(let name):
         let first = moment(observation.at, on: observation.process)
-        add(.function, ProgramFile.behavior(of: name), at: first, trigger: "function: \(CanonicalYAML.quoted(name))")
+        add(
+          .function, ProgramFile.behavior(of: name), at: first, trigger: "function: \(CanonicalYAML.quoted(name))")
       case .progress(let name, let score):
         addProgress(Self.hash(name), score, at: moment(observation.at, on: observation.process))
       }
@@ -140,7 +141,8 @@ struct FeatureExtractor {
     guard !known.contains(behavior) else { return }
     let index = indices[behavior] ?? sites.count
     if index == sites.count {
-      sites.append(Site(kind: kind, behavior: behavior, trigger: trigger(), priority: priority ?? kind.defaultPriority))
+      sites.append(
+        Site(kind: kind, behavior: behavior, trigger: trigger(), priority: priority ?? kind.defaultPriority))
     }
     indices[behavior] = index
     sites[index].count += 1
@@ -218,7 +220,8 @@ struct FeatureExtractor {
     let plain = words.filter { word in
       let isHexadecimal = word.allSatisfy { $0 | 32 <= UInt8(ascii: "f") }
       let isCapital = word.allSatisfy { lowercase.contains($0 ^ 32) }
-      return word.count >= 4 && !isHexadecimal && (isCapital || word.dropFirst().allSatisfy { lowercase.contains($0) })
+      return word.count >= 4 && !isHexadecimal
+        && (isCapital || word.dropFirst().allSatisfy { lowercase.contains($0) })
     }
     return String(decoding: Array(plain.prefix(8).joined(separator: ".*".utf8)), as: UTF8.self)
   }

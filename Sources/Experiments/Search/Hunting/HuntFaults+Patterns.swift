@@ -63,7 +63,8 @@ extension HuntFaults {
   ///
   /// - Parameter isLong: whether the faults should outlast any timeout that fits into the run.
   mutating func draw(_ pattern: FaultPattern, isLong: Bool) {
-    let defaultLength = timeout.map { min(span * 3 / 4, draws.time($0 * 2, $0 * 4)) } ?? draws.time(timeScale, timeScale * 2)
+    let defaultLength =
+      timeout.map { min(span * 3 / 4, draws.time($0 * 2, $0 * 4)) } ?? draws.time(timeScale, timeScale * 2)
     let length = isLong ? draws.time(span / 2, span * 3 / 4) : defaultLength
     self.pattern = pattern
     var start = window.lowerBound + draws.time(length / 16, length / 4)

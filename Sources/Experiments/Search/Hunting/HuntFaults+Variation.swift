@@ -23,7 +23,9 @@ extension HuntFaults {
     } else if !faults.isEmpty, !draws.happens(onceIn: 4) {
       changeRecentFault(before: moment.at, repeats: draws.below(4) < (site.kind == .progress ? 3 : 1))
     } else if !sources.isEmpty {
-      add(draws.one(of: sources), on: subject(of: moment), at: moment.at + draws.time(timeScale / 1_000, timeScale / 2))
+      add(
+        draws.one(of: sources), on: subject(of: moment),
+        at: moment.at + draws.time(timeScale / 1_000, timeScale / 2))
     }
     // Additional faults test recovery, but can also mask the effect of the first one.
     let start = max(moment.at, window.lowerBound)
@@ -119,7 +121,8 @@ extension HuntFaults {
     guard kind != .holdThread || moment.node == subject else { return }
     let action = kind == .pause ? "pause: \(subject)" : text(of: kind, on: subject, lasting: length)
     // Other replicas mask one node's data loss unless they lose the same data or are partitioned.
-    guard isCrash, victims.count > 1, site.kind == .call, let trigger = site.trigger, draws.happens(onceIn: 2) else {
+    guard isCrash, victims.count > 1, site.kind == .call, let trigger = site.trigger, draws.happens(onceIn: 2)
+    else {
       append(action, on: subject, at: start, for: length, aim: aim)
       if isCrash { isolateAnotherNode(than: subject, at: start + .microseconds(1), beyond: length) }
       return

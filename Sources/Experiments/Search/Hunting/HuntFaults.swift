@@ -185,7 +185,9 @@ struct HuntFaults {
     let trigger = "after: \(draws.one(of: ["write", "sync", "rename"])), nth: \(draws.logarithmic(1...8))"
     let kind = draws.one(of: kinds)
     let node = draws.one(of: victims)
-    append("\(kind.rawValue): \(node)", on: node, at: .zero, for: span / 200, aim: TriggerSpec(trigger: trigger, since: .zero))
+    append(
+      "\(kind.rawValue): \(node)", on: node, at: .zero, for: span / 200,
+      aim: TriggerSpec(trigger: trigger, since: .zero))
   }
 
   /// Returns a random fault duration. Most faults matter only if they outlast a timeout, but crashes take effect
@@ -272,7 +274,8 @@ struct HuntFaults {
   mutating func isolateAnotherNode(than subject: String, at start: Nanoseconds, beyond downtime: Nanoseconds) {
     guard victims.count > 2, point.kinds.contains(.partition), !draws.happens(onceIn: 3) else { return }
     let other = draws.one(of: victims.filter { $0 != subject })
-    append("partition: {isolate: \(other)}", on: other, at: start, for: downtime + draws.time(timeScale, timeScale * 3))
+    append(
+      "partition: {isolate: \(other)}", on: other, at: start, for: downtime + draws.time(timeScale, timeScale * 3))
   }
 
   /// Usually adds a later restart, because a program notices corrupt files or data dropped by a failed sync only at
@@ -284,7 +287,8 @@ struct HuntFaults {
     }
     let left = window.upperBound - time
     let action = text(of: restart, on: subject, lasting: .zero)
-    append(action, on: subject, at: time + draws.time(left / 30, left), for: draws.time(timeScale / 100, timeScale / 2))
+    append(
+      action, on: subject, at: time + draws.time(left / 30, left), for: draws.time(timeScale / 100, timeScale / 2))
   }
 
   /// Returns a random system call trigger, or nil for a timed fault. A timed fault cannot strike between two

@@ -25,7 +25,8 @@ package struct HuntPoint: Sendable {
   /// Whether the scenario is invalid because its program is idle without clients and only `safety` remains to be
   /// checked.
   package var lacksWorkload: Bool {
-    baseline.workload == nil && baseline.cluster.program.about.client?.defaultWorkload != nil && baseline.expectations == [.safety]
+    baseline.workload == nil && baseline.cluster.program.about.client?.defaultWorkload != nil
+      && baseline.expectations == [.safety]
   }
 
   /// Whether some runs have fewer keys, fewer writes or a shorter timeout than the scenario.
@@ -88,7 +89,9 @@ package struct HuntPoint: Sendable {
     !plan.sparesMajority || trial.faults.allSatisfy { $0.subject != "leader" }
   }
 
-  func action(of fault: HuntTrial.Fault) -> PlannedFault.Branch? { plan.actions.first { text(of: $0) == fault.action } }
+  func action(of fault: HuntTrial.Fault) -> PlannedFault.Branch? {
+    plan.actions.first { text(of: $0) == fault.action }
+  }
 
   /// Returns the fault window: from 5 % to 90 % of the workload, ending earlier by the recovery timeout and no
   /// later than `healAt`.

@@ -37,7 +37,8 @@ package struct RunFeedback: Codable, Sendable {
     timeout = features.reactionTime(at: job.point).map(CodableDuration.init)
     // Skip late occurrences: a fault needs time to take effect, and a run that diverges after a failure would only
     // fail again.
-    let end = min(job.latestTargetTime, result.failedAt.map { $0 - result.recording.readyAt } ?? job.latestTargetTime)
+    let end = min(
+      job.latestTargetTime, result.failedAt.map { $0 - result.recording.readyAt } ?? job.latestTargetTime)
     for index in sites.indices {
       let usable = sites[index].moments.filter { $0.at >= .zero && $0.at < end }
       // A behavior seen only at first startup must stay novel for restarts, where a fault can target it.

@@ -1,3 +1,4 @@
+import FaultlineCommandCore
 import FaultlinePolicies
 import FaultlinePrimitives
 import FaultlineProcesses

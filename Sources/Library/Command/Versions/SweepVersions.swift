@@ -1,3 +1,4 @@
+import FaultlineCommandCore
 import FaultlineProcesses
 import FaultlineReports
 import FaultlineResults

@@ -1,3 +1,4 @@
+import FaultlineCommandCore
 import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineReports

@@ -199,7 +199,8 @@ public final class LiveClient: Sendable {
   {
     Status(
       try await callLeader(
-        .membership, MembershipRequest.with {
+        .membership,
+        MembershipRequest.with {
           $0.add = add
           $0.learn = learn
           $0.remove = remove

@@ -59,7 +59,8 @@ package struct ClusterAccess: Sendable {
     static let keys = Section("Mutual TLS. The PEM files are reloaded when they change.", TLSFiles()) {
       Key("ca", \.authority, .path, "The trusted CA certificates.").required
       Key(
-        "certificate", \.certificate, .path, "The certificate chain of this process. A node's certificate must include its name as a DNS name."
+        "certificate", \.certificate, .path,
+        "The certificate chain of this process. A node's certificate must include its name as a DNS name."
       ).required
       Key("key", \.key, .path, "The private key.").required
     }
@@ -174,7 +175,10 @@ extension Format<[ClusterAccess.Member]> {
         }
         return ClusterAccess.Member(name: name, addresses: try Addresses.keys.read(member))
       }
-    }, write: { $0.map { "\n  \(CanonicalYAML.word($0.name)): \(Addresses.keys.format.write($0.addresses))" }.joined() },
+    },
+    write: {
+      $0.map { "\n  \(CanonicalYAML.word($0.name)): \(Addresses.keys.format.write($0.addresses))" }.joined()
+    },
     schema: ["type": "object"])
 }
 #endif

@@ -57,12 +57,17 @@ package struct NodeConfiguration: Sendable {
       "record", \.record, .path,
       "A directory in which each incarnation records its inputs, including all keys and values.")
     Key("record_limit", \.recordLimit, .size(1_024...3 << 30), "The size at which recording stops.")
-    Key("seed", \.seed, .integer(0 ... .max), "The random seed for election timeouts. It must differ between nodes.")
-      .otherwise("random")
-    Key("otlp", \.otlp, .receiver, "The URL of an OTLP receiver for spans and metrics. If unset, no spans are recorded.")
+    Key(
+      "seed", \.seed, .integer(0 ... .max), "The random seed for election timeouts. It must differ between nodes."
+    )
+    .otherwise("random")
+    Key(
+      "otlp", \.otlp, .receiver,
+      "The URL of an OTLP receiver for spans and metrics. If unset, no spans are recorded.")
     Key("otlp_protocol", \.otlpProtocol, .word, "The OTLP protocol: `http/protobuf`, `http/json` or `grpc`.")
-    Key("sampler", \.sampler, .sampler, "Which spans are recorded.").otherwise("the caller's decision, or all").page(
-      "reference/telemetry.md")
+    Key("sampler", \.sampler, .sampler, "Which spans are recorded.").otherwise("the caller's decision, or all")
+      .page(
+        "reference/telemetry.md")
     Key(
       "propagation", \.propagators, .propagators,
       "The trace context formats accepted in requests. If several are present, the last one wins.")
@@ -94,7 +99,8 @@ package struct NodeConfiguration: Sendable {
   static func fields(of path: String) throws(ScenarioError) -> FieldReader {
     guard let tree = try YAMLTree.read(text: SourceText.read(path: path), file: path) else {
       throw ScenarioError(
-        at: FileLocation(file: path), "the file is empty; expected a configuration as written by 'faultline-live init'")
+        at: FileLocation(file: path),
+        "the file is empty; expected a configuration as written by 'faultline-live init'")
     }
     return try FieldReader(tree, name: "", keys: keys.names, whole: "the configuration")
   }

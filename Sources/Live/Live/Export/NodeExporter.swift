@@ -1,4 +1,5 @@
 #if Live
+import FaultlineScenarioLanguage
 import FaultlineLiveHost
 import FaultlineObservability
 import FaultlinePrimitives

@@ -106,17 +106,20 @@ extension LiveNode {
     for (key, value) in server.scan(prefix: Array(request.prefix), after: after, limit: limit + 1) {
       response.more = response.pairs.count == limit || size >= 2 << 20
       if response.more { break }
-      response.pairs.append(.with {
-        $0.key = Data(key)
-        $0.value = Data(value)
-      })
+      response.pairs.append(
+        .with {
+          $0.key = Data(key)
+          $0.value = Data(value)
+        })
       size += key.count + value.count
     }
     return response
   }
 
   private func openSession(_: OpenSessionRequest, _ call: APICall) async throws -> Session {
-    guard case .sessionOpened(let answer)? = try await sendToProgram(.openSession(SessionRequest(requestID: RequestID(0))), call)
+    guard
+      case .sessionOpened(let answer)? = try await sendToProgram(
+        .openSession(SessionRequest(requestID: RequestID(0))), call)
     else {
       throw LiveError(.deadlineExceeded, "timed out opening a session")
     }
@@ -215,7 +218,8 @@ extension LiveNode {
         request.abandon
           ? AdminCommand.abandon : .membership(adding: adding, learning: learning, removing: removing, turning: []))
     )
-    try await poll(call, "the change is still in progress; new nodes must be running for it to complete") { server in
+    try await poll(call, "the change is still in progress; new nodes must be running for it to complete") {
+      server in
       let group = server.raft.configuration
       return server.raft.isMembershipSettled && adding.allSatisfy(group.voters.contains)
         && learning.allSatisfy(group.learners.contains) && !removing.contains(where: group.members.contains)

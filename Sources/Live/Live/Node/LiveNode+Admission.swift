@@ -57,12 +57,14 @@ extension LiveNode {
       !isLocal(host: call["host"], origin: call["origin"])
     {
       throw reject(
-        "foreign_origin", .permissionDenied, "a node without `tls` or `token_file` only accepts loopback host names")
+        "foreign_origin", .permissionDenied, "a node without `tls` or `token_file` only accepts loopback host names"
+      )
     }
   }
 
   /// Handles an API call and returns the encoded response.
-  func serve(_ route: Route, _ call: IncomingCall, body: () async throws -> [UInt8]) async throws(LiveError) -> [UInt8]
+  func serve(_ route: Route, _ call: IncomingCall, body: () async throws -> [UInt8]) async throws(LiveError)
+    -> [UInt8]
   {
     let since = Instant.monotonic
     let isGRPC = call.transport == .grpc
@@ -152,7 +154,9 @@ extension LiveNode {
       switch message {
       case .request(let request) where isClient: try check(request.operation)
       case .openSession where isClient, .raft where !isClient, .versionRefused where !isClient: break
-      default: throw reject("malformed", .invalidArgument, "the batch contains a message type that this sender may not send")
+      default:
+        throw reject(
+          "malformed", .invalidArgument, "the batch contains a message type that this sender may not send")
       }
     }
     if !isClient { try check(header, call) }

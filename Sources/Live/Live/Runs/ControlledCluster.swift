@@ -200,7 +200,8 @@ final class ControlledCluster: @unchecked Sendable {
       directory: recordings, name: plan.names[index], incarnation: incarnation, limit: 3 << 30
     ) { [self] reason in loop.execute { self.failures.append(reason) } }
     let host = RealHost(program, seed: seed, recorder: recorder)
-    hosts[index].client = ClientHost(host, access, credentials, attemptTimeout: attemptTimeout) { [self] request, outcome in
+    hosts[index].client = ClientHost(host, access, credentials, attemptTimeout: attemptTimeout) {
+      [self] request, outcome in
       loop.execute { self.report(.reply(request, outcome), of: index, incarnation) }
     }
   }

@@ -20,7 +20,8 @@ package struct LiveScenario: Sendable {
         at: FileLocation(file: file), "found the program \(original.cluster.program.name); only raft-kv runs live")
     }
     guard original.identity == nil else {
-      throw ScenarioError(at: FileLocation(file: file), "`identity` requires simulation; use 'faultline-live sim run'")
+      throw ScenarioError(
+        at: FileLocation(file: file), "`identity` requires simulation; use 'faultline-live sim run'")
     }
     guard original.cluster.nodes.count <= 15, original.workload?.clients ?? 0 <= 128,
       original.duration <= .seconds(3_600)

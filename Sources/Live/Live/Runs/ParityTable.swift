@@ -36,7 +36,9 @@ package enum ParityTable {
       guard let minimum = values.first, let maximum = values.last else {
         return "– / \(value(real).map(milliseconds) ?? "–")"
       }
-      let found = value(real).map { (minimum...maximum).contains($0) ? milliseconds($0) : "**\(milliseconds($0))**" }
+      let found = value(real).map {
+        (minimum...maximum).contains($0) ? milliseconds($0) : "**\(milliseconds($0))**"
+      }
       return
         "\(milliseconds(values.percentile(50))) (\(milliseconds(minimum))–\(milliseconds(maximum))) / \(found ?? "–")"
     }

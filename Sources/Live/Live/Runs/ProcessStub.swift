@@ -54,7 +54,8 @@ final class ActionCollector: Checker, @unchecked Sendable {
   var actions: [(process: Int, action: ProcessAction)] = []
 
   func observe(
-    _ input: Input<ProcessStub>, effects: borrowing Effects<ProcessStub>, program: borrowing ProcessStub, process: Int,
+    _ input: Input<ProcessStub>, effects: borrowing Effects<ProcessStub>, program: borrowing ProcessStub,
+    process: Int,
     at now: Instant
   ) {
     switch input {

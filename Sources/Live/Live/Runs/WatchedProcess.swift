@@ -18,7 +18,8 @@ final class WatchedProcess: @unchecked Sendable {
   ///
   /// - Parameter ended: called with the exit status, or with nil if a signal terminated the process.
   init(
-    _ arguments: [String], environment: [String: String?] = [:], line: @escaping @Sendable (String) -> Void = { _ in },
+    _ arguments: [String], environment: [String: String?] = [:],
+    line: @escaping @Sendable (String) -> Void = { _ in },
     ended: @escaping @Sendable (Int32?) -> Void = { _ in }
   ) throws {
     // Children inherit NIO's sockets by default, which would keep a connection open after a proxy closes it.

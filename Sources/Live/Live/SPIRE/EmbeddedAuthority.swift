@@ -105,7 +105,8 @@ final class EmbeddedAuthority: Sendable {
 
     /// Returns the current SVID for an entry, issuing a new one if it is revoked or due for renewal.
     mutating func identity(for entry: RegistrationEntry) throws -> X509Identity {
-      if let cached = cached[entry], now < cached.renewAt, registry.isGood(serial: cached.serial, holder: entry.id) {
+      if let cached = cached[entry], now < cached.renewAt, registry.isGood(serial: cached.serial, holder: entry.id)
+      {
         return cached.identity
       }
       let key = SigningKey()

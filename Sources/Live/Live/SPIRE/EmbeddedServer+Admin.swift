@@ -94,8 +94,10 @@ extension EmbeddedServer {
         throw RegistryError(.invalidArgument, "expected exactly one URI name in the signing request")
       }
       try state.registry.checkWorkloadID(signingRequest.ids[0])
-      response.svid = try state.issue(signingRequest.ids[0], for: signingRequest.key, lifetime: request.ttl, dnsNames: signingRequest.dnsNames)
-        .message
+      response.svid = try state.issue(
+        signingRequest.ids[0], for: signingRequest.key, lifetime: request.ttl, dnsNames: signingRequest.dnsNames
+      )
+      .message
     }
     router.add(ServerAPI.mintJWT) { [self] request, metadata, context in
       try authorize(metadata, context)
@@ -195,10 +197,11 @@ extension EmbeddedServer {
       attestation.verifyResponse(at: .current) { ProofOfPossession.decode(response).isValidResponse($0, for: leaf) }
     }
     let svid = try authority.transact { try $0.issue($0.registry.admit(attestation, at: .current), for: key) }
-    try await send(.with {
-      $0.result.svid = svid.message
-      $0.result.reattestable = method == .x509pop
-    })
+    try await send(
+      .with {
+        $0.result.svid = svid.message
+        $0.result.reattestable = method == .x509pop
+      })
   }
 }
 
@@ -244,7 +247,8 @@ extension EmbeddedAuthority.State {
     let old = registry.relationships[new.trustDomain]
     guard exists == (old != nil) else {
       throw RegistryError(
-        exists ? .notFound : .alreadyExists, "there is \(exists ? "no" : "already a") relationship with \(new.trustDomain)")
+        exists ? .notFound : .alreadyExists,
+        "there is \(exists ? "no" : "already a") relationship with \(new.trustDomain)")
     }
     if let old, mask?.bundleEndpointURL == false { new.endpoint = old.endpoint }
     if let old, mask?.bundleEndpointProfile == false { new.endpointID = old.endpointID }

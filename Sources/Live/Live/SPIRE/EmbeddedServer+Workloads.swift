@@ -63,11 +63,12 @@ extension EmbeddedServer {
       for entry in try state.entries(for: metadata) where entry.id == id ?? entry.id {
         let token = try await state.token(for: entry.id, audience: request.audience, lifetime: entry.jwtLifetime)
           .token
-        response.svids.append(.with {
-          $0.spiffeID = "\(entry.id)"
-          $0.svid = token
-          $0.hint = entry.hint
-        })
+        response.svids.append(
+          .with {
+            $0.spiffeID = "\(entry.id)"
+            $0.svid = token
+            $0.hint = entry.hint
+          })
       }
       guard !response.svids.isEmpty else {
         throw RegistryError(.permissionDenied, "no entry grants the caller \(request.spiffeID)")

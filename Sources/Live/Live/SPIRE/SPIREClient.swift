@@ -80,12 +80,15 @@ public final class SPIREClient: Sendable {
 
   /// Updates entries, matched by name. Fields not represented in `RegistrationEntry` are left unchanged.
   public func update(_ entries: [RegistrationEntry]) async throws -> [Result<RegistrationEntry, RegistryError>] {
-    try await call(ServerAPI.updateEntries, .with {
-      $0.entries = entries.map(\.message)
-      $0.inputMask = .all
-    })
-      .results
-      .map { try $0.status.result(RegistrationEntry($0.entry)) }
+    try await call(
+      ServerAPI.updateEntries,
+      .with {
+        $0.entries = entries.map(\.message)
+        $0.inputMask = .all
+      }
+    )
+    .results
+    .map { try $0.status.result(RegistrationEntry($0.entry)) }
   }
 
   /// Deletes entries and returns the name of each deleted entry.
@@ -146,20 +149,27 @@ public final class SPIREClient: Sendable {
     let key = SigningKey()
     let request = Data(try SigningRequest.encode(for: key, id: id, dnsNames: dnsNames))
     return try await X509Identity(
-      X509SVID(call(ServerAPI.mintX509, .with {
-        $0.csr = request
-        $0.ttl = lifetime
-      }).svid), key: key.der)
+      X509SVID(
+        call(
+          ServerAPI.mintX509,
+          .with {
+            $0.csr = request
+            $0.ttl = lifetime
+          }
+        ).svid), key: key.der)
   }
 
   /// Mints a JWT-SVID and returns the token.
   public func mintJWT(_ id: SPIFFEID, audience: [String], lifetime: Int32 = 0) async throws -> String {
-    try await call(ServerAPI.mintJWT, .with {
-      $0.id = id.message
-      $0.audience = audience
-      $0.ttl = lifetime
-    })
-      .svid.token
+    try await call(
+      ServerAPI.mintJWT,
+      .with {
+        $0.id = id.message
+        $0.audience = audience
+        $0.ttl = lifetime
+      }
+    )
+    .svid.token
   }
 
   // MARK: Bundles and federation
@@ -261,7 +271,9 @@ public final class SPIREClient: Sendable {
 
   private func withFailover<Value>(_ call: (GRPCConnection) async throws -> Value) async throws(LiveError) -> Value
   {
-    let unhealthy = failures.withLock { $0.filter { $0.value.count >= 3 && .monotonic - $0.value.last < .seconds(30) } }
+    let unhealthy = failures.withLock {
+      $0.filter { $0.value.count >= 3 && .monotonic - $0.value.last < .seconds(30) }
+    }
     var errors: [LiveError] = []
     for server in servers.filter({ unhealthy[$0] == nil }) + servers.filter({ unhealthy[$0] != nil }) {
       do { return try await use(server, call) } catch {

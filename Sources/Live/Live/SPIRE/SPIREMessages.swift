@@ -12,10 +12,12 @@ import SwiftProtobuf
 
 extension SPIFFEID {
   init(_ message: Spire_SPIFFEID) throws { try self.init(TrustDomain(message.trustDomain), path: message.path) }
-  var message: Spire_SPIFFEID { .with {
-    $0.trustDomain = "\(trustDomain)"
-    $0.path = path
-  } }
+  var message: Spire_SPIFFEID {
+    .with {
+      $0.trustDomain = "\(trustDomain)"
+      $0.path = path
+    }
+  }
 }
 
 extension TrustDomain {
@@ -72,10 +74,12 @@ extension RegistrationEntry {
       $0.federatesWith = federatesWith.map(\.description)
       $0.dnsNames = dnsNames
       $0.hint = hint
-      $0.selectors = selectors.map { selector in .with {
-        $0.type = selector.type
-        $0.value = selector.value
-      } }
+      $0.selectors = selectors.map { selector in
+        .with {
+          $0.type = selector.type
+          $0.value = selector.value
+        }
+      }
     }
   }
 }

@@ -48,7 +48,8 @@ package actor JobQueue {
 
   func submit(_ submission: Submission) async throws -> Job {
     guard activeValidations < Self.maxValidations else {
-      throw LiveError(.overloaded, "\(Self.maxValidations) submissions are already being validated; try again later")
+      throw LiveError(
+        .overloaded, "\(Self.maxValidations) submissions are already being validated; try again later")
     }
     activeValidations += 1
     defer { activeValidations -= 1 }
@@ -87,7 +88,8 @@ package actor JobQueue {
         text: text, file: file, onPoint: { runsPrograms = runsPrograms || $0.cluster.program.startsProcesses })
       guard !runsPrograms, !scenario.cluster.program.startsProcesses else {
         throw ScenarioError(
-          at: FileLocation(file: file), "the service does not run external programs or servers; expected a built-in program")
+          at: FileLocation(file: file),
+          "the service does not run external programs or servers; expected a built-in program")
       }
       if kind == .live { _ = try LiveScenario(scenario, file: file, seed: nil) }
       return Job(name: scenario.name, kind: kind, seeds: submission.seeds)

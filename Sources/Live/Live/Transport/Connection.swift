@@ -44,7 +44,8 @@ protocol Connection: Sendable {
   /// - Parameter attemptTimeout: the response timeout for client requests, or nil for peer batches, which must be
   ///   delivered in order.
   func exchange(
-    attemptTimeout: Nanoseconds?, _ produce: @escaping Producer, receive: @escaping @Sendable ([UInt8]) throws -> Void
+    attemptTimeout: Nanoseconds?, _ produce: @escaping Producer,
+    receive: @escaping @Sendable ([UInt8]) throws -> Void
   ) async throws
 
   /// Closes the connection and cancels all calls immediately.

@@ -47,7 +47,9 @@ final class ConnectionLimiter: Sendable {
     }
   }
 
-  func markAuthenticated(_ channel: any Channel) { channels.withLock { $0[ObjectIdentifier(channel)]?.since = nil } }
+  func markAuthenticated(_ channel: any Channel) {
+    channels.withLock { $0[ObjectIdentifier(channel)]?.since = nil }
+  }
 
   func errorCounter() -> some RemovableChannelHandler { ErrorCounter(onRejection) }
 

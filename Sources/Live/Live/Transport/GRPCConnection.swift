@@ -88,7 +88,8 @@ final class GRPCConnection: Connection {
   }
 
   func exchange(
-    attemptTimeout: Nanoseconds?, _ produce: @escaping Producer, receive: @escaping @Sendable ([UInt8]) throws -> Void
+    attemptTimeout: Nanoseconds?, _ produce: @escaping Producer,
+    receive: @escaping @Sendable ([UInt8]) throws -> Void
   ) async throws {
     let request = StreamingClientRequest<[UInt8]>(metadata: metadata) { writer in
       try await produce { try await writer.write($0) }

@@ -50,10 +50,12 @@ final class HTTPConnection: Connection {
   }
 
   func exchange(
-    attemptTimeout: Nanoseconds?, _ produce: @escaping Producer, receive: @escaping @Sendable ([UInt8]) throws -> Void
+    attemptTimeout: Nanoseconds?, _ produce: @escaping Producer,
+    receive: @escaping @Sendable ([UInt8]) throws -> Void
   ) async throws {
     @Sendable func send(_ batch: [UInt8]) async throws {
-      try receive(await post(batch, "application/octet-stream", to: .exchange, timeout: attemptTimeout ?? .seconds(60)))
+      try receive(
+        await post(batch, "application/octet-stream", to: .exchange, timeout: attemptTimeout ?? .seconds(60)))
     }
     // Concurrent requests can be reordered, so a peer waits for each response. Meanwhile, messages accumulate in
     // the next batch.

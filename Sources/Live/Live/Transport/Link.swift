@@ -164,7 +164,9 @@ final class Link: Sendable {
 
   private func receive(_ bytes: [UInt8]) throws {
     let items = try Batch(bytes, limit: NodeConfiguration.batchLimit).items
-    if attemptTimeout != nil, !items.isEmpty { return host.submit(items.map { (.message($0.message, from: peer), nil) }) }
+    if attemptTimeout != nil, !items.isEmpty {
+      return host.submit(items.map { (.message($0.message, from: peer), nil) })
+    }
     let hasOpened = state.withLock { state in
       state.unacknowledged = max(0, state.unacknowledged - 1)
       state.progressAt = .monotonic

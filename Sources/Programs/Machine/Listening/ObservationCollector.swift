@@ -20,8 +20,9 @@ struct ObservationCollector {
   /// The names of the hosts that have not responded to any scrape yet, keyed by process index.
   private var unresponsiveHosts: [Int: String] = [:]
 
-  mutating func take(_ stepObservations: StepObservations, of host: MachineHost, at now: Instant, _ report: inout ProcessReport)
-  {
+  mutating func take(
+    _ stepObservations: StepObservations, of host: MachineHost, at now: Instant, _ report: inout ProcessReport
+  ) {
     var parseErrors = stepObservations.parseErrors
     for assertion in stepObservations.assertions {
       switch assertion {
@@ -73,7 +74,9 @@ struct ObservationCollector {
     let earlier = exported.targets[host.index]?.times.count ?? 0
     guard exported.targets[host.index]?.times.last.map({ $0 < time }) ?? true else { return }
     exported.targets[host.index, default: .init(interval: scrape.interval)].times.append(time)
-    if earlier == 0 || !scrape.samples.isEmpty { unresponsiveHosts[host.index] = scrape.samples.isEmpty ? host.name : nil }
+    if earlier == 0 || !scrape.samples.isEmpty {
+      unresponsiveHosts[host.index] = scrape.samples.isEmpty ? host.name : nil
+    }
     for sample in scrape.samples.isEmpty ? [Scrape.Sample(name: "up", value: 0)] : scrape.samples {
       let key = SeriesKey(process: host.index, name: sample.name, labels: sample.labels)
       let position = series[key] ?? exported.series.count
@@ -90,7 +93,9 @@ struct ObservationCollector {
 
   /// At most one reason why the collected assertions or telemetry are incomplete.
   var inconclusiveReasons: [String] {
-    let silent = unresponsiveHosts.min { $0.key < $1.key }.map { "\($0.value) never responded to a scrape; check `metrics.port`" }
+    let silent = unresponsiveHosts.min { $0.key < $1.key }.map {
+      "\($0.value) never responded to a scrape; check `metrics.port`"
+    }
     return (firstParseError ?? silent).map { [$0] } ?? []
   }
 }

@@ -97,7 +97,8 @@ final class MaelstromNode: HostRole {
     guard let process, let request = awaited, body["in_reply_to"]?.integer == request.number else { return }
     guard body["type"]?.text == "\(request.type)_ok" else {
       throw failure(
-        "messages-are-valid", "responded to `\(request.type)` with '\(text)'; expected the type `\(request.type)_ok`",
+        "messages-are-valid",
+        "responded to `\(request.type)` with '\(text)'; expected the type `\(request.type)_ok`",
         on: host)
     }
     awaited = nil

@@ -88,7 +88,8 @@ struct MaelstromObserver: Sendable {
     if now <= plan.end { serverMessages += 1 }
     guard process < plan.nodes else { return nil }
     return isReaction
-      ? budget.noteReaction(ofType: message.type, at: now) : budget.noteUnsolicitedMessage(ofType: message.type, at: now)
+      ? budget.noteReaction(ofType: message.type, at: now)
+      : budget.noteUnsolicitedMessage(ofType: message.type, at: now)
   }
 
   mutating func observeCrash(of process: Int) { if process < plan.nodes { awaited[process] = nil } }

@@ -91,7 +91,9 @@ extension MaelstromSettings: ProcessSettings {
     variantNames.append(name)
   }
 
-  package func written(ofNode node: NodeID) -> CanonicalYAML.Pairs { overrides[node.index].map(Self.programKeys.write) ?? [] }
+  package func written(ofNode node: NodeID) -> CanonicalYAML.Pairs {
+    overrides[node.index].map(Self.programKeys.write) ?? []
+  }
   package func written(ofVariant index: Int) -> CanonicalYAML.Pairs { Self.programKeys.write(variants[index]) }
 
   package func check(_ section: Field?, _ cluster: FileLocation, nodes: Int) throws(ScenarioError) {
@@ -111,14 +113,18 @@ extension MaelstromSettings: ProcessSettings {
   package var imageNotes: [String] { [] }
   package var hasHealthChecks: Bool { false }
   package var isRealTime: Bool { programs.contains(where: \.isRealTime) || VirtualMachine.unavailableReason != nil }
-  package var realTimeReason: String? { programs.contains(where: \.isRealTime) ? nil : VirtualMachine.unavailableReason }
+  package var realTimeReason: String? {
+    programs.contains(where: \.isRealTime) ? nil : VirtualMachine.unavailableReason
+  }
 
   package func without(node: Int) -> MaelstromSettings? {
     var settings = MaelstromSettings(Self.nodeNames(count: nodes.count - 1))
     settings.program = program
     settings.variants = variants
     settings.variantNames = variantNames
-    for other in nodes.indices where other != node { settings.overrides[other < node ? other : other - 1] = overrides[other] }
+    for other in nodes.indices where other != node {
+      settings.overrides[other < node ? other : other - 1] = overrides[other]
+    }
     return settings
   }
 
@@ -139,9 +145,12 @@ extension MaelstromSettings: ProcessSettings {
 
   /// Returns the machine kind for each node. All nodes use the same kind.
   private func machines(in cluster: MachineCluster) -> [MachineHost.Kind] {
-    if isRealTime { return Array(repeating: .realTime(ScratchDirectory(), RealTimeMachine.Start()), count: nodes.count) }
+    if isRealTime {
+      return Array(repeating: .realTime(ScratchDirectory(), RealTimeMachine.Start()), count: nodes.count)
+    }
     guard programs.allSatisfy(\.isIsolated), VirtualMachine.isolationUnavailableReason == nil,
-      let mounts = MachineImage.mounts(showing: Set(programs).flatMap { $0.effectiveCommand.hostDirectories + $0.mounts })
+      let mounts = MachineImage.mounts(
+        showing: Set(programs).flatMap { $0.effectiveCommand.hostDirectories + $0.mounts })
     else { return Array(repeating: .shared(ScratchDirectory()), count: nodes.count) }
     return nodes.enumerated().map {
       let image = MachineImage(name: $1, hosts: [($1, cluster.ip(of: $0))], mounts: mounts)

@@ -68,7 +68,9 @@ struct ReplicatedValue: Sendable {
     guard let index = changeIndices.byValue[value], changes[index].knownAt[node] == nil else { return }
     guard changes[index].arrivals[node].receivedAt == nil else { return }
     // If the sender does not have the value, the matching number is a coincidence.
-    if let sender, changes[index].arrivals[sender].receivedAt == nil, changes[index].knownAt[sender] == nil { return }
+    if let sender, changes[index].arrivals[sender].receivedAt == nil, changes[index].knownAt[sender] == nil {
+      return
+    }
     changes[index].arrivals[node].receivedAt = now
     if changes[index].takenAt == nil { changes[index].takenAt = now }
   }
@@ -111,7 +113,9 @@ struct ReplicatedValue: Sendable {
 
   /// Records that a node returned a log message.
   private mutating func recordRead(_ value: Int64, on node: Int, at now: Instant) {
-    if let index = changeIndices.byValue[value], changes[index].knownAt[node] == nil { changes[index].knownAt[node] = now }
+    if let index = changeIndices.byValue[value], changes[index].knownAt[node] == nil {
+      changes[index].knownAt[node] = now
+    }
   }
 
   /// The range of valid final sums, given that unacknowledged changes may be missing.
@@ -140,7 +144,8 @@ struct ReplicatedValue: Sendable {
     let resolution = times.map { $0.maximum - $0.minimum }.max() ?? .zero
     return Figures(
       .spreadTime, times.map { Double($0.maximum.count) }, unfinished: byReads.unfinished,
-      lowest: times.map { Double($0.minimum.count) }, resolution: resolution > .zero ? Double(resolution.count) : nil)
+      lowest: times.map { Double($0.minimum.count) },
+      resolution: resolution > .zero ? Double(resolution.count) : nil)
   }
 
   var spreads: [Spread] {

@@ -23,7 +23,8 @@ struct NodeRecoveryCheck {
     if !skipped.contains(.noCrashLoop), let failure = crashLoop(at: now) { return failure }
     let limit = context.schedule.limitText
     if !skipped.contains(.jobFinishes), isUnfinishedJob {
-      return .init(.jobFinishes, "\(host.name) was still running \(limit) after the heal. Without faults, it finishes")
+      return .init(
+        .jobFinishes, "\(host.name) was still running \(limit) after the heal. Without faults, it finishes")
     }
     // A job that is restarted after each success is down most of the time.
     guard exits.last?.reason != .workDone, let reason = unrecoveredReason else { return nil }
@@ -67,6 +68,7 @@ struct NodeRecoveryCheck {
     guard uptime < requiredUptime, crashes >= Self.crashLoopThreshold || !context.schedule.isOver(at: now) else {
       return nil
     }
-    return .init(.noCrashLoop, "\(host.name) exited \(crashes) times without a fault. The last time, it \(last.detail)")
+    return .init(
+      .noCrashLoop, "\(host.name) exited \(crashes) times without a fault. The last time, it \(last.detail)")
   }
 }

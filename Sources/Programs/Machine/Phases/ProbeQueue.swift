@@ -97,9 +97,12 @@ struct ProbeQueue {
   }
 
   private mutating func take(_ outcome: Outcome, of probe: Probe, sentAt: Instant, now: Instant) {
-    guard let entry = entries.first, let schedule else { preconditionFailure("a probe must belong to the first entry") }
+    guard let entry = entries.first, let schedule else {
+      preconditionFailure("a probe must belong to the first entry")
+    }
     if ServiceLedger.isNoOp(probe.operation, outcome), noOps < Self.maxNoOps { return noOps += 1 }
-    let awaitsLock = entry.subject == .kind(.init(probe.operation)) && ServiceLedger.isLockTaken(probe.operation, outcome)
+    let awaitsLock =
+      entry.subject == .kind(.init(probe.operation)) && ServiceLedger.isLockTaken(probe.operation, outcome)
     if ledger.isSuccess(outcome, of: probe.operation), !awaitsLock {
       if entry.isFinalRead { ledger.report.finalReads += 1 }
       return finishEntry()
@@ -129,7 +132,9 @@ struct ProbeQueue {
       + "the last error was: \(outcome.error ?? "none")"
     let hasWorked = ledger[entry.subject].hasWorked && ledger[.kind(.init(operation))].hasWorked
     var failure = SettleReport.Failure(.serviceRecovers, detail, hasWorked: hasWorked)
-    if ServiceLedger.isLockTaken(operation, outcome) { failure.alternativeCause = "a client may still hold the lock" }
+    if ServiceLedger.isLockTaken(operation, outcome) {
+      failure.alternativeCause = "a client may still hold the lock"
+    }
     ledger.report.failures.append(failure)
   }
 

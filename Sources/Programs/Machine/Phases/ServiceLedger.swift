@@ -164,7 +164,9 @@ final class ServiceLedger {
 
   /// Detects that successes alternate between `server` and another server, neither of which has failed so far.
   private func recordSharing(of kind: Kind, by server: String) {
-    guard kind.function != .test, let previous = self[.kind(kind)].success?.server, previous != server else { return }
+    guard kind.function != .test, let previous = self[.kind(kind)].success?.server, previous != server else {
+      return
+    }
     let both = [previous, server].map { Subject.kindOnServer(kind, $0) }
     if both.allSatisfy({ self[$0].hasWorked && self[$0].failure == nil }) { sharedKinds.formUnion(both) }
   }

@@ -20,11 +20,15 @@ struct ContainerSettings: Hashable, Sendable {
       "image", \Self.source, .image,
       "A container image: a reference, or the path of an OCI directory, a `docker save` archive or a root directory."
     ).page("how-to/images.md")
-    Key("entrypoint", \Self.entrypoint, .list("a program and its arguments"), "The program and arguments that precede `command`.")
-      .otherwise("from the image")
+    Key(
+      "entrypoint", \Self.entrypoint, .list("a program and its arguments"),
+      "The program and arguments that precede `command`."
+    )
+    .otherwise("from the image")
     Key("user", \Self.user, .text, "The user that runs all commands in the image: `postgres` or `999:999`.")
       .otherwise("from the image")
-    Key("workdir", \Self.directory, .text, "The working directory of all commands in the image.").otherwise("from the image")
+    Key("workdir", \Self.directory, .text, "The working directory of all commands in the image.").otherwise(
+      "from the image")
     Key(
       "volumes", \Self.volumes, .volumes,
       "Additional volumes to mount: `[/var/lib/app, \"logs:/logs\", \"./app.conf:/etc/app.conf:ro\"]`."
@@ -88,7 +92,8 @@ extension Volume {
     self.isReadOnly = isReadOnly
     source = parts.first ?? ""
     guard source.hasPrefix(".") || isHostPath else { return }
-    source = try TrustBoundary.current.authorize(absolutePath(source, in: field.value.location.directory), namedBy: field)
+    source = try TrustBoundary.current.authorize(
+      absolutePath(source, in: field.value.location.directory), namedBy: field)
   }
 
   fileprivate var text: String { (source.isEmpty ? "" : source + ":") + target + (isReadOnly ? ":ro" : "") }

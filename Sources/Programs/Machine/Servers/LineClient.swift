@@ -59,7 +59,8 @@ final class LineClient: HostRole {
       // A lock is lost with the connection, as after a timeout.
       memory.remember(operation, .unknown("reconnected"))
     }
-    waiting.append(PendingCall(request: request, operation: operation, deadline: host.clock + plan.timeout, probe: probe))
+    waiting.append(
+      PendingCall(request: request, operation: operation, deadline: host.clock + plan.timeout, probe: probe))
     try advance(on: host)
   }
 

@@ -65,7 +65,9 @@ extension OperatorStep {
   fileprivate static func stopKeys() -> [Key<Self>] {
     [
       Key("signal", \.signal, .word, "The signal that asks the server to stop, without `SIG`."),
-      Key("within", \.time, .positiveDuration, "The grace period after which a server that has not stopped is killed."),
+      Key(
+        "within", \.time, .positiveDuration, "The grace period after which a server that has not stopped is killed."
+      ),
     ]
   }
 
@@ -80,7 +82,8 @@ extension OperatorStep {
   fileprivate static func section(_ kind: Kind, _ context: FaultContext, isAlone: Bool) -> Section<Self> {
     let placeholders = Placeholders(nodes: context.hosts.nodes, extraNames: ["node", "node.ip"])
     let selector = Format<Selector>.selector(context, hasOtherSide: !isAlone).ofNodes(context, unless: kind == .run)
-    let nodes = Key<Self>("nodes", \.hosts, selector, kind == .run ? "The nodes or clients that run the command." : "The target nodes.")
+    let nodes = Key<Self>(
+      "nodes", \.hosts, selector, kind == .run ? "The nodes or clients that run the command." : "The target nodes.")
     let (explanation, keys): (String, [Key<Self>]) =
       switch kind {
       case .run:
@@ -96,7 +99,8 @@ extension OperatorStep {
           "Sends a signal to servers. After `TERM`, `INT`, `QUIT` or `KILL` they may exit, and then restart immediately.",
           [
             Key("name", \.signal, .word, "The signal, such as `HUP` or `USR1`.").required,
-            Key("process", \.process, .text, "The entry in the node's `processes` that receives the signal.").otherwise("the server"),
+            Key("process", \.process, .text, "The entry in the node's `processes` that receives the signal.")
+              .otherwise("the server"),
           ]
         )
       case .stop:
@@ -107,7 +111,10 @@ extension OperatorStep {
       case .files:
         (
           "Durably replaces files in `/data`.",
-          [Key("write", \.files, placeholders.files, "The file names and contents: `{server.conf: text}`.").required]
+          [
+            Key("write", \.files, placeholders.files, "The file names and contents: `{server.conf: text}`.")
+              .required
+          ]
         )
       }
     return Section(explanation, Self(kind: kind)) { [isAlone ? nodes.required : nodes] + keys }
@@ -161,7 +168,8 @@ extension OperatorStep {
       write: { steps in
         CanonicalYAML.list(
           steps.map { step in
-            CanonicalYAML.map(formats.filter { $0.name == step.kind.rawValue }.map { ($0.name, $0.format.write(step)) })
+            CanonicalYAML.map(
+              formats.filter { $0.name == step.kind.rawValue }.map { ($0.name, $0.format.write(step)) })
           })
       },
       schema: ["type": "array", "items": ["anyOf": .list(maps + [["enum": .words(words)]])]])
@@ -269,8 +277,7 @@ private struct Steps: ServerAction {
   var lasts: Bool { false }
 
   static func keys(_ context: FaultContext) -> [Key<Self>] {
-    settings("Runs a sequence of actions on one node at a time. Each starts when the previous one ends.")
-    {
+    settings("Runs a sequence of actions on one node at a time. Each starts when the previous one ends.") {
       Key("nodes", \.hosts, .selector(context).ofNodes(context), "The target nodes.").required
       Key(
         "do", \.list, OperatorStep.list(context),

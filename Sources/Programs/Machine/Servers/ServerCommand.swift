@@ -155,7 +155,8 @@ struct Placeholders: Sendable {
         return commands
       },
       write: {
-        CanonicalYAML.map($0.sorted { $0.key < $1.key }.map { (CanonicalYAML.quoted($0.key), command.write($0.value)) })
+        CanonicalYAML.map(
+          $0.sorted { $0.key < $1.key }.map { (CanonicalYAML.quoted($0.key), command.write($0.value)) })
       },
       schema: ["type": "object", "additionalProperties": command.schema])
   }
@@ -170,7 +171,11 @@ struct Placeholders: Sendable {
         if case .list = field.value.content { return .list(words) } else { return .text(words[0]) }
       },
       write: {
-        if case .text(let text) = $0 { CanonicalYAML.quoted(text) } else { CanonicalYAML.list($0.words.map(CanonicalYAML.quoted)) }
+        if case .text(let text) = $0 {
+          CanonicalYAML.quoted(text)
+        } else {
+          CanonicalYAML.list($0.words.map(CanonicalYAML.quoted))
+        }
       },
       schema: ["type": ["string", "array"], "items": ["type": ["string", "number", "boolean"]]])
   }

@@ -125,8 +125,11 @@ extension ServerSettings.Program {
         "files", \.files, placeholders.files,
         "Files that are created in `/data` before `setup`, with their contents: `{server.conf: \"id ${number}\"}`. A variant's files are written when a node starts that variant."
       ).otherwise("none")
-      Key("environment", \.environment, placeholders.texts, "Additional environment variables for servers and clients.")
-        .otherwise("none")
+      Key(
+        "environment", \.environment, placeholders.texts,
+        "Additional environment variables for servers and clients."
+      )
+      .otherwise("none")
       Key(
         "threads", \.shufflesThreads, .word(["in_order": false, "random": true]),
         "Which thread runs next: the one that has waited longest, or a random one, which finds races.")
@@ -156,7 +159,9 @@ extension MachineLimits {
     "Resource limits for all processes of a machine combined. A run that exceeds them is inconclusive.", Self()
   ) {
     Key("memory", \.memory, .size(1 << 20...1 << 44), "The memory limit, excluding mapped files.")
-    Key("threads", \.threads, .integer(1...1_000_000), "The maximum number of threads. Each process has at least one.")
+    Key(
+      "threads", \.threads, .integer(1...1_000_000), "The maximum number of threads. Each process has at least one."
+    )
   }
 }
 
@@ -167,7 +172,9 @@ extension ServerSettings.Program.Leadership {
         "from", \.from, placeholders.pattern,
         "A regular expression for the line that a server writes when it becomes the leader, or for the output of `command`."
       ).otherwise("required without `command`")
-      Key("until", \.until, placeholders.pattern, "A regular expression for the line that a server writes when it loses leadership.")
+      Key(
+        "until", \.until, placeholders.pattern,
+        "A regular expression for the line that a server writes when it loses leadership.")
       Key(
         "command", \.command, placeholders.command, "A command that runs on each node, and succeeds on the leader.")
       Key("every", \.interval, .positiveDuration, "The pause between two runs of `command`.").written {
@@ -183,13 +190,18 @@ extension ServerSettings.Program.Leadership {
 
 extension ServerSettings.Program.Readiness {
   fileprivate static func keys(_ placeholders: Placeholders) -> Section<Self> {
-    Section("A server's readiness conditions. The workload, faults and `duration` start when all servers are ready.", Self()) {
+    Section(
+      "A server's readiness conditions. The workload, faults and `duration` start when all servers are ready.",
+      Self()
+    ) {
       Key("port", \.port, .integer(1...65_535), "A port on which the server must listen.")
       Key("line", \.line, placeholders.pattern, "A regular expression for a line that the server must write.")
       Key(
         "command", \.command, placeholders.command, "A command that runs on the node every 100ms until it succeeds."
       )
-      Key("after_init", \.afterInit, placeholders.command, "Like `command`, but starts only after all `init` commands have run.")
+      Key(
+        "after_init", \.afterInit, placeholders.command,
+        "Like `command`, but starts only after all `init` commands have run.")
       Key(
         "any_port_or", \.settlingTime, .positiveDuration,
         "The server must either listen on any TCP port or run for this long.")
@@ -201,8 +213,9 @@ extension ServerSettings.Program.Readiness {
 
 extension ServerSettings.Program.Health {
   fileprivate static func keys(_ placeholders: Placeholders) -> Section<Self> {
-    Section("A health check that the server must pass to be ready and, with `recovers`, again after each fault.", Self())
-    {
+    Section(
+      "A health check that the server must pass to be ready and, with `recovers`, again after each fault.", Self()
+    ) {
       Key("command", \.command, placeholders.command, "A command that runs on the node.").required
       Key("every", \.interval, .positiveDuration, "The pause between health checks.")
       Key("timeout", \.timeout, .positiveDuration, "The timeout of one health check.")
@@ -275,7 +288,8 @@ extension OperationCommand {
     let arguments = ["key", "value", "expected"].filter { what.contains("${\($0)}") }
     return Section("The command that \(what).", Self()) {
       Key(
-        "command", \.command, Placeholders(nodes: nodes, extraNames: ["server"] + arguments + ["traceparent"]).command,
+        "command", \.command,
+        Placeholders(nodes: nodes, extraNames: ["server"] + arguments + ["traceparent"]).command,
         "The command to run."
       ).required
       Key(
@@ -337,7 +351,9 @@ extension Format<[String: ServerSettings.Program.Condition]> {
         for (node, value) in field.entries ?? [] { conditions[node] = try condition.read(value) }
         return conditions
       },
-      write: { CanonicalYAML.map($0.sorted { $0.key < $1.key }.map { (CanonicalYAML.word($0.key), $0.value.rawValue) }) },
+      write: {
+        CanonicalYAML.map($0.sorted { $0.key < $1.key }.map { (CanonicalYAML.word($0.key), $0.value.rawValue) })
+      },
       schema: ["type": "object", "additionalProperties": condition.schema])
   }
 }

@@ -153,7 +153,9 @@ final class ServerNode: HostRole {
     // A server that has a health check or has listened is not a job, unless another node waits for it to finish.
     let isJob = host.lifecycle.isJob(host.index) || !host.hasServed && settings.health == nil
     let hasWorked = phase == .running && name == nil && end == .exited(0) && isJob
-    if hasWorked, settings.onExit == .restart, settings.readiness?.settlingTime != nil { host.lifecycle.settle(host) }
+    if hasWorked, settings.onExit == .restart, settings.readiness?.settlingTime != nil {
+      host.lifecycle.settle(host)
+    }
     if hasWorked, [.finish, .retry].contains(settings.onExit) {
       processes = []
       phase = .finished

@@ -91,7 +91,8 @@ extension ServerSettings {
       var program = self
       program.isClient = true
       program.hostname = nil
-      program.container = ContainerSettings(source: client.image ?? (client.builtIn == nil ? container.source : nil))
+      program.container = ContainerSettings(
+        source: client.image ?? (client.builtIn == nil ? container.source : nil))
       if client.builtIn != nil, client.image != nil { program.container.directory = MachineImage.workingDirectory }
       return program
     }
@@ -124,12 +125,16 @@ extension ServerSettings {
     }
 
     /// Expands the placeholders in a command. Only a node list can expand to several arguments.
-    func expand(_ command: ServerCommand, _ extraValues: [String: String] = [:], on host: MachineHost) -> ProcessCommand {
+    func expand(_ command: ServerCommand, _ extraValues: [String: String] = [:], on host: MachineHost)
+      -> ProcessCommand
+    {
       var expanded = ProcessCommand(
         command.mapStrings(host.expandLists).words.map { host.expand(host.secrets.revealed(in: $0), extraValues) },
         environment: effectiveEnvironment.mapValues { host.expand(host.secrets.revealed(in: $0)) },
         shufflesThreads: shufflesThreads)
-      if host.lifecycle.template != nil { expanded.environment["ANTITHESIS_STOP_FAULTS"] = MachineImage.stopFaultsProgram }
+      if host.lifecycle.template != nil {
+        expanded.environment["ANTITHESIS_STOP_FAULTS"] = MachineImage.stopFaultsProgram
+      }
       guard let image = container.image, let account = try? image.account(container.user ?? image.user) else {
         return expanded
       }

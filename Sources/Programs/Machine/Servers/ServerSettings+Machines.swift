@@ -14,7 +14,8 @@ extension ServerSettings {
     let uses = nodes.indices.flatMap { node in program(of: node).container.volumes.map { (node: node, volume: $0) }
     }
     let shared = Dictionary(grouping: uses, by: \.volume.source).filter { source, uses in
-      let isFile = uses[0].volume.isHostPath && CommandResolver.exists(source) && !CommandResolver.exists(source + "/.")
+      let isFile =
+        uses[0].volume.isHostPath && CommandResolver.exists(source) && !CommandResolver.exists(source + "/.")
       return !source.isEmpty && !isFile && Set(uses.map(\.node)).count > 1 && !uses.allSatisfy(\.volume.isReadOnly)
     }
     return Set(shared.keys)
@@ -118,9 +119,12 @@ extension ServerSettings {
   /// side effect.
   package var obstacle: String? {
     if let reason = VirtualMachine.isolationUnavailableReason {
-      return "servers cannot run here, because \(reason); docs/how-to/servers.md says how to allow this in a container"
+      return
+        "servers cannot run here, because \(reason); docs/how-to/servers.md says how to allow this in a container"
     }
-    if allPrograms.contains(where: { $0.container.source != nil }), let reason = VirtualMachine.overlayUnavailableReason {
+    if allPrograms.contains(where: { $0.container.source != nil }),
+      let reason = VirtualMachine.overlayUnavailableReason
+    {
       return "images cannot run here, because \(reason); run `faultline doctor` for a fix"
     }
     if let path = ([directory] + mounts).first(where: { !CommandResolver.exists($0) }) {

@@ -168,7 +168,8 @@ final class TemplateRun {
   private func startCommands(on host: MachineHost, from next: inout Instant) {
     func start(_ command: Command) {
       started.append(command)
-      running.append((command, RepeatingCommand(.list([command.path.escapingPlaceholders]), label: "\(started.count)")))
+      running.append(
+        (command, RepeatingCommand(.list([command.path.escapingPlaceholders]), label: "\(started.count)")))
     }
     func startOnce(_ command: Command?) {
       if let command, command.node == host.index, !started.contains(command) { start(command) }

@@ -42,7 +42,9 @@ extension ServerSettings {
       let image = try machine(for: program(of: node))
       for name in image.names(in: directory) where name == template ?? name {
         for file in image.names(in: "\(directory)/\(name)") where !file.hasPrefix("helper_") {
-          guard let command = try Self.command(file, in: "\(directory)/\(name)", of: image, on: node) else { continue }
+          guard let command = try Self.command(file, in: "\(directory)/\(name)", of: image, on: node) else {
+            continue
+          }
           commands[name, default: []].append(command)
         }
       }

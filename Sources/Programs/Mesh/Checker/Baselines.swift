@@ -17,7 +17,9 @@ package struct Baselines {
   /// Executes the baseline runs that the scenario needs. Returns nil if `shouldContinue` canceled one.
   ///
   /// - Parameter unremediatedHistory: the history of the evaluated run if it applied no remediations; otherwise nil.
-  init?(for scenario: Scenario, seed: UInt64, unremediatedHistory: [HistoryEvent]?, while shouldContinue: () -> Bool) {
+  init?(
+    for scenario: Scenario, seed: UInt64, unremediatedHistory: [HistoryEvent]?, while shouldContinue: () -> Bool
+  ) {
     guard let mesh = scenario.cluster.mesh, mesh.rate != nil else { return }
     func requests(_ scenario: Scenario) -> [ClientRequest]? {
       mesh.recordingWithoutRemedies(scenario, seed: seed, while: shouldContinue).map {
@@ -43,7 +45,8 @@ package struct Baselines {
 
 extension MeshSettings {
   /// Runs the scenario with these settings and the `none` policy. Returns nil if `shouldContinue` canceled the run.
-  func recordingWithoutRemedies(_ scenario: Scenario, seed: UInt64, while shouldContinue: () -> Bool) -> Recording? {
+  func recordingWithoutRemedies(_ scenario: Scenario, seed: UInt64, while shouldContinue: () -> Bool) -> Recording?
+  {
     var mesh = self
     mesh.healing?.loop.policy = .none
     mesh.healing?.command = nil

@@ -36,7 +36,8 @@ extension HealingStudy {
       during.contains($0.at) && isAffected($0) && healthy.outcome(of: $0.number) != .failed
     }
     let affected = healthy.filter(isAffected)
-    injection.baselineFailureRate = Double(affected.count { $0.outcome == .failed }) / Double(max(affected.count, 1))
+    injection.baselineFailureRate =
+      Double(affected.count { $0.outcome == .failed }) / Double(max(affected.count, 1))
     let baselineRate = max(Self.failureRateUpperBound(of: affected), Self.failureRateUpperBound(of: healthy))
     guard let outage = Outage(sample.map { $0.outcome != .served }, baselineRate: baselineRate) else {
       let late = sample.suffix(sample.count / 2)

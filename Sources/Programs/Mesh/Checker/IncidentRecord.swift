@@ -50,7 +50,11 @@ struct IncidentRecord {
       summary.handedOver = "after \(HumanFormat.duration((event.at - at).count)) because \(why)"
     // Observations are reported right after the diagnosis, and again before the incident ends.
     case .observed(let observations):
-      if event.at == at { summary.diagnosedBy = describe(observations) } else { summary.closedBy = describe(observations) }
+      if event.at == at {
+        summary.diagnosedBy = describe(observations)
+      } else {
+        summary.closedBy = describe(observations)
+      }
     case .escalated:
       summary.end = "open"
       summary.endNS = nil

@@ -24,7 +24,8 @@ extension MeshChecker: ProgramChecker {
   }
 
   package func healing(
-    in scenario: Scenario, seed: UInt64, _ recording: Recording, until end: Instant, while shouldContinue: () -> Bool
+    in scenario: Scenario, seed: UInt64, _ recording: Recording, until end: Instant,
+    while shouldContinue: () -> Bool
   )
     throws(Interrupted) -> HealingReport?
   {
@@ -35,7 +36,8 @@ extension MeshChecker: ProgramChecker {
     let baselines =
       end < .zero + scenario.duration
       ? Baselines()
-      : Baselines(for: scenario, seed: seed, unremediatedHistory: hasActed ? nil : recording.history, while: shouldContinue)
+      : Baselines(
+        for: scenario, seed: seed, unremediatedHistory: hasActed ? nil : recording.history, while: shouldContinue)
     guard let baselines else { throw Interrupted() }
     let study = HealingStudy(scenario, recording, until: end, healingEvents, baselines)
     let spareTime = healing.spareTime(of: scenario.cluster.mesh?.healing?.spares ?? [], until: end)

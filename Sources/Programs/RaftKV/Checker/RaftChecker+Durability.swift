@@ -61,8 +61,11 @@ extension RaftChecker {
 
   /// Checks that a server that lost data recovered it before voting. Otherwise its vote could elect a leader that
   /// lacks a committed entry.
-  private mutating func check(_ vote: VoteLedger.Vote, under requiredRepair: ServerView.RequiredRepair, _ step: Step) {
-    if case .entries(let index, let hash) = requiredRepair, views[step.process].log.contains(hash: hash, at: index) {
+  private mutating func check(
+    _ vote: VoteLedger.Vote, under requiredRepair: ServerView.RequiredRepair, _ step: Step
+  ) {
+    if case .entries(let index, let hash) = requiredRepair, views[step.process].log.contains(hash: hash, at: index)
+    {
       views[step.process].requiredRepair = nil
       views[step.process].lost = LogChain()
       return
@@ -155,7 +158,9 @@ extension RaftChecker {
       views[step.process].requiredRepair = .everything
     } else if lost == .entries {
       let (index, hash) = committed.shared(with: log)
-      if views[step.process].requiredRepair == nil { views[step.process].requiredRepair = .entries(index, hash: hash) }
+      if views[step.process].requiredRepair == nil {
+        views[step.process].requiredRepair = .entries(index, hash: hash)
+      }
     }
     if !isExcused && state.term < durable.state.term
       || (!isExcused && state.term == durable.state.term && durable.state.vote != nil
@@ -189,8 +194,9 @@ extension RaftChecker {
   /// Derives the log from the content of a disk, without using the code under test: the entries after `base`. Records
   /// continue a snapshot if they begin right after it or contain its last entry. Other records are not used. If they
   /// begin later, entries are missing (`hasHole`).
-  private static func reconstructLog(_ disk: RecoveredRaft) -> (base: LogIndex, entries: ArraySlice<Entry>, hasHole: Bool)
-  {
+  private static func reconstructLog(_ disk: RecoveredRaft) -> (
+    base: LogIndex, entries: ArraySlice<Entry>, hasHole: Bool
+  ) {
     let base = disk.first - 1
     let records = disk.entries[...]
     guard let snapshot = disk.snapshot else { return base == 0 ? (0, records, false) : (0, [], true) }

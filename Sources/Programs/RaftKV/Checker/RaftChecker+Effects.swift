@@ -17,7 +17,8 @@ extension RaftChecker {
   }
 
   mutating func inspectEffects(
-    _ effects: borrowing Effects<RaftKV>, _ serverStatus: RaftKV.ServerStatus, _ ownVersion: WireVersion, _ step: Step
+    _ effects: borrowing Effects<RaftKV>, _ serverStatus: RaftKV.ServerStatus, _ ownVersion: WireVersion,
+    _ step: Step
   ) -> DeferredChecks {
     var found = DeferredChecks()
     effects.items.forEachBorrowed { inspect($0, &found, serverStatus, ownVersion, step) }
@@ -25,7 +26,8 @@ extension RaftChecker {
   }
 
   private mutating func inspect(
-    _ effect: Effect<RaftKV>, _ found: inout DeferredChecks, _ serverStatus: RaftKV.ServerStatus, _ ownVersion: WireVersion,
+    _ effect: Effect<RaftKV>, _ found: inout DeferredChecks, _ serverStatus: RaftKV.ServerStatus,
+    _ ownVersion: WireVersion,
     _ step: Step
   ) {
     switch effect {

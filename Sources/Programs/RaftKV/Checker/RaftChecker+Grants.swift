@@ -50,7 +50,8 @@ extension RaftChecker {
     // the server has already given, or if the leader itself has requested the election.
     let isBound =
       reply.isPreVote
-      || (program.hasLeaderStickiness && step.request?.isLeadershipTransfer != true && isNew(reply, to: candidate, step))
+      || (program.hasLeaderStickiness && step.request?.isLeadershipTransfer != true
+        && isNew(reply, to: candidate, step))
     guard isBound, let heardAt, let shortest = program.minElectionTimeout else { return }
     // A server's clock may run up to twice as fast as the simulation's, so the timeout can expire after half of its
     // length.

@@ -46,7 +46,8 @@ extension RaftChecker {
     _ now: RaftKV.ServerStatus, _ program: borrowing RaftKV, _ step: Step
   ) {
     let written = views[step.process].log.count
-    guard !views[step.process].storedLogIsWrong, now.lastIndex != written || !lastEntriesMatch(step.process, program)
+    guard !views[step.process].storedLogIsWrong,
+      now.lastIndex != written || !lastEntriesMatch(step.process, program)
     else { return }
     views[step.process].storedLogIsWrong = true
     record(

@@ -36,7 +36,9 @@ extension RaftChecker {
   @inline(__always)
   mutating func checkSentVersion(_ header: WireHeader, _ ownVersion: WireVersion, _ step: Step) {
     // The announced version must not exceed the server's own, and the message's must not exceed the announced one.
-    if header.highest > ownVersion || header.version > header.highest { reportSentVersion(header, ownVersion, step) }
+    if header.highest > ownVersion || header.version > header.highest {
+      reportSentVersion(header, ownVersion, step)
+    }
   }
 
   private mutating func reportSentVersion(_ header: WireHeader, _ ownVersion: WireVersion, _ step: Step) {

@@ -77,7 +77,8 @@ public struct RaftChecker: Checker {
     case .message(.request(let request), let client): noteRead(request, from: client, step)
     default: break
     }
-    let found = effects.items.isEmpty ? DeferredChecks() : inspectEffects(effects, serverStatus, program.wireVersion, step)
+    let found =
+      effects.items.isEmpty ? DeferredChecks() : inspectEffects(effects, serverStatus, program.wireVersion, step)
     if found.wroteLog || !(serverStatus == views[process].serverStatus) { compare(serverStatus, program, step) }
     if found.sentSnapshot { noteSnapshots(effects, step) }
     // This comes after `compare`, so that entries that were committed in this step count.

@@ -143,7 +143,9 @@ package struct RaftObserver: Checker {
       elections += 1
       meter.recordCandidacy(process, for: serverStatus.term, isPreVote: false, at: now)
     }
-    if role == .preCandidate { meter.recordCandidacy(process, for: serverStatus.term + 1, isPreVote: true, at: now) }
+    if role == .preCandidate {
+      meter.recordCandidacy(process, for: serverStatus.term + 1, isPreVote: true, at: now)
+    }
     if role == .leader, before.role != .leader {
       leaderChanges += 1
       electedAt.append(now)

@@ -106,7 +106,8 @@ extension RaftSettings: OverridableSettings, RandomizedSettings {
       {
         $0.reset(
           to: RaftSettings(
-            rules: $0.rules, randomizes: $0.randomizes, snapshots: $0.snapshots, randomizesSnapshots: $0.randomizesSnapshots,
+            rules: $0.rules, randomizes: $0.randomizes, snapshots: $0.snapshots,
+            randomizesSnapshots: $0.randomizesSnapshots,
             wireVersion: $0.wireVersion))
       },
       {

@@ -1,4 +1,5 @@
 import ArgumentParser
+import FaultlineExperiments
 import FaultlineSearch
 import Foundation
 

@@ -72,7 +72,8 @@ struct LinearizabilityBenchmark: BenchmarkGroup {
         pending.append(Pending(position: position, process: process, effect: effect, end: end))
       } else {
         if draw(number, 5, below: 2) == 0 {
-          pending.append(Pending(position: position, process: process, effect: effect, end: .max, outcome: .unknown))
+          pending.append(
+            Pending(position: position, process: process, effect: effect, end: .max, outcome: .unknown))
         }
         // After an unknown outcome the client continues as a new process.
         names[process] = history.process(named: "c\(process + 1)-\(number)")

@@ -19,7 +19,9 @@ struct MeshBenchmark: BenchmarkGroup {
   /// Measures simulated seconds per second of CPU time, with all checks on; the median of several runs.
   func measure(_ row: String, options: BenchCommand) throws -> Benchmark {
     let parts = row.split(separator: "-")
-    guard let nodes = parts.last.flatMap({ Int($0) }) else { preconditionFailure("a row name must end in a number") }
+    guard let nodes = parts.last.flatMap({ Int($0) }) else {
+      preconditionFailure("a row name must end in a number")
+    }
     let healing = ", work: {exponential: {mean: 5ms}}, healing: {interval: 3s}"
     let text =
       switch parts[0] {

@@ -1,4 +1,4 @@
-import FaultlineCommand
+import FaultlineCommandCore
 import FaultlineExperiments
 import FaultlineScenarioLanguage
 

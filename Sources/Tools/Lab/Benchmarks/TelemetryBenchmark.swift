@@ -1,4 +1,3 @@
-import Faultline
 import FaultlineExperiments
 import FaultlineReports
 import FaultlineScenarioLanguage

@@ -28,7 +28,8 @@ extension LinearizabilityPreparation {
   func contradiction() -> Contradiction? {
     guard !facts.hasAppends, model != .set else { return nil }
     if let item = unwrittenObservation() {
-      return Contradiction(positions: [items[item].position], values: [value(of: items[item].effect.observed!, item)])
+      return Contradiction(
+        positions: [items[item].position], values: [value(of: items[item].effect.observed!, item)])
     }
     let presences = presences()
     // Sort by last invocation. For each suffix, `earliest` holds the two presences with the lowest `firstEnd`. Two

@@ -63,7 +63,8 @@ package struct LinearizabilityExplanation: Hashable, Sendable {
     around = core.parts.filter { !ordered.contains($0.position) }.map { Line(history, $0.position) }
     sentence =
       LinearizabilitySentence(
-        history: history, positions: object.positions, proof: core.parts.map(\.position), culprit: position, possible: states
+        history: history, positions: object.positions, proof: core.parts.map(\.position), culprit: position,
+        possible: states
       ).text
   }
 

@@ -26,7 +26,8 @@ extension LinearizabilitySearch {
   /// Returns the state, or `unobserved` if it is not a prefix of any later response.
   mutating func relevant(_ state: Int32, _ configuration: Configuration) -> Int32 {
     // A mismatched compare-and-set can distinguish unobserved states.
-    guard facts.hasAppends, !facts.hasMismatches, state != configuration.state, state != LinearizabilityStates.unobserved
+    guard facts.hasAppends, !facts.hasMismatches, state != configuration.state,
+      state != LinearizabilityStates.unobserved
     else { return state }
     let next = firstObserver(from: begun[moment])
     if let known = awaited[state], known >= next { return state }
@@ -73,7 +74,9 @@ extension LinearizabilitySearch {
     if let known = sources[response] { return known }
     var found: [Int] = []
     for item in resets {
-      if let state = items[item].effect.written, states.isPrefix(state, of: response, history) { found.append(item) }
+      if let state = items[item].effect.written, states.isPrefix(state, of: response, history) {
+        found.append(item)
+      }
     }
     sources[response] = found
     return found

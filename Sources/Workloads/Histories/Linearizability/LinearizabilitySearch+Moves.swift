@@ -98,7 +98,8 @@ extension LinearizabilitySearch {
     } else {
       // An operation of unknown outcome is useless if it neither changes the state nor lets other writes take effect
       // unobserved, or if no operation observes its result.
-      guard state != LinearizabilityStates.unobserved, state != configuration.state || next.length > configuration.length
+      guard state != LinearizabilityStates.unobserved,
+        state != configuration.state || next.length > configuration.length
       else { return nil }
       let position = next.used.firstIndex { $0 > Int32(item) } ?? next.used.count
       next.used.insert(Int32(item), at: position)

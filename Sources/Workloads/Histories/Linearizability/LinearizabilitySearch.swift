@@ -161,7 +161,8 @@ struct LinearizabilitySearch {
       guard next < ends.count else { return .legal(order: order(configuration)) }
       let key = Key(configuration, moment: moment)
       if !failed.contains(key) {
-        frames.append(Frame(key: key, open: [PendingConfiguration(configuration: configuration)], chainCount: chain.count))
+        frames.append(
+          Frame(key: key, open: [PendingConfiguration(configuration: configuration)], chainCount: chain.count))
       }
       // Backtracks to the newest frame that has an alternative left.
       while true {

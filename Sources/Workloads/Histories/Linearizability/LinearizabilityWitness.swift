@@ -37,7 +37,9 @@ struct LinearizabilityWitness {
     for item in known.sorted(by: { rank($0) < rank($1) }) {
       if take(item) { continue }
       var missing: [Int] = []
-      for length in 1...Self.maxBridgeLength where missing.isEmpty { missing = bridge(to: item, from: state, length) }
+      for length in 1...Self.maxBridgeLength where missing.isEmpty {
+        missing = bridge(to: item, from: state, length)
+      }
       unused.removeAll { missing.contains($0) }
       guard !missing.isEmpty, missing.allSatisfy({ take($0) }), take(item) else { return false }
     }

@@ -60,7 +60,11 @@ private struct GeneralSearch<State: SequentialSpecification> {
     // If one operation ends at the moment at which another one begins, either can be first.
     moments.sort { ($0.at, $0.isEnd ? 1 : 0, $0.call) < ($1.at, $1.isEnd ? 1 : 0, $1.call) }
     for moment in moments {
-      if moment.isEnd { positions[moment.call].end = events.count } else { positions[moment.call].begin = events.count }
+      if moment.isEnd {
+        positions[moment.call].end = events.count
+      } else {
+        positions[moment.call].begin = events.count
+      }
       events.append((moment.call, moment.isEnd))
     }
     open = moments.count - calls.count

@@ -113,7 +113,8 @@ private struct HistoryAssembly {
     return number
   }
 
-  private mutating func invoke(_ record: HistoryRecord, by process: Int, at moment: Int64) throws(MalformedHistory) {
+  private mutating func invoke(_ record: HistoryRecord, by process: Int, at moment: Int64) throws(MalformedHistory)
+  {
     let process = number(ofProcess: process)
     let function = try access(of: record)
     let (key, value, expected) = model == nil ? (record.key, nil, nil) : arguments(record, function)
@@ -151,7 +152,8 @@ private struct HistoryAssembly {
     if record.number == nil { history.isNumbered = false }
   }
 
-  private mutating func end(_ position: Int, _ record: HistoryRecord, _ kind: OutcomeKind) throws(MalformedHistory) {
+  private mutating func end(_ position: Int, _ record: HistoryRecord, _ kind: OutcomeKind) throws(MalformedHistory)
+  {
     let operation = history.operations[position]
     let begun = model == nil ? history.calls[position].operation.function : nil
     guard begun.map({ $0 == function(of: record) }) ?? (Self.function(named: record.function) == operation.function)

@@ -64,7 +64,8 @@ package struct HistoryReader {
     throws(HistoryError) -> HistoryRecord?
   {
     while try hasEvent() {
-      var record = HistoryRecord(position: scanner.position, line: scanner.line(at: scanner.position), ordinal: count)
+      var record = HistoryRecord(
+        position: scanner.position, line: scanner.line(at: scanner.position), ordinal: count)
       if isLog {
         guard try readLine(into: &record) else { continue }
       } else {
@@ -194,7 +195,9 @@ package struct HistoryReader {
       let process = line.plainInteger()
       line.skip { $0 > 0x20 }
       line.skip { $0 <= 0x20 }
-      guard let process, let kind = line.plainToken().flatMap({ Self.kind(.init(line.bytes[$0])) }) else { continue }
+      guard let process, let kind = line.plainToken().flatMap({ Self.kind(.init(line.bytes[$0])) }) else {
+        continue
+      }
       record.process = .integer(process)
       record.kind = kind
       record.function = try line.value().description

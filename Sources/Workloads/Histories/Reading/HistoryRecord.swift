@@ -114,7 +114,8 @@ struct Pairing {
   }
 
   /// Registers an invocation. `close` returns `operation` for the matching outcome.
-  mutating func open(_ record: borrowing HistoryRecord, by process: Int, as operation: Int) throws(MalformedHistory) {
+  mutating func open(_ record: borrowing HistoryRecord, by process: Int, as operation: Int) throws(MalformedHistory)
+  {
     var earlier: Int?
     if let number = record.number {
       earlier = openByNumber.updateValue(operation, forKey: number)
@@ -124,7 +125,8 @@ struct Pairing {
       openWithoutProcess.append((record.function, operation))
     }
     guard earlier != nil else { return }
-    throw MalformedHistory("\(record.name) already has a pending invocation; expected its outcome first", at: record.position)
+    throw MalformedHistory(
+      "\(record.name) already has a pending invocation; expected its outcome first", at: record.position)
   }
 
   enum InvocationMatch {
@@ -134,10 +136,13 @@ struct Pairing {
     case implied(call: Int64)
   }
 
-  mutating func close(_ record: borrowing HistoryRecord, by process: Int) throws(MalformedHistory) -> InvocationMatch {
+  mutating func close(_ record: borrowing HistoryRecord, by process: Int) throws(MalformedHistory)
+    -> InvocationMatch
+  {
     if let number = record.number {
       guard let operation = openByNumber.removeValue(forKey: number) else {
-        throw MalformedHistory("\(record.name) completes without being invoked; expected its invocation first", at: record.position)
+        throw MalformedHistory(
+          "\(record.name) completes without being invoked; expected its invocation first", at: record.position)
       }
       return .invoked(operation: operation)
     }

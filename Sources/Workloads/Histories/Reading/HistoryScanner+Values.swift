@@ -7,7 +7,9 @@ extension Value {
     let parsed: Value? = Array(text.utf8).withUnsafeBufferPointer { bytes in
       var scanner = HistoryScanner(file: "", bytes: bytes)
       scanner.isJSON = text.hasPrefix("{\"")
-      guard let value = try? scanner.value(), (try? scanner.skipWhitespace()) != nil, scanner.isAtEnd else { return nil }
+      guard let value = try? scanner.value(), (try? scanner.skipWhitespace()) != nil, scanner.isAtEnd else {
+        return nil
+      }
       return value
     }
     guard parsed != nil || text.first.map("[({#\"".contains) != true else { return nil }
@@ -20,7 +22,9 @@ extension Value {
     let parsed: Value? = line.withUTF8 { bytes in
       var scanner = HistoryScanner(file: "", bytes: bytes)
       scanner.isJSON = true
-      guard let value = try? scanner.value(), (try? scanner.skipWhitespace()) != nil, scanner.isAtEnd else { return nil }
+      guard let value = try? scanner.value(), (try? scanner.skipWhitespace()) != nil, scanner.isAtEnd else {
+        return nil
+      }
       return value
     }
     guard let parsed, parsed.map != nil else { return nil }

@@ -177,7 +177,9 @@ private struct Fressian {
   }
 
   private func cached<Entry>(_ number: Int64, in entries: [Entry]) throws(FormatError) -> Entry {
-    guard entries.indices.contains(Int(number)) else { throw FormatError(offset: position, expected: "a cached value") }
+    guard entries.indices.contains(Int(number)) else {
+      throw FormatError(offset: position, expected: "a cached value")
+    }
     return entries[Int(number)]
   }
 

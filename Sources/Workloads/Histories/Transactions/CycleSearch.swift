@@ -88,7 +88,9 @@ struct CycleSearch {
           unfinished.insert(anomaly)
           return
         }
-        if search(from: start, scope, maxLength: min(maxLength, known - 1), acceptsAny: false), maxLength < known - 1 {
+        if search(from: start, scope, maxLength: min(maxLength, known - 1), acceptsAny: false),
+          maxLength < known - 1
+        {
           isCut = true
         }
       }

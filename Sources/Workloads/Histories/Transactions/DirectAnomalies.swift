@@ -169,8 +169,11 @@ struct DirectAnomalies {
         node = $0.nodes[Int(node)].parent
       }
       let other = $0.committedWriter(of: $0.version(read: node))
-      let own = earlier.kind == .read ? "read \($0.describe(read: earlier))" : "written \($0.describe(earlier.target))"
-      return ("\($0.label(reader)) read \($0.describe(read: read)), although it had \(own) before", [reader, other])
+      let own =
+        earlier.kind == .read ? "read \($0.describe(read: earlier))" : "written \($0.describe(earlier.target))"
+      return (
+        "\($0.label(reader)) read \($0.describe(read: read)), although it had \(own) before", [reader, other]
+      )
     }
   }
 

@@ -163,7 +163,9 @@ private struct TransactionAssembly {
   }
 
   @inline(__always)
-  private mutating func add(_ step: ParsedSteps.Step, to transaction: Int32, at position: Int) throws(MalformedHistory) {
+  private mutating func add(_ step: ParsedSteps.Step, to transaction: Int32, at position: Int)
+    throws(MalformedHistory)
+  {
     if step.kind == .append || step.list != nil {
       history.hasLists = true
     } else if step.kind == .write || step.value != ValueCodes.null {
@@ -187,7 +189,8 @@ private struct TransactionAssembly {
       ))
   }
 
-  private mutating func write(_ value: Int64, to key: Int32, by transaction: Int32, at position: Int) throws(MalformedHistory)
+  private mutating func write(_ value: Int64, to key: Int32, by transaction: Int32, at position: Int)
+    throws(MalformedHistory)
     -> Int32
   {
     let version = history.version(value, of: key)
@@ -196,7 +199,8 @@ private struct TransactionAssembly {
     if other >= 0, history.transactions[Int(transaction)].outcome == .fail { return version }
     guard value != ValueCodes.null, other < 0 || history.transactions[other].outcome == .fail else {
       let what = "\(history.codes.value(of: value).brief) is written to \(history.name(ofKey: key))"
-      throw MalformedHistory("\(what)\(other < 0 ? "" : " a second time"); expected a new value in each write", at: position)
+      throw MalformedHistory(
+        "\(what)\(other < 0 ? "" : " a second time"); expected a new value in each write", at: position)
     }
     var earlier = exchange(&last[Int(key)].version, with: version)
     if earlier >= 0, history.versions[Int(earlier)].writer != transaction { earlier = -1 }

@@ -1,6 +1,6 @@
 // System call dispatch: selects the calls to intercept, invokes their handlers, and returns the results.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <asm/prctl.h>
 #include <linux/audit.h>

@@ -1,7 +1,7 @@
 // Logs that the simulator collects: system calls, files that processes start from, and approximations (deviations
 // from Linux).
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <search.h>
 #include <stdarg.h>

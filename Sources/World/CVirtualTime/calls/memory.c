@@ -1,6 +1,6 @@
 // Memory allocation in the tracer, and access to the memory of traced programs.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <stdarg.h>
 #include <sys/random.h>

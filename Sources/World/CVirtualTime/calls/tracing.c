@@ -1,6 +1,6 @@
 // ptrace operations: resuming threads and injecting system calls into them.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 
 /// The length of the `syscall` instruction in bytes.

@@ -1,6 +1,6 @@
 // Reports the paths that programs use, so that stored results can be tied to the files that they depend on.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 
 typedef struct {

@@ -1,7 +1,7 @@
 // Linux AIO emulation. The tracer reads and writes synchronously. The simulator completes requests that include a
 // sync.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <sys/eventfd.h>
 #include <sys/mman.h>

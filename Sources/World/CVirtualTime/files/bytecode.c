@@ -2,7 +2,7 @@
 // source has the recorded modification time. A machine hides the timestamps of host files and mounts them
 // read-only, so without this support Python would recompile every module on every start.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <sys/statvfs.h>
 

@@ -2,7 +2,7 @@
 // disk, so the tracer copies the data itself: it peeks at the source, writes as much as fits, and then consumes
 // that amount.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 
 /// The source or the target of a copy.

@@ -1,6 +1,6 @@
 // The tracer duplicates a program's file descriptor to determine its type and whether a call on it would block.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <search.h>
 

@@ -1,7 +1,7 @@
 // File writes. The kernel executes them and the tracer reports them to the observer. The simulator decides what is
 // durable.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <sys/mman.h>
 

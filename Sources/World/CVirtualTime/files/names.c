@@ -1,7 +1,7 @@
 // System calls that open, create, rename and remove files, or change their attributes. The kernel executes them.
 // The tracer updates the virtual timestamps and reports the changes to the observer.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <linux/openat2.h>
 #include <sys/time.h>

@@ -1,7 +1,7 @@
 // Waiting for files, pipes and sockets. The tracer polls duplicates of the program's file descriptors, and passes a
 // call to the kernel only if it cannot block.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 
 void free_poll_set(thread *self) {

@@ -1,7 +1,7 @@
 // `/proc` emulation. The real procfs is mounted to provide the correct processes and symlinks. The tracer serves
 // the reads, and uses only the parts of the real content that are identical on every host.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <ctype.h>
 #include <sys/sysmacros.h>

@@ -1,6 +1,6 @@
 // Virtual file metadata. Real inode numbers, timestamps, owners and directory order differ between runs.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <dirent.h>
 #include <linux/magic.h>

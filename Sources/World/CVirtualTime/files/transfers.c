@@ -1,6 +1,6 @@
 // Read and write system calls. The kernel executes them unless they would block or the tracer emulates the file.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <sys/inotify.h>
 #include <sys/sysmacros.h>

@@ -1,7 +1,7 @@
 // Forwards a program's assertions to the simulator. They arrive through a shared library that the open-source
 // Antithesis SDKs load, or as lines in a file named sdk.jsonl.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 
 // The shared library is assembled here, so that no compiler is needed to run a node, and it needs no C library. It is one ELF

@@ -2,7 +2,7 @@
 // points, so the tracer intervenes only if they might otherwise never finish: when they wait for another thread or
 // for the clock to advance.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 
 /// The real CPU time without a system call after which a thread is preempted in favor of other threads.

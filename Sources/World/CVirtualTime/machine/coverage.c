@@ -3,7 +3,7 @@
 // Each selected function gets a probe, a breakpoint that is removed on the first call. Like trigger breakpoints,
 // probes take no virtual time.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 
 void set_probes(thread *self, int descriptor, pointer base) {

@@ -1,6 +1,6 @@
 // An instruction length decoder for 64-bit mode (Intel Software Developer's Manual, volume 2, appendix A).
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 
 // The operand encoding that follows each opcode:

@@ -1,7 +1,7 @@
 // Handles the ptrace events of a running thread: system calls, signals, and the creation and exit of threads and
 // processes.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <linux/audit.h>
 #include <sched.h>

@@ -1,6 +1,6 @@
 // Functions with which the simulator inspects a machine's threads between calls to `vt_run`.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <sys/ioctl.h>
 

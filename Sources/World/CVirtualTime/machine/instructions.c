@@ -6,7 +6,7 @@
 // start of its function reaches it. Function boundaries come from the unwind table (`.eh_frame_hdr`, Linux Standard
 // Base, section 10.6).
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <cpuid.h>
 #include <elf.h>

@@ -1,7 +1,7 @@
 // Sets up the namespaces of an isolated machine. Its root is a new tmpfs that is destroyed with the machine. Host
 // directories are mounted into it read-only.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <sys/mount.h>
 #include <sys/prctl.h>

@@ -1,7 +1,7 @@
 // CPU pinning. The tracer and the traced threads run alternately, which takes a third less time if they share one
 // CPU.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <sched.h>
 

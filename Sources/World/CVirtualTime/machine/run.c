@@ -1,6 +1,6 @@
 // The scheduler: runs the threads of a machine one at a time until all of them are blocked.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <pthread.h>
 

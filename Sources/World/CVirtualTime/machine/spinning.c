@@ -9,7 +9,7 @@
 // counters as if the thread had continued until the first counter reached a multiple of 2^32. That state is also
 // deterministic.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 
 /// The single-step budget of loop detection per watchdog stop so far. The total is capped at MAX_LOOP_LENGTH.

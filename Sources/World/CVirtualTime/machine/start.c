@@ -1,7 +1,7 @@
 // Creates machines and starts programs. Each machine has an init process, a fork of the tracer that starts programs
 // and reaps orphans. Programs inherit its namespaces, resource limits and seccomp filter.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <linux/capability.h>
 #include <linux/filter.h>

@@ -5,7 +5,7 @@
 // The `rdtsc` trap is enabled only during `vt_run`, because the simulator reads the clock and a child process would
 // keep the trap across `exec`.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <asm/prctl.h>
 #include <pthread.h>

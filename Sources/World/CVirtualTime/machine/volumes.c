@@ -2,7 +2,7 @@
 // bind mount cannot cross mount namespaces, but a detached mount can: the store's init process creates it, and the
 // tracer forwards its descriptor.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <linux/mount.h>
 

@@ -1,7 +1,7 @@
 // A thread that computes forever, blocks in the kernel or exhausts memory would stall the whole simulation. A
 // single watchdog thread in the tracer monitors all running programs and stops such threads.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <dirent.h>
 #include <pthread.h>

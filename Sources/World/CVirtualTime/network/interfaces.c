@@ -1,6 +1,6 @@
 // Emulates the network interfaces `lo` and `eth0` for `ioctl` and `/proc/net`.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <linux/sockios.h>
 #include <net/if.h>

@@ -1,6 +1,6 @@
 // Sending and receiving on virtual sockets, with control messages (cmsg(3), ip(7), and RFC 3542 for IPv6).
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <netinet/if_ether.h>
 #include <netinet/in.h>

@@ -1,7 +1,7 @@
 // Netlink emulation: links, addresses and routes (rtnetlink(7)), and socket listings (sock_diag(7)). Programs may
 // add and remove addresses.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <netinet/in.h>
 #include <linux/inet_diag.h>

@@ -1,7 +1,7 @@
 // Options of virtual sockets. The tracer stores every option that a program sets, and forwards the relevant ones to
 // the network.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <linux/netlink.h>
 #include <netinet/in.h>

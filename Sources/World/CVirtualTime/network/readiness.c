@@ -8,7 +8,7 @@
 //   POLLHUP    The tracer closed its end.
 //   POLLERR    The tracer closed its end with unread data. One unread byte is always kept for this purpose.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <sys/epoll.h>
 #include <sys/un.h>

@@ -1,7 +1,7 @@
 // Socket system calls. The tracer reads their arguments, forwards them to the simulated network, and blocks the
 // thread if necessary. It does not model connections or packets. The kernel handles Unix sockets.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <linux/if_packet.h>
 #include <linux/netlink.h>

@@ -1,7 +1,7 @@
 // Futexes, the basis of all locks and condition variables. The tracer maintains the wait queues itself, because a
 // thread that blocks in the kernel would wake at a nondeterministic time.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <linux/futex.h>
 

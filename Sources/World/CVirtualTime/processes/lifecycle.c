@@ -1,6 +1,6 @@
 // Process lifecycle system calls: fork, exec, exit and wait.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <asm/prctl.h>
 #include <elf.h>

@@ -1,7 +1,7 @@
 // File locks, semaphores and message queues. The kernel holds their state. Each call is executed in nonblocking
 // mode, and retried whenever another thread has run.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <sys/file.h>
 #include <sys/msg.h>

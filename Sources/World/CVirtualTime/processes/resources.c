@@ -1,7 +1,7 @@
 // System information, resource limits and resource usage. The real values differ between runs, and servers send
 // them to each other, so the tracer reports a machine with one CPU and 8 GiB of memory.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <sys/mman.h>
 #include <sys/sysinfo.h>

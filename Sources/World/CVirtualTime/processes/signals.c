@@ -1,7 +1,7 @@
 // Signals. The kernel queues and delivers them, but not to a thread in a ptrace stop. The tracer therefore wakes a
 // blocked thread that has a pending signal.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 
 // MARK: Sending

@@ -1,6 +1,6 @@
 // The tracer's records of threads and processes, from creation to exit.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 
 process *add_process(vt_machine *machine, vt_program *program, pid_t pid, const process *creator) {

@@ -2,7 +2,7 @@
 // thread. Only programs in a container can start as root. The rules follow credentials(7), but do not affect file
 // access.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <linux/capability.h>
 #include <sys/prctl.h>

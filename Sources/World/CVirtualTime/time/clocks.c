@@ -3,7 +3,7 @@
 // Computation takes no virtual time, but a clock read does. A thread's CPU time is one microsecond per traced call,
 // plus the time for which the tracer paused it for polling or spinning.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <sys/timex.h>
 

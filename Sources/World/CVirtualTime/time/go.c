@@ -5,7 +5,7 @@
 // checks for them after each event. The tracer keeps it asleep until a thread of its process blocks outside the Go
 // scheduler.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <linux/futex.h>
 

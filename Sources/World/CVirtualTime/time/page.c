@@ -4,7 +4,7 @@
 // Each read advances the time in the page. The tracer propagates that time between processes, so that a machine's
 // clocks never go backward.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <dlfcn.h>
 #include <sys/auxv.h>

@@ -1,6 +1,6 @@
 // Timers that send a signal or make a descriptor readable.
 
-#include "../host.h"
+#include "../tracer.h"
 #if IS_SUPPORTED
 #include <sys/time.h>
 #include <sys/timerfd.h>

@@ -60,7 +60,8 @@ final class AccessTracker {
     if candidates.contains(program) || program == name {
       for path in candidates.prefix(while: { $0 != program }) { track(VT_ACCESS_READ, path) }
     }
-    track(VT_ACCESS_EXECUTE, program.hasPrefix("/") ? program : "\(command.directory ?? workingDirectory)/\(program)")
+    track(
+      VT_ACCESS_EXECUTE, program.hasPrefix("/") ? program : "\(command.directory ?? workingDirectory)/\(program)")
   }
 
   private func track(_ kind: vt_access, _ path: String, depth: Int = 0) {

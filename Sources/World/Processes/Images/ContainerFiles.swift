@@ -41,7 +41,9 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
   private static let cache = Mutex<[LayoutOptions: ContainerFiles]>([:])
   /// Directories that are always on the simulated disk, because programs store data in them or the machine adds its
   /// own files.
-  private static let defaultDirectories = ["/etc", "/var/lib", "/var/log", "/tmp", "/run", MachineImage.workingDirectory]
+  private static let defaultDirectories = [
+    "/etc", "/var/lib", "/var/log", "/tmp", "/run", MachineImage.workingDirectory,
+  ]
   /// Paths that the machine provides itself, overriding the image.
   static let reservedPaths =
     [
@@ -102,7 +104,8 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
     // Only a directory on the disk can contain a nested volume. Such a host directory is usually a service's source
     // code.
     shared.subtract(volumes.filter { $1.isHostPath && hasVolume(below: $0) }.map(\.value.source))
-    temporary = Set(try options.temporary.filter { $0 != "/dev/shm" }.map(resolved).filter { !hasVolume(below: $0) })
+    temporary = Set(
+      try options.temporary.filter { $0 != "/dev/shm" }.map(resolved).filter { !hasVolume(below: $0) })
     let directories = Self.defaultDirectories + [options.image.files.resolve(options.workingDirectory) ?? "/"]
     for path in directories + volumes.keys + temporary {
       requiredPaths.formUnion(path.pathParts.indices.map { "/" + path.pathParts[...$0].joined(separator: "/") })
@@ -170,7 +173,8 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
     if requiredPaths.contains(path), own?.isHostPath != true || status?.isFile != true {
       if own?.isReadOnly == true { unprotected.append(path) }
       entries.append((VT_DIRECTORY, path, ""))
-      copies.append(.init(path, mode: isDirectory ? (status?.st_mode ?? 0) | 0o700 : S_IFDIR | 0o755, SparseBytes()))
+      copies.append(
+        .init(path, mode: isDirectory ? (status?.st_mode ?? 0) | 0o700 : S_IFDIR | 0o755, SparseBytes()))
       return try layOutEntries(of: isDirectory ? real : nil, at: path, in: volume)
     }
     guard canMount(at: path) else {

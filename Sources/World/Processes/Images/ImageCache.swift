@@ -36,7 +36,9 @@ package struct ImageCache {
       return
     }
     guard CommandResolver.exists(path) else { throw ProcessError(description: "no such file or directory") }
-    kind = CommandResolver.exists(path + "/oci-layout") ? .layout : CommandResolver.exists(path + "/.") ? .root : .archive
+    kind =
+      CommandResolver.exists(path + "/oci-layout")
+      ? .layout : CommandResolver.exists(path + "/.") ? .root : .archive
     // skopeo would truncate the path at the colon, and open a path that was not authorized.
     guard kind == .root || !path.utf8.contains(UInt8(ascii: ":")) else {
       throw ProcessError(description: "found a colon in the path; expected a path without colons")
@@ -217,10 +219,13 @@ package struct ImageCache {
       environment: environment.merging(["LC_ALL": "C"]) { $1 })
     let output = child.rest()
     guard child.wait().status != 0 else { return output }
-    let lines = child.errorOutput.split(separator: "\n").filter { !$0.contains("level=warning") && !$0.contains("•") }
+    let lines = child.errorOutput.split(separator: "\n").filter {
+      !$0.contains("level=warning") && !$0.contains("•")
+    }
     let line = String(lines.first ?? "no error message")
     let reason = line.firstMatch(of: /msg="(.*)"/).map { $0.1.replacing("\\", with: "") } ?? line[...]
-    throw ProcessError(description: "\(arguments[0]) failed: \(quoted(String(reason.drop { !$0.isLetter }), limit: 600))")
+    throw ProcessError(
+      description: "\(arguments[0]) failed: \(quoted(String(reason.drop { !$0.isLetter }), limit: 600))")
   }
 
   static func explain(_ error: any Error, _ source: String) -> ProcessError {

@@ -96,8 +96,8 @@ extension Action {
   package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
     let progress = ActionProgress(turns: isRolling ? fault.hosts.map { [$0] } : [fault.hosts])
     simulation.changeFault(fault.number) {
-        $0.progress = progress
-        $0.hosts = []
+      $0.progress = progress
+      $0.hosts = []
     }
     simulation.continueActions()
   }
@@ -199,7 +199,8 @@ extension Simulation {
     case .order(let task, _):
       guard unavailable == nil else { return unavailable }
       changeFault(fault.number) { $0.progress?.hasSentCommand = true }
-      dispatch(ActionCommand(number: fault.number, subject: subject, task: task), to: host, by: fault, hasEffect: false)
+      dispatch(
+        ActionCommand(number: fault.number, subject: subject, task: task), to: host, by: fault, hasEffect: false)
     case .stop:
       guard unavailable == nil else { return unavailable }
       changeFault(fault.number) { $0.hosts.append(host) }
@@ -258,7 +259,8 @@ extension Simulation {
 
   private mutating func noteFailure(of fault: ActiveFault, on host: NodeID, _ reason: String) {
     for other in fault.progress?.pending.keys.sorted() ?? [] {
-      dispatch(ActionCommand(number: fault.number, subject: other, task: nil), to: other, by: fault, hasEffect: false)
+      dispatch(
+        ActionCommand(number: fault.number, subject: other, task: nil), to: other, by: fault, hasEffect: false)
     }
     faults.credit(.actionsFailed, fault: Int32(fault.index))
     // A resumed action that fails again keeps its first reason.

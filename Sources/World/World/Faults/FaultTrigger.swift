@@ -78,7 +78,8 @@ package struct FaultTrigger: Hashable, Sendable {
         "function", .text,
         "Fires on entry to the function with this name in an executable or shared library.",
         get: { if case .function(let name) = $0.event { name } else { nil } }, set: { $0.event = .function($1) })
-      Key("path", \.path, .text, "Counts only calls on files whose path or name matches this glob, such as `*.wal`.")
+      Key(
+        "path", \.path, .text, "Counts only calls on files whose path or name matches this glob, such as `*.wal`.")
       Key("unsynced", \.needsUnsynced, .flag, "Whether an event counts only while the node has unsynced changes.")
         .written { $0.needsUnsynced }
       Key("nth", \.nth, .integer(1...1_000_000_000), "Fires on the nth matching event, counted from `at`.")

@@ -58,7 +58,9 @@ extension Simulation {
       endFault(at: position)
     } else {
       faults.active[position].hosts = remaining.map { fault.hosts[$0] }
-      if !fault.incarnations.isEmpty { faults.active[position].incarnations = remaining.map { fault.incarnations[$0] } }
+      if !fault.incarnations.isEmpty {
+        faults.active[position].incarnations = remaining.map { fault.incarnations[$0] }
+      }
       faults.active[position].links?.spared = core
     }
     if let links = fault.links { return update(links, fault.action.fault.cut) }

@@ -198,7 +198,8 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
   }
 
   private func key(of message: P.Message, from sender: Int, to receiver: Int) -> MessageKey {
-    MessageKey(sender: sender < simulation.plan.nodes ? sender : nil, receiver: receiver, fingerprint: message.fingerprint)
+    MessageKey(
+      sender: sender < simulation.plan.nodes ? sender : nil, receiver: receiver, fingerprint: message.fingerprint)
   }
 
   private func process(at endpoint: Endpoint, for index: Int) -> Int {

@@ -39,7 +39,9 @@ package struct MetricRegistry: Sendable {
   ) {
     let seriesIndex = seriesIndex(of: key, process)
     current[seriesIndex].histogram?.observe(duration)
-    guard let span, span.isSampled, duration >= current[seriesIndex].histogram?.exemplar?.value ?? .zero else { return }
+    guard let span, span.isSampled, duration >= current[seriesIndex].histogram?.exemplar?.value ?? .zero else {
+      return
+    }
     current[seriesIndex].histogram?.exemplar = Histogram.Exemplar(duration, at: now, span: span)
   }
 

@@ -63,8 +63,9 @@ import FaultlineTelemetry
     if measures { operations.insert((name, now), avalanche(number)) }
   }
 
-  @usableFromInline mutating func complete(_ number: UInt64, _ outcome: OutcomeKind, of process: Int, at now: Instant)
-  {
+  @usableFromInline mutating func complete(
+    _ number: UInt64, _ outcome: OutcomeKind, of process: Int, at now: Instant
+  ) {
     let key = SpanKey(.operation, number)
     spans?.end(
       key, outcome == .ok ? .ok : .error(outcome == .fail ? "failed" : "outcome unknown"), of: process, at: now)

@@ -28,7 +28,8 @@ package struct ClockFault: HostFault {
       "slew", .clockError, "The wall clock runs fast by this percentage.",
       get: { if case .slew(let error) = $0.change { error } else { nil } }, set: { $0.change = .slew($1) })
     Key(
-      "fast", .clockError, "The wall and monotonic clocks run fast by this percentage, replacing their normal drift.",
+      "fast", .clockError,
+      "The wall and monotonic clocks run fast by this percentage, replacing their normal drift.",
       get: { if case .drift(let drift) = $0.change, drift >= 0 { drift } else { nil } },
       set: { $0.change = .drift($1) })
     Key(

@@ -26,7 +26,8 @@ package struct Leave: HostFault {
   package func check(lasting length: Nanoseconds, _ field: Field, _ context: FaultContext) throws(ScenarioError) {
     guard notice >= length else { return }
     throw field.error(
-      "found a notice of \(Units.text(notice)) in a fault of \(Units.text(length)); expected the fault to last longer")
+      "found a notice of \(Units.text(notice)) in a fault of \(Units.text(length)); expected the fault to last longer"
+    )
   }
 
   /// Keeps the host down. This applies only after the grace period.

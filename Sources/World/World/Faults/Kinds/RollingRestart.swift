@@ -28,7 +28,8 @@ package struct RollingRestart: HostFault {
     settings("Restarts the processes one at a time. The fault ends after the last one.") {
       nodes("The nodes whose processes restart.", context)
       Key("each", \.each, .positiveDuration, "How long each process is down.").required
-      Key("between", \.between, .positiveDuration, "How long a process must stay up before the next one restarts.").required
+      Key("between", \.between, .positiveDuration, "How long a process must stay up before the next one restarts.")
+        .required
       Key(
         "variant", \.variant, .variant(context),
         "The variant in `cluster.variants` that each process runs after its restart."
@@ -72,8 +73,8 @@ extension Simulation {
       progress.isDown = false
       progress.incarnation = nil
       changeFault(fault.number) {
-          $0.rolling = progress
-          $0.hosts = []
+        $0.rolling = progress
+        $0.hosts = []
       }
       update(host)
       // If another fault keeps the process down, `watchStart` continues.
@@ -109,8 +110,8 @@ extension Simulation {
     let host = progress.hosts[progress.done]
     progress.isDown = true
     changeFault(fault.number) {
-        $0.rolling = progress
-        $0.hosts = [host]
+      $0.rolling = progress
+      $0.hosts = [host]
     }
     if let variant = roll.variant { reconfigure(host, as: variant, by: fault) }
     crash(host, by: fault)

@@ -1,0 +1,128 @@
+import ArgumentParser
+import FaultlineExperiments
+import FaultlinePrimitives
+import FaultlineScenarioLanguage
+import FaultlineScenarios
+import FaultlineSystem
+import Foundation
+
+/// `faultline run`: runs scenarios and checks their expectations.
+package struct RunCommand: AsyncParsableCommand {
+  package static let configuration = CommandConfiguration(
+    commandName: "run",
+    abstract: "Run scenarios and check their expectations.",
+    discussion: """
+      If a directory is given, every *.yaml and *.yml file directly in it is run. All scenarios are read before the \
+      first one runs. Each run stores its files in results/runs/<scenario>/<seed>-<digest8>/, or below the directory \
+      given with --out. OTEL_TRACES_SAMPLER, OTEL_TRACES_SAMPLER_ARG and OTEL_PROPAGATORS override the \
+      scenarios' sampling and propagation settings.
+      """)
+
+  package enum Format: String, ExpressibleByArgument, CaseIterable { case text, json }
+
+  enum Artifacts: String, ExpressibleByArgument, CaseIterable { case all, failures, none }
+
+  @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))
+  var paths: [String]
+
+  @Option(help: "Run this seed instead of the scenario's own.")
+  var seed: UInt64?
+
+  @Option(help: ArgumentHelp("Run each scenario with every seed from A to B, on all cores.", valueName: "A..B"))
+  var seeds: SeedRange?
+
+  @Option(help: ArgumentHelp("Store the files of the runs below this directory.", valueName: "dir"))
+  var out: String = "results/runs"
+
+  @OptionGroup var settings: Settings
+
+  @Option(help: "Print text, or one JSON summary object for each run, on standard output.")
+  var format: Format = .text
+
+  @Option(
+    help: ArgumentHelp("Also write a JUnit report to this file, with a test case for each run.", valueName: "file"))
+  var junit: String?
+
+  @Flag(help: "Print only runs that did not pass.")
+  var quiet = false
+
+  @Flag(help: "Repeat every run in a second process, and compare the digests.")
+  var twice = false
+
+  @Option(help: "Which runs' files to keep. The default is all for up to 32 runs, and failures for more.")
+  var artifacts: Artifacts?
+
+  @Flag(
+    inversion: .prefixedNo,
+    help:
+      "Compress all files of a run except report.html, or none, and append .gz to their names. By default the largest are compressed until the run has at most 10 MB."
+  )
+  var gzip: Bool?
+
+  @OptionGroup var jobs: Jobs
+
+  @OptionGroup var logging: LogOptions
+
+  @Flag(name: .customLong("no-report"), help: "Do not write report.html.")
+  var noReport = false
+
+  @Flag(name: .customLong("no-diagnosis"), help: "Do not rerun a failure of real programs to diagnose its cause.")
+  var noDiagnosis = false
+
+  @Flag(name: .customLong("no-trace"), help: "Do not collect spans.")
+  var noTrace = false
+
+  @Flag(name: .customLong("no-metrics"), help: "Do not sample metrics.")
+  var noMetrics = false
+
+  package init() {}
+
+  package func validate() throws {
+    guard seed == nil || seeds == nil else { throw ValidationError("--seed and --seeds are mutually exclusive") }
+  }
+
+  package mutating func run() async throws {
+    settings.texts = try OTelEnvironment().settings() + settings.texts
+    let files = try ScenarioFiles.read(paths, settings: settings.texts)
+    let runs = PlannedRun.all(files, seed: seed, seeds: seeds)
+    guard !logging.log || runs.count == 1 else {
+      throw ValidationError("--log requires a single run; found \(HumanFormat.count(UInt64(runs.count), "run"))")
+    }
+    if !quiet { ScenarioFiles.warnAboutSkippedEntries(in: paths) }
+    let keep = artifacts ?? (runs.count <= 32 ? .all : .failures)
+    let store = keep == .none ? nil : RunStore(root: out)
+    try store?.prepare()
+    if let junit { try OutputFile.prepare(junit) }
+    Interruption.listen()
+    let runner = Runner(
+      command: self, runs: runs, runsPerFile: runs.count / files.count, store: store, keepsPasses: keep == .all,
+      secondProcessDigests: twice ? try DeterminismCheck.runDigests(of: self) : nil,
+      log: logging.log ? try logging.printer(for: runs[0].file.scenario) : nil)
+    try await runner.run()
+  }
+}
+
+/// A scenario file and the seed to run it with.
+package struct PlannedRun: Sendable {
+  package let file: ScenarioFile
+  package let seed: UInt64
+
+  package init(file: ScenarioFile, seed: UInt64) {
+    self.file = file
+    self.seed = seed
+  }
+
+  /// Returns the command that reproduces this run.
+  package func replay(settings: [String]) -> String {
+    Invocation.command(["run", file.path, "--seed", "\(seed)"] + settings.flatMap { ["--set", $0] })
+  }
+
+  /// Returns one run per file and seed. `seed` or `seeds` overrides the scenarios' own seeds.
+  package static func all(_ files: [ScenarioFile], seed: UInt64?, seeds: SeedRange?) -> [PlannedRun] {
+    files.flatMap { file in
+      (seeds?.seeds ?? (seed ?? file.scenario.seed)...(seed ?? file.scenario.seed)).map {
+        PlannedRun(file: file, seed: $0)
+      }
+    }
+  }
+}

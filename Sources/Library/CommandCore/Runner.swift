@@ -1,0 +1,263 @@
+import ArgumentParser
+import FaultlineArtifacts
+import FaultlineExperiments
+import FaultlineOutcomes
+import FaultlinePrimitives
+import FaultlineReports
+import FaultlineSystem
+import FaultlineWorld
+import Foundation
+import Synchronization
+
+/// Performs runs on several cores, stores their files, shows the results in order, and exits with the code of the worst
+/// one.
+struct Runner {
+  /// The command whose options apply to all runs.
+  let command: RunCommand
+  /// The planned runs. All runs of one scenario file are adjacent.
+  let runs: [PlannedRun]
+  let runsPerFile: Int
+  /// The artifact store, or nil if no files are kept.
+  let store: RunStore?
+  /// Whether the files of runs that passed are kept too.
+  let keepsPasses: Bool
+  /// The results of the second process of `--twice`, in the order of the runs; nil without that option.
+  let secondProcessDigests: [DeterminismCheck.RunDigests]?
+  /// Prints the event log; nil if it was not requested.
+  let log: (@Sendable ([LogEntry]) -> Void)?
+
+  private var settings: [String] { command.settings.texts }
+
+  func run() async throws {
+    FreedMemory.keepForNextRun()
+    announce()
+    let display = ProgressDisplay(isOn: !command.quiet, runs: UInt64(runs.count))
+    var summaries: [RunSummary] = []
+    // A run can end before an earlier one, which may then be interrupted.
+    let finished = FinishedRuns()
+    do {
+      defer { display.clear() }
+      try await inOrder(count: runs.count, jobs: command.jobs.count) { index in
+        Result {
+          let summary = try perform(runs[index], secondProcessDigests?[index], display)
+          finished.summaries.withLock { $0[index] = summary }
+          return summary
+        }
+      } take: { _, result in
+        summaries.append(try result.get())
+        display.clear()
+        try show(summaries)
+      }
+    } catch {
+      guard Interruption.isRequested else { throw error }
+      try endEarly(with: finished.summaries.withLock { $0.sorted { $0.key < $1.key }.map(\.value) })
+      throw ExitCode.interrupted
+    }
+    if let secondProcessDigests, !command.quiet, secondProcessDigests.map(\.digest) == summaries.map(\.digest) {
+      Terminal.log("A second process had the same \(runs.count == 1 ? "digest" : "digests").\n")
+    }
+    try finish(summaries)
+  }
+
+  private final class FinishedRuns: Sendable {
+    /// The summaries of finished runs, keyed by run index.
+    let summaries = Mutex<[Int: RunSummary]>([:])
+  }
+
+  private func endEarly(with summaries: [RunSummary]) throws {
+    let (style, width) = outputFormat
+    // Ignore write errors here, so that the interruption is still reported.
+    try? printText(SummaryText.failuresText(summaries, style: style, width: width))
+    warnIfNotReproducible(summaries)
+    Terminal.log("Interrupted after \(HumanFormat.count(UInt64(summaries.count), "finished run")).\n")
+    if let junit = command.junit { try report(summaries, to: junit) }
+  }
+
+  // MARK: One run
+
+  private func perform(
+    _ planned: PlannedRun, _ other: DeterminismCheck.RunDigests?, _ display: ProgressDisplay
+  ) throws -> RunSummary {
+    let scenario = planned.file.scenario
+    var plan = TelemetryPlan(
+      scenario, spans: !command.noTrace && store != nil, metrics: !command.noMetrics && store != nil)
+    plan.logsCalls = command.logging.logsCalls
+    let start = ContinuousClock.now
+    let output = try growingOutput(of: planned)
+    var result: RunResult
+    do {
+      result = try Run(scenario, seed: planned.seed, telemetry: plan).perform(
+        rendersReport: store != nil && !command.noReport, progress: display.follow(scenario), log: log,
+        output: output?.append)
+      if !command.noDiagnosis { result = try result.diagnosed() }
+    } catch {
+      display.clear()
+      if let output { Terminal.log("\(output.path) has the output up to the interruption.\n") }
+      throw error
+    }
+    var summary = result.summary(
+      version: Version.current, wall: start.elapsed, replay: planned.replay(settings: settings))
+    summary.file = planned.file.path
+    if let other, other.digest != summary.digest {
+      summary.verdict = .nondeterminism
+      summary.otherDigest = other.digest
+      display.clear()
+      try DeterminismCheck.reportDivergence(
+        of: planned, settings: settings, after: other.lastCommonEvent(with: DeterminismCheck.RunDigests(result)))
+    }
+    if let store, keepsPasses || summary.verdict != .pass {
+      let isLong = result.events > Run.maxRenderedEvents
+      if !command.noReport, isLong, !command.quiet {
+        display.clear()
+        Terminal.log(
+          "\(summary.scenario) seed \(summary.seed): \(HumanFormat.count(result.events, "event")) are too many "
+            + "for an automatic report; use 'faultline report'\n")
+      }
+      summary.artifacts = try store.keep(
+        result, summary, rendersReport: !command.noReport && !isLong, gzips: command.gzip,
+        while: { !Interruption.isRequested })
+    }
+    output?.remove()
+    display.finishRun(summary.verdict)
+    return summary
+  }
+
+  /// Creates the log that receives process output during the run. Returns nil without real processes or a store.
+  private func growingOutput(of planned: PlannedRun) throws -> StreamingOutputLog? {
+    let scenario = planned.file.scenario
+    guard let store, scenario.cluster.program.kind.usesRealProcesses else { return nil }
+    guard !Interruption.isRequested else { throw Run.Interrupted() }
+    let output = try StreamingOutputLog(
+      in: store, scenario: scenario.name, seed: planned.seed, processes: scenario.processNames)
+    if runs.count == 1, !command.quiet { Terminal.log("Until the run ends, its output is in \(output.path)\n") }
+    return output
+  }
+
+  // MARK: Output
+
+  /// Prints the scenario and seeds up front, so that a run that crashes this process can still be reproduced.
+  private func announce() {
+    guard !command.quiet else { return }
+    let seeds = runs.map(\.seed)
+    if runs.count == 1 {
+      Terminal.log("faultline \(Version.current): \(runs[0].file.scenario.name), seed \(seeds[0])\n")
+    } else {
+      let files = runs.count / runsPerFile
+      let scenarios = files == 1 ? runs[0].file.scenario.name : HumanFormat.count(UInt64(files), "scenario")
+      let range = seeds.min() == seeds.max() ? "seed \(seeds[0])" : "seeds \(seeds.min()!)..\(seeds.max()!)"
+      Terminal.log(
+        "faultline \(Version.current): \(HumanFormat.count(UInt64(runs.count), "run")) of \(scenarios), \(range)\n")
+      if store != nil, !keepsPasses {
+        Terminal.log("Files are kept only for runs that do not pass (override with --artifacts all).\n")
+      }
+    }
+  }
+
+  /// Prints incremental output for the most recently finished run.
+  private func show(_ summaries: [RunSummary]) throws {
+    if command.format == .json, let last = summaries.last { try Terminal.write(last.summaryLine()) }
+    // One line for each scenario, after the last of its runs. The failures are listed at the end.
+    guard !command.quiet, runs.count > runsPerFile, summaries.count % runsPerFile == 0 else { return }
+    let (style, width) = outputFormat
+    try printText(SummaryText.scenarioText(summaries.suffix(runsPerFile), style: style, width: width))
+  }
+
+  private func finish(_ summaries: [RunSummary]) throws {
+    let (style, width) = outputFormat
+    let inconclusiveReasons =
+      idleFaults(in: summaries) + missedMarks(in: summaries) + missedProperties(in: summaries)
+    let text =
+      command.quiet
+      ? SummaryText.failuresText(summaries, inconclusiveReasons: inconclusiveReasons, style: style, width: width)
+      : summaries.count == 1
+        ? SummaryText.text(summaries[0], style: style, width: width)
+        : SummaryText.sweepText(summaries, inconclusiveReasons: inconclusiveReasons, style: style, width: width)
+    if command.quiet || summaries.count > 1 { warnIfNotReproducible(summaries) }
+    try printText(text)
+    if let junit = command.junit { try report(summaries, inconclusiveReasons: inconclusiveReasons, to: junit) }
+    let worst = min(summaries.map(\.verdict).min() ?? .pass, inconclusiveReasons.isEmpty ? .pass : .inconclusive)
+    if worst != .pass { throw ExitCode(worst.exitCode) }
+  }
+
+  /// Warns once for each scenario that may not be reproducible, because passing runs are not printed individually.
+  private func warnIfNotReproducible(_ summaries: [RunSummary]) {
+    for fileSummaries in byFile(summaries) {
+      guard let reason = fileSummaries.lazy.compactMap(\.nondeterminismReason).first else { continue }
+      Terminal.log("warning: \(fileSummaries[0].scenario) may not be reproducible, because \(reason)\n")
+    }
+  }
+
+  private func report(_ summaries: [RunSummary], inconclusiveReasons: [String] = [], to path: String) throws {
+    var xml = JUnitXML()
+    for fileSummaries in byFile(summaries) {
+      xml.suite(
+        scenario: fileSummaries[0].scenario, settings: settings.joined(separator: ", "),
+        file: fileSummaries[0].file ?? "",
+        cases: fileSummaries.map { summary in
+          let isFailure = summary.verdict != .pass
+          return JUnitXML.Case(
+            summary, attachment: isFailure ? summary.artifacts.map(HTMLReportFile.attachment(in:)) : nil)
+        })
+    }
+    xml.suite(inconclusiveReasons: inconclusiveReasons)
+    try OutputFile.write(xml.text.utf8, to: path)
+  }
+
+  private func byFile(_ summaries: [RunSummary]) -> [[RunSummary]] {
+    // After an interruption, any runs may be missing.
+    guard summaries.count == runs.count else { return summaries.grouped(by: \.file).map(\.elements) }
+    return stride(from: 0, to: summaries.count, by: runsPerFile).map {
+      Array(summaries[$0..<min($0 + runsPerFile, summaries.count)])
+    }
+  }
+
+  /// The random faults that had no effect in any run of a scenario, if it had at least ten runs.
+  private func idleFaults(in summaries: [RunSummary]) -> [String] {
+    guard runsPerFile >= 10 else { return [] }
+    return byFile(summaries).flatMap { runs in
+      runs[0].faults.enumerated().filter { position, fault in
+        !fault.timed && !runs.contains { $0.faults[position].hadEffect }
+      }.map { "\(runs[0].scenario): “\($0.element.name)” had no effect in any of \(runs.count) runs" }
+    }
+  }
+
+  /// Describes the assertions in real programs that no run reached. Skips scenarios with a single run.
+  private func missedProperties(in summaries: [RunSummary]) -> [String] {
+    byFile(summaries).filter { $0.count > 1 }.flatMap { runs in
+      runs.flatMap(\.marks).grouped(by: \.name).filter { $0.elements.allSatisfy { $0.count == 0 } }.map {
+        "\(runs[0].scenario): never reached in \(runs.count) runs: \($0.key)"
+      }
+    }
+  }
+
+  /// Describes the `sometimes` events that never occurred, if there were enough runs to evaluate them.
+  private func missedMarks(in summaries: [RunSummary]) -> [String] {
+    var inconclusiveReasons: [String] = []
+    for (fileIndex, fileSummaries) in byFile(summaries).enumerated() {
+      let file = runs[fileIndex * runsPerFile].file
+      var tally = Sometimes(file.scenario)
+      for summary in fileSummaries { tally.add(summary.marks.map(\.name)) }
+      guard !tally.missing.isEmpty, tally.runs > 1 else { continue }
+      let name = file.path
+      let runs = HumanFormat.count(UInt64(tally.runs), "run")
+      let missing = tally.missing.joined(separator: ", ")
+      if tally.verdict != nil {
+        inconclusiveReasons.append("\(name): never reached in \(runs): \(missing)")
+      } else if !command.quiet {
+        let enough = HumanFormat.count(UInt64(Sometimes.minSeeds))
+        Terminal.log("\(name): not reached in \(runs), too few to evaluate (minimum \(enough)): \(missing)\n")
+      }
+    }
+    return inconclusiveReasons
+  }
+
+  /// The style and the width of the output that `say` writes to.
+  private var outputFormat: (style: TerminalStyle, width: Int) {
+    Terminal.format(of: command.format == .text ? STDOUT_FILENO : STDERR_FILENO)
+  }
+
+  /// Writes human-readable text to standard output, or to standard error if the output format is JSON.
+  private func printText(_ text: String) throws {
+    if command.format == .text { try Terminal.print(styled: text) } else { Terminal.log(styled: text) }
+  }
+}

@@ -1,0 +1,47 @@
+import ArgumentParser
+import FaultlineScenarioLanguage
+import Foundation
+
+/// The command line of `faultline-starter`, which has only `run` and the Raft program, and so builds in half the time.
+///
+/// The launcher script uses this executable until the complete one is needed. Anything that the starter does not
+/// understand goes back to the launcher, so errors and help always come from the complete executable.
+package struct StarterCommand: AsyncParsableCommand {
+  package static let configuration = CommandConfiguration(subcommands: [RunCommand.self, TwinCommand.self])
+
+  package init() {}
+
+  package static func start() async {
+    guard var command = try? parseAsRoot() as? any AsyncParsableCommand, supports(command) else {
+      returnToLauncher()
+    }
+    do {
+      try await command.run()
+    } catch {
+      guard let code = ExitCode.reporting(error) ?? error as? ExitCode else { returnToLauncher() }
+      exit(withError: code)
+    }
+  }
+
+  private static func supports(_ command: any ParsableCommand) -> Bool {
+    guard let run = command as? RunCommand else { return command is TwinCommand }
+    guard let settings = try? ScenarioFiles.settings(run.settings.texts) else { return false }
+    return run.paths.flatMap { ScenarioFiles.yamlFiles(in: $0) ?? [$0] }.allSatisfy { path in
+      // A pipe could not be read a second time.
+      let isRegular = (try? URL(fileURLWithPath: path).resourceValues(forKeys: [.isRegularFileKey]))?.isRegularFile
+      return isRegular == true && (try? ScenarioReader.read(path: path, settings: settings)) != nil
+    }
+  }
+
+  private static func returnToLauncher() -> Never {
+    if let launcher = ProcessInfo.processInfo.environment["FAULTLINE_COMMAND"] {
+      // Threads of the concurrency runtime block signals, and `execv` would pass that mask on.
+      var none = sigset_t()
+      pthread_sigmask(SIG_SETMASK, &none, nil)
+      let arguments = ["sh", launcher, "--complete"] + CommandLine.arguments.dropFirst()
+      execv("/bin/sh", arguments.map { strdup($0) } + [nil])
+    }
+    Terminal.logError("this executable only runs Raft scenarios; use ./faultline instead")
+    exit(withError: ExitCode.validationFailure)
+  }
+}

@@ -1,0 +1,71 @@
+import ArgumentParser
+import FaultlineReports
+import FaultlineSystem
+import Foundation
+
+/// Standard output and standard error, and the properties of the terminals behind them.
+package enum Terminal {
+  /// Returns the text style and column count for a file descriptor. The width comes from the terminal, then from
+  /// `COLUMNS`, and defaults to 100.
+  package static func format(of descriptor: Int32) -> (style: TerminalStyle, width: Int) {
+    let environment = ProcessInfo.processInfo.environment
+    let wantsNone = environment["NO_COLOR"].map { !$0.isEmpty } ?? false || environment["TERM"] == "dumb"
+    let style: TerminalStyle = isatty(descriptor) == 1 && !wantsNone ? .color : .plain
+    var size = winsize()
+    if ioctl(descriptor, UInt(TIOCGWINSZ), &size) == 0, size.ws_col > 0 { return (style, Int(size.ws_col)) }
+    return (style, environment["COLUMNS"].flatMap { Int($0) }.flatMap { $0 >= 40 ? $0 : nil } ?? 100)
+  }
+
+  package static func print(_ text: String) throws { try print(styled: text.sanitized) }
+
+  /// Prints text with escape codes. Names and details in it must already be free of control characters, as in all text
+  /// made with a `TerminalStyle`.
+  package static func print(styled text: String) throws {
+    try write(raw: Array(WorkflowCommands.escaped(inText: text).utf8))
+  }
+
+  /// Writes JSON to standard output.
+  package static func write(_ json: [UInt8]) throws { try write(raw: WorkflowCommands.escaped(inJSON: json)) }
+
+  /// Writes bytes unchanged.
+  ///
+  /// - Throws: `CommandError` if standard output is closed or full.
+  package static func write(raw bytes: [UInt8]) throws {
+    do {
+      try FileHandle.standardOutput.write(contentsOf: Data(bytes))
+    } catch {
+      throw CommandError(.inputOutput, "standard output: cannot write")
+    }
+  }
+
+  package static func log(_ text: String) { log(styled: text.sanitized) }
+
+  /// Writes to standard error, with the same requirements as `print(styled:)`.
+  package static func log(styled text: String) {
+    try? FileHandle.standardError.write(contentsOf: Data(WorkflowCommands.escaped(inText: text).utf8))
+  }
+
+  /// Prints an error message.
+  package static func logError(_ message: String) { log("error: \(message)\n") }
+}
+
+extension Interruption {
+  /// Installs signal handlers so that SIGINT, SIGTERM and SIGHUP request a graceful shutdown. A second signal
+  /// terminates the process, unless it arrives within 100 ms: `timeout` signals both the process and its group.
+  package static func listen() {
+    // Under nohup, SIGHUP stays ignored.
+    let ignoresHangup = unsafeBitCast(signal(SIGHUP, SIG_IGN), to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self)
+    for number in [SIGINT, SIGTERM] + (ignoresHangup ? [] : [SIGHUP]) {
+      signal(number) { number in
+        var time = timespec()
+        clock_gettime(CLOCK_MONOTONIC, &time)
+        let now = time.tv_sec * 1_000 + time.tv_nsec / 1_000_000
+        let first = Interruption.requestedAt.compareExchange(expected: 0, desired: now, ordering: .relaxed)
+        Interruption.callHandler()
+        guard !first.exchanged, now - first.original > 100 else { return }
+        signal(number, SIG_DFL)
+        raise(number)
+      }
+    }
+  }
+}

@@ -1,0 +1,185 @@
+import Foundation
+import Testing
+
+/// Architecture rules, checked by reading the sources.
+@Suite("Architecture rules")
+struct ArchitectureTests {
+  static let sources = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
+    .deletingLastPathComponent().deletingLastPathComponent().appendingPathComponent("Sources")
+
+  /// The directories of `Sources`, from the lowest one on.
+  static let floors = [
+    "Base", "Protocols", "Workloads", "World", "Programs", "Experiments", "Live", "Library", "Tools",
+  ]
+
+  /// All modules, such as `Protocols/Raft`.
+  static let modules = floors.flatMap { floor in
+    let directory = sources.appendingPathComponent(floor).path
+    return ((try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []).sorted().map { "\(floor)/\($0)" }
+  }
+
+  /// The modules that a simulation runs, except those that need the operating system.
+  static let pure = modules.prefix { !$0.hasPrefix("Experiments/") }.filter {
+    !["Base/System", "Protocols/Certificates", "Protocols/Policies", "World/Processes"].contains($0)
+  }
+
+  static func floor(of module: String) -> String { String(module.prefix { $0 != "/" }) }
+
+  static func files(of module: String) throws -> [(name: String, lines: [String])] {
+    let directory = sources.appendingPathComponent(module)
+    return try FileManager.default.subpathsOfDirectory(atPath: directory.path).filter { $0.hasSuffix(".swift") }.map {
+      let text = try String(contentsOf: directory.appendingPathComponent($0), encoding: .utf8)
+      return ("\(module)/\($0)", text.components(separatedBy: "\n"))
+    }
+  }
+
+  /// The modules of this package that each module imports.
+  static let imports: [String: Set<String>] = {
+    let byName = Dictionary(uniqueKeysWithValues: modules.map { (name(of: $0), $0) })
+    let pairs = modules.map { module in
+      let lines = ((try? files(of: module)) ?? []).flatMap(\.lines).filter { $0.contains("import ") }
+      let names = lines.compactMap { $0.wholeMatch(of: /\s*(?:@_exported )?import (\w+)/)?.1 }
+      return (module, Set(names.compactMap { byName[String($0)] }))
+    }
+    return Dictionary(uniqueKeysWithValues: pairs)
+  }()
+
+  /// The name under which a module is imported.
+  private static func name(of module: String) -> String {
+    let directory = module.split(separator: "/")[1]
+    if directory.contains(/^C[A-Z][a-z]/) { return "CFaultline\(directory.dropFirst())" }
+    if floor(of: module) == "Programs" { return "Faultline\(directory)Program" }
+    return directory == "Faultline" ? "Faultline" : "Faultline\(directory)"
+  }
+
+  private static func closure(of start: String, _ edges: [String: Set<String>]) -> Set<String> {
+    var reached = edges[start] ?? []
+    while case let next = reached.union(reached.flatMap { edges[$0] ?? [] }), next != reached { reached = next }
+    return reached
+  }
+
+  private static func architecture() throws -> String {
+    let page = sources.deletingLastPathComponent().appendingPathComponent("docs/internals/architecture.md")
+    return try String(contentsOf: page, encoding: .utf8)
+  }
+
+  @Test("A module imports nothing from a higher floor")
+  func downwards() throws {
+    let names = try FileManager.default.contentsOfDirectory(atPath: Self.sources.path)
+    #expect(Set(names) == Set(Self.floors + ["release.profdata"]))
+    let height = { Self.floors.firstIndex(of: Self.floor(of: $0))! }
+    for (module, imports) in Self.imports {
+      for other in imports { #expect(height(other) <= height(module), "\(module) imports \(other)") }
+    }
+  }
+
+  @Test("Only the tools and live clusters import a program")
+  func leaves() {
+    for (module, imports) in Self.imports where !["Tools", "Live"].contains(Self.floor(of: module)) {
+      let programs = imports.filter { Self.floor(of: $0) == "Programs" }
+      // That module is no program. It has the files of the ready clients.
+      #expect(Array(programs) == (module == "Programs/Machine" ? ["Programs/CClients"] : []), "\(module)")
+    }
+  }
+
+  @Test("The library needs no program, no host of real processes and no search")
+  func library() {
+    let needed = Self.closure(of: "Library/Testing", Self.imports)
+    #expect(needed.contains("World/Kernel"))
+    #expect(needed.isDisjoint(with: ["World/Processes", "Experiments/Search", "Protocols/Raft"]))
+    #expect(!needed.contains { ["Programs", "Live", "Tools"].contains(Self.floor(of: $0)) })
+  }
+
+  @Test("The world knows no protocol but calls and storage, and reports know no experiments")
+  func strangers() {
+    let protocols = Self.closure(of: "World/World", Self.imports).filter { Self.floor(of: $0) == "Protocols" }
+    #expect(protocols == ["Protocols/RPC", "Protocols/Storage"])
+    #expect(!Self.closure(of: "Experiments/Results", Self.imports).contains("Experiments/Experiments"))
+    #expect(!Self.closure(of: "Experiments/Search", Self.imports).contains("Experiments/Reports"))
+  }
+
+  @Test("The picture of the architecture has every module, and the arrows that the imports make")
+  func picture() throws {
+    var below: [String: Set<String>] = [:]
+    for (module, imports) in Self.imports {
+      let floor = Self.floor(of: module)
+      below[floor, default: []].formUnion(imports.map(Self.floor).filter { $0 != floor })
+    }
+    var picture = "```mermaid\nflowchart TD\n"
+    for floor in Self.floors.reversed() {
+      let names = Self.modules.filter { Self.floor(of: $0) == floor }.map { $0.dropFirst(floor.count + 1) }
+      picture += "  \(floor)[\"<b>\(floor)</b><br>\(names.joined(separator: ", "))\"]\n"
+      // An arrow that follows from others is left out.
+      let indirect = below[floor]!.flatMap { Self.closure(of: $0, below) }
+      for other in below[floor]!.subtracting(indirect).sorted() { picture += "  \(floor) --> \(other)\n" }
+    }
+    #expect(try Self.architecture().contains(picture + "```"), "docs/internals/architecture.md should have:\n\(picture)")
+  }
+
+  @Test("Code below the experiments uses no real time, randomness, concurrency or Foundation", arguments: pure)
+  func nothingAmbient(target: String) throws {
+    let banned = [
+      "import Foundation", "import Glibc", "import Dispatch", "import Synchronization", "Date(", ".now", ".random(",
+      ".shuffled(", ".randomElement(", "SystemRandomNumberGenerator", "Task {", "Task.", "async ", "await ",
+      "DispatchQueue", "getenv", "ProcessInfo", "nonisolated(unsafe)", "print(",
+    ]
+    for (name, lines) in try Self.files(of: target) {
+      for (number, line) in lines.enumerated() {
+        // The time of a simulation is virtual.
+        let code = line.components(separatedBy: "//")[0].replacingOccurrences(of: "simulation.now", with: "")
+        for word in banned { #expect(!Self.contains(word, code), "\(name):\(number + 1) has \(word)") }
+      }
+    }
+  }
+
+  /// Whether a line of code contains this word, and not as the end of a longer one.
+  private static func contains(_ word: String, _ code: String) -> Bool {
+    guard strstr(code, word) != nil else { return false }
+    return code.ranges(of: word).contains { place in
+      let isLonger = place.lowerBound > code.startIndex && code[code.index(before: place.lowerBound)].isLetter
+      return !(isLonger && word.first!.isLetter)
+    }
+  }
+
+  @Test("Every purpose of a random choice has a unique number")
+  func purposes() throws {
+    var places: [Substring: [String]] = [:]
+    for target in Self.modules {
+      for (name, lines) in try Self.files(of: target) {
+        for line in lines where strstr(line, "Purpose(") != nil {
+          guard let found = line.firstMatch(of: /Purpose\((\d+), "/) else { continue }
+          places[found.1, default: []].append(name)
+        }
+      }
+    }
+    #expect(places.count > 20)
+    for (number, files) in places { #expect(files.count == 1, "\(number) is in \(files)") }
+  }
+
+  @Test("No source file has more than 400 lines", arguments: modules.filter { $0 != "Live/LiveProtocol" })
+  func length(target: String) throws {
+    for (name, lines) in try Self.files(of: target) { #expect(lines.count <= 400, "\(name)") }
+  }
+
+  @Test("Each function that the map names is in the file that it names")
+  func map() throws {
+    let map = try Self.architecture()
+    let places = map.matches(of: /`\w+\.(\w+)` in `([\w\/+]+\.swift)`/)
+    #expect(places.count > 7)
+    for place in places {
+      let member = place.output.1
+      let file = place.output.2
+      let text = try String(contentsOf: Self.sources.appendingPathComponent("\(file)"), encoding: .utf8)
+      #expect(text.contains("func \(member)(") || text.contains("var \(member):"), "\(member) in \(file)")
+    }
+  }
+
+  @Test("Each file and directory of the sources that the map names exists")
+  func paths() throws {
+    let paths = try Self.architecture().matches(of: /`([A-Z]\w+\/[\w\/+.]+)`/).map { String($0.1) }
+    #expect(paths.count > 40)
+    for path in paths where !path.hasPrefix("Tests/") {
+      #expect(FileManager.default.fileExists(atPath: Self.sources.appendingPathComponent(path).path), "\(path)")
+    }
+  }
+}
