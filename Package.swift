@@ -1,12 +1,12 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// Warnings stop Faultline's own CI and nothing else: a newer compiler's new warning must not lock a user out.
+// Warnings are errors only in Faultline's own CI, so that a new compiler warning cannot break a user's build.
 let settings: [SwiftSetting] =
   [.enableUpcomingFeature("ExistentialAny")]
   + (Context.environment["FAULTLINE_CI"] == nil ? [] : [.treatAllWarnings(as: .error)])
 
-// The launcher names the commit that it builds. Other builds do not know it, and `--version` says so.
+// The launcher script passes the commit. In other builds, `--version` reports it as unknown.
 let commit = Context.environment["FAULTLINE_COMMIT"].flatMap { $0.isEmpty ? nil : $0 }
 
 let yams = Target.Dependency.product(name: "Yams", package: "Yams")
@@ -17,30 +17,34 @@ func live(_ product: String, _ package: String) -> Target.Dependency {
   .product(name: product, package: package, condition: .when(traits: ["Live"]))
 }
 
-/// The same for the trait `Certificates`.
+/// A product that is fetched and built only if the trait `Certificates` is enabled.
 func cryptography(_ product: String, _ package: String) -> Target.Dependency {
   .product(name: product, package: package, condition: .when(traits: ["Certificates"]))
 }
 
-/// The module of a directory. The prefix lets other packages have targets such as `Raft` or `Telemetry` of their own.
+/// Returns the module name for a directory. The prefix lets other packages have targets such as `Raft` or `Telemetry` of their own.
 func module(_ directory: String) -> String {
   let isC = directory.hasPrefix("C") && directory.dropFirst().first?.isUppercase == true && directory != "CRDT"
   return isC ? "CFaultline\(directory.dropFirst())" : directory == "Faultline" ? directory : "Faultline\(directory)"
 }
 
-/// - Parameter directories: the names of this package's targets without the prefix, separated by spaces.
+/// Returns dependencies on targets of this package, given their unprefixed names separated by spaces.
 func own(_ directories: String) -> [Target.Dependency] {
   directories.split(whereSeparator: \.isWhitespace).map { .target(name: module(String($0))) }
 }
 
-/// - Parameter path: the floor and the directory, such as `Protocols/Raft`.
+/// Returns the module name for a path below `Sources`, such as `Protocols/Raft`.
 func name(of path: String) -> String {
   let directory = String(path.drop { $0 != "/" }.dropFirst())
   return module(path.hasPrefix("Programs/") ? directory + "Program" : directory)
 }
 
-/// These modules do no work for each event or operation. The optimizer would take four fifths of their time in a build.
-let unoptimized = ["Library/Command", "Tools/Transcripts", "Tools/Mutants", "Tools/Yardsticks"]
+/// The modules that do no work per event or operation. The optimizer would take four fifths of their build time.
+let unoptimized = [
+  "Experiments/ScenarioLanguage", "Library/Artifacts", "Library/CommandCore", "Library/Command",
+  "Tools/Transcripts",
+  "Tools/Mutants", "Tools/ReferenceExperiments",
+]
 
 /// The modules that do the work of each simulated event. `./faultline pgo` records how often their branches are taken.
 let profiled = [
@@ -49,7 +53,13 @@ let profiled = [
   "Programs/Replica",
 ]
 
-let recordsProfile = Context.environment["FAULTLINE_RECORD_PROFILE"] != nil
+/// `use` or `record`. Only the launcher script sets it, so dependent packages get no profile and no internal flags.
+let profileMode = Context.environment["FAULTLINE_PROFILE"]
+let recordsProfile = profileMode == "record"
+/// Whether the launcher builds the default test suite, which omits long seed ranges and end-to-end tests.
+let buildsQuickTests = Context.environment["FAULTLINE_TESTS"] == "quick"
+/// The test targets that `./faultline test AREA...` builds; empty for all of them.
+let testAreas = (Context.environment["FAULTLINE_TEST_AREAS"] ?? "").split(separator: " ").map { "\($0)Tests" }
 
 /// The flags with which a release build optimizes a module. results/benchmarks.md has their gains.
 func optimization(of path: String) -> [String] {
@@ -57,7 +67,7 @@ func optimization(of path: String) -> [String] {
   // The replicated types are generic, and other modules can specialize only what they see.
   var flags = ["Protocols/CRDT", "Protocols/Replication"].contains(path) ? ["-cross-module-optimization"] : []
   #if compiler(>=6.3)
-  guard profiled.contains(path) else { return flags }
+  guard profileMode != nil, profiled.contains(path) else { return flags }
   let profile = "\(Context.packageDirectory)/Sources/release.profdata"
   flags += ["-Xfrontend", recordsProfile ? "-ir-profile-generate" : "-ir-profile-use=\(profile)"]
   // Otherwise the compiler keeps the objects that it has made with another profile.
@@ -70,8 +80,10 @@ func optimization(of path: String) -> [String] {
   return flags
 }
 
-/// - Parameter embeds: small files that travel inside the program. Each 100 KB cost the optimizer 20 s, so larger ones
-///   are in a module in C.
+/// Declares a library target.
+///
+/// - Parameter embeds: small resources that are compiled into the executable. Every 100 KB cost the optimizer 20 s, so
+///   larger resources belong in a C module.
 func target(
   _ path: String, _ directories: String = "", _ products: [Target.Dependency] = [], embeds: [String] = [],
   exclude: [String] = []
@@ -84,30 +96,33 @@ func target(
 
 func program(_ directory: String, _ directories: String, exclude: [String] = []) -> Target {
   target(
-    "Programs/\(directory)", "Primitives Telemetry Node Language World Outcomes Scenarios \(directories)", exclude: exclude
+    "Programs/\(directory)", "Primitives Telemetry Node Language World Outcomes Scenarios \(directories)",
+    exclude: exclude
   )
 }
 
 func executable(_ directory: String, _ directories: String, exclude: [String] = []) -> Target {
   .executableTarget(
-    name: module(directory), dependencies: own("Command IncludedPrograms \(directories)") + [arguments],
+    name: module(directory), dependencies: own(directories) + [arguments],
     path: "Sources/Tools/\(directory)", exclude: exclude, swiftSettings: settings,
     linkerSettings: recordsProfile ? [.unsafeFlags(["-profile-generate"])] : [])
 }
 
-/// - Parameter simulates: whether the tests themselves do work that must be fast. Optimising the others takes longer than it
-///   saves: they call modules that are optimised.
+/// Declares a test target.
+///
+/// - Parameter simulates: whether the test code has hot loops. Only such targets are optimized, and only for long seed
+///   ranges: otherwise the optimizer takes more time than it saves.
 func tests(
   _ path: String, _ directories: String, _ products: [Target.Dependency] = [], exclude: [String] = [],
   simulates: Bool = false
 ) -> Target {
   .testTarget(
-    name: path.drop { $0 != "/" }.dropFirst() + "Tests", dependencies: own(directories) + products,
+    name: path.drop { $0 != "/" }.dropFirst() + "Tests", dependencies: own("TestTraits \(directories)") + products,
     path: "Tests/\(path)Tests", exclude: exclude,
-    swiftSettings: settings + (simulates ? [] : [.unsafeFlags(["-Onone"])]))
+    swiftSettings: settings + (simulates && !buildsQuickTests ? [] : [.unsafeFlags(["-Onone"])]))
 }
 
-// The floors, from the lowest one on. docs/internals/architecture.md explains them.
+// The layers, from the bottom up. docs/internals/architecture.md explains them.
 
 let base: [Target] = [
   .systemLibrary(name: module("CPrefetch"), path: "Sources/Base/CPrefetch"),
@@ -168,8 +183,8 @@ let experiments: [Target] = [
     name: module("CSQLite"), path: "Sources/Experiments/CSQLite", providers: [.apt(["libsqlite3-dev"])]),
   target("Experiments/SQL", "CSQLite"),
   target("Experiments/ScenarioLanguage", "Scenarios System", [yams]),
-  target("Experiments/Experiments", "Kernel Histories ScenarioLanguage Compression"),
-  target("Experiments/Search", "Experiments CMalloc"),
+  target("Experiments/Experiments", "Kernel Histories ScenarioLanguage Compression CMalloc"),
+  target("Experiments/Search", "Experiments"),
   target("Experiments/Reports", "Primitives Telemetry Node System World Histories Outcomes"),
   .target(name: module("CPage"), path: "Sources/Experiments/CPage"),
   target("Experiments/Pages", "Reports CPage", exclude: ["Page"]),
@@ -199,9 +214,13 @@ let library: [Target] = [
     name: module("CCommit"), path: "Sources/Library/CCommit",
     cSettings: commit.map { [.define("FAULTLINE_COMMIT", to: $0)] } ?? []),
   target("Library/Hosted", "Scenarios"),
-  target("Library/Faultline", "CCommit Hosted Experiments Reports Pages"),
+  target("Library/Artifacts", "CCommit Experiments Reports Pages"),
+  target("Library/Faultline", "Hosted Artifacts"),
   target("Library/Testing", "Faultline"),
-  target("Library/Command", "Faultline Search Policies Processes Observability Recordings Results", [arguments]),
+  target("Library/CommandCore", "Artifacts", [arguments]),
+  target(
+    "Library/Command", "CommandCore Faultline Search Policies Processes Observability Recordings Results",
+    [arguments]),
 ]
 
 let tools: [Target] = [
@@ -209,13 +228,15 @@ let tools: [Target] = [
     "Tools/IncludedPrograms",
     "ScenarioLanguage RaftKVProgram GossipProgram ReplicaProgram MeshProgram IdentityProgram MachineProgram"
   ),
-  executable("Main", ""),
-  executable("LiveCommand", "Live"),
+  executable("Main", "Command IncludedPrograms"),
+  executable("Starter", "CommandCore RaftKVProgram"),
+  executable("LiveCommand", "Command IncludedPrograms Live"),
   target("Tools/Transcripts", "Primitives Raft"),
-  target("Tools/Yardsticks", "RaftKVProgram Search Results"),
+  target("Tools/ReferenceExperiments", "RaftKVProgram Search Results"),
   target("Tools/Mutants", "Experiments Results"),
   // The benchmarks compile their references when they run.
-  executable("Lab", "Transcripts Yardsticks Mutants", exclude: ["Benchmarks/Reference"]),
+  executable(
+    "Lab", "Command IncludedPrograms Transcripts ReferenceExperiments Mutants", exclude: ["Benchmarks/Reference"]),
 ]
 
 let allTests: [Target] = [
@@ -224,6 +245,7 @@ let allTests: [Target] = [
   .target(
     name: module("TestSupport"), dependencies: own("CTestStart IncludedPrograms"), path: "Tests/Support/TestSupport"
   ),
+  .target(name: module("TestTraits"), path: "Tests/Support/TestTraits"),
   tests("Base/Primitives", "Primitives"),
   tests("Base/Compression", "Compression"),
   tests("Protocols/Sockets", "Sockets"),
@@ -250,25 +272,26 @@ let allTests: [Target] = [
   tests("Live/LiveHost", "TestSupport LiveHost", exclude: ["Corpus"]),
   tests("Library/Faultline", "Faultline Testing", simulates: true),
   // Runs the built programs.
-  tests("Tools/Command", "Primitives", exclude: ["Programs"]),
+  tests("Tools/Command", "Primitives", exclude: ["Programs"] + (buildsQuickTests ? ["EndToEnd"] : [])),
   tests("Tools/Mutants", "Mutants"),
-  tests("Tools/Yardsticks", "TestSupport Yardsticks"),
+  tests("Tools/ReferenceExperiments", "TestSupport ReferenceExperiments"),
   // Reads the sources.
-  tests("Tools/House", ""),
+  tests("Tools/Architecture", ""),
 ]
+
+func dependencyNames(_ target: Target) -> [String] {
+  target.dependencies.compactMap { if case .targetItem(let name, _) = $0 { name } else { nil } }
+}
 
 /// Adds the indirect dependencies of each target to its direct ones.
 ///
 /// SwiftPM compiles a target again only if a direct dependency has changed (swiftlang/swift-package-manager#10502). After an
 /// edit or a `git pull`, some modules would keep the old layout of a type, and the program would corrupt its memory.
 func withIndirectDependencies(_ targets: [Target]) -> [Target] {
-  func names(_ target: Target) -> [String] {
-    target.dependencies.compactMap { if case .targetItem(let name, _) = $0 { name } else { nil } }
-  }
-  let direct = Dictionary(uniqueKeysWithValues: targets.map { ($0.name, names($0)) })
+  let direct = Dictionary(uniqueKeysWithValues: targets.map { ($0.name, dependencyNames($0)) })
   for target in targets {
-    var reached = Set(names(target))
-    var waiting = names(target)[...]
+    var reached = Set(dependencyNames(target))
+    var waiting = dependencyNames(target)[...]
     while let next = waiting.popFirst() {
       for name in direct[next] ?? [] where reached.insert(name).inserted {
         target.dependencies.append(.target(name: name))
@@ -279,15 +302,45 @@ func withIndirectDependencies(_ targets: [Target]) -> [Target] {
   return targets
 }
 
+/// Returns the targets that the selected test areas need. SwiftPM has no option to build only some test targets.
+func selected(from targets: [Target]) -> [Target] {
+  guard !testAreas.isEmpty else { return targets }
+  let runsExecutables = testAreas.contains("CommandTests")
+  let roots = targets.filter { testAreas.contains($0.name) || runsExecutables && $0.type == .executable }
+  let needed = Set(roots.map(\.name) + roots.flatMap(dependencyNames))
+  return targets.filter { needed.contains($0.name) }
+}
+
+/// Turns off the optimizer for all modules that the starter executable does not need.
+///
+/// The launcher asks for this if the default tests run before the complete executable was ever needed. The tests then
+/// reuse the modules that are built, and compile the others four times as fast.
+func optimizeOnlyStarter(in targets: [Target]) {
+  let starter = targets.filter { $0.name == module("Starter") }
+  let optimized = Set(starter.map(\.name) + starter.flatMap(dependencyNames))
+  for target in targets where target.swiftSettings != nil && !optimized.contains(target.name) {
+    target.swiftSettings = settings + [.unsafeFlags(["-Onone"])]
+  }
+}
+
+let layers = [base, protocols, workloads, world, programs, experiments, liveClusters, library, tools, allTests]
+let allTargets = withIndirectDependencies(layers.flatMap { $0 })
+if Context.environment["FAULTLINE_OPTIMIZE"] == "starter" { optimizeOnlyStarter(in: allTargets) }
+let targets = selected(from: allTargets)
+let targetNames = Set(targets.map(\.name))
+
+let executables: [Product] = [
+  ("faultline", "Main"), ("faultline-starter", "Starter"), ("faultline-live", "LiveCommand"),
+  ("faultline-lab", "Lab"),
+].filter { targetNames.contains(module($1)) }.map { .executable(name: $0, targets: [module($1)]) }
+
+let libraries: [Product] = [
+  "Faultline", "Testing", "Command", "IncludedPrograms", "ControlLoop", "Replication", "Certificates", "Live",
+].map(module).filter(targetNames.contains).map { .library(name: $0, targets: [$0]) }
+
 let package = Package(
   name: "faultline",
-  products: [
-    .executable(name: "faultline", targets: ["FaultlineMain"]),
-    .executable(name: "faultline-live", targets: ["FaultlineLiveCommand"]),
-    .executable(name: "faultline-lab", targets: ["FaultlineLab"]),
-  ]
-    + ["Faultline", "Testing", "Command", "IncludedPrograms", "ControlLoop", "Replication", "Certificates", "Live"]
-    .map { .library(name: module($0), targets: [module($0)]) },
+  products: executables + libraries,
   traits: [
     .trait(name: "Certificates", description: "A certificate authority and a validator with OCSP and CRLs."),
     .trait(
@@ -309,9 +362,6 @@ let package = Package(
     .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.1", traits: []),
     .package(url: "https://github.com/swift-server/async-http-client", from: "1.37.0"),
   ],
-  targets: withIndirectDependencies(
-    [base, protocols, workloads, world, programs, experiments, liveClusters, library, tools, allTests].flatMap {
-      $0
-    }),
+  targets: targets,
   swiftLanguageModes: [.v6]
 )

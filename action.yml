@@ -1,17 +1,17 @@
 name: Faultline
-description: Runs scenarios or hunts for failures, and uploads the pages and a JUnit report.
+description: Runs scenarios or hunts for failures, and uploads the HTML reports and a JUnit report.
 inputs:
   scenario:
-    description: A scenario or a Compose file. Without `hunt`, it can also be a folder.
+    description: A scenario or a Compose file. Without `hunt`, it can also be a directory.
     required: true
   wheel:
-    description: The path or the address of the wheel that `./faultline release` has made.
+    description: The path or URL of the wheel built by `./faultline release`.
     required: true
   hunt:
-    description: The time of a hunt, such as 5m. Without it, the scenario runs with its own faults.
+    description: How long to fuzz fault schedules, such as 5m. Without it, the scenario runs with its own faults.
     default: ''
   arguments:
-    description: Further arguments, such as `--seeds 1..100`.
+    description: Additional arguments, such as `--seeds 1..100`.
     default: ''
   name:
     description: The name of the artifact and of the cache. Each use in a workflow needs its own.
@@ -37,7 +37,7 @@ runs:
           as_root apt-get install -y -qq --no-install-recommends skopeo umoci python3-venv
         fi
         python3 -m venv "$RUNNER_TEMP/faultline"
-        # It can be a pattern.
+        # WHEEL is unquoted because it may be a glob.
         "$RUNNER_TEMP/faultline/bin/pip" install --quiet $WHEEL
         if ! "$RUNNER_TEMP/faultline/bin/faultline" doctor; then
           as_root sysctl --ignore kernel.apparmor_restrict_unprivileged_userns=0
@@ -61,7 +61,7 @@ runs:
         if [ -n "$HUNT" ]; then verb=(hunt --for "$HUNT"); else verb=(run --artifacts failures); fi
         read -ra arguments <<<"$ARGUMENTS"
         PATH=$RUNNER_TEMP/faultline/bin:$PATH faultline "${verb[@]}" "$SCENARIO" --out "$OUT" --junit "$OUT/junit.xml" "${arguments[@]}"
-    # The next hunt begins with the failures of this one.
+    # Save the corpus, so that the next hunt retries these failures first.
     - if: always() && steps.corpus.outputs.cache-primary-key
       uses: actions/cache/save@v4
       with:

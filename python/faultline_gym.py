@@ -4,7 +4,7 @@
     observation, info = env.reset(seed=1)
     observation, reward, terminated, truncated, info = env.step(ACTIONS.index("failover"))
 
-docs/how-to/policies.md describes the measurements and the remedies.
+docs/how-to/policies.md describes the observations and the remediation actions.
 """
 
 import contextlib
@@ -22,43 +22,70 @@ import gymnasium
 import numpy
 
 FEATURES = (
-    "cpu", "foreign_cpu", "memory", "memory_growth", "queue", "latency", "unserved", "peer_load", "key_share", "link_loss",
-    "dependency_failures", "has_dead_peer", "is_throttled", "out_of_service",
+    "cpu",
+    "foreign_cpu",
+    "memory",
+    "memory_growth",
+    "queue",
+    "latency",
+    "unserved",
+    "peer_load",
+    "key_share",
+    "link_loss",
+    "dependency_failures",
+    "has_dead_peer",
+    "is_throttled",
+    "out_of_service",
 )
 ACTIONS = (
-    "nothing", "restart", "failover", "release", "quarantine", "throttle", "unthrottle", "clear_cache", "scale_up",
-    "scale_down", "reroute", "unreroute", "degrade", "undegrade", "failover_dead",
+    "nothing",
+    "restart",
+    "failover",
+    "release",
+    "quarantine",
+    "throttle",
+    "unthrottle",
+    "clear_cache",
+    "scale_up",
+    "scale_down",
+    "reroute",
+    "unreroute",
+    "degrade",
+    "undegrade",
+    "failover_dead",
 )
 
 
 def features(line):
-    """The FEATURES of a line of the type `loop`, each from 0 to 1. `latency` is a share of the timeout."""
-    seen = line["observation"]
+    """Returns the FEATURES of a `loop` request, each from 0 to 1. `latency` is a fraction of the timeout."""
+    observation = line["observation"]
     derived = {
-        "queue": seen["backlog"] / max(seen["queue_limit"], 1),
-        "latency": seen["latency"] / max(seen["timeout"], 1e-6),
-        "link_loss": max(seen["link_loss"].values(), default=0),
-        "dependency_failures": max(seen["dependency_failures"].values(), default=0),
-        "has_dead_peer": bool(seen["dead"]),
-        "is_throttled": any(each["remedy"] == "throttle" for each in seen["active"]),
+        "queue": observation["backlog"] / max(observation["queue_limit"], 1),
+        "latency": observation["latency"] / max(observation["timeout"], 1e-6),
+        "link_loss": max(observation["link_loss"].values(), default=0),
+        "dependency_failures": max(observation["dependency_failures"].values(), default=0),
+        "has_dead_peer": bool(observation["dead"]),
+        "is_throttled": any(each["remedy"] == "throttle" for each in observation["active"]),
     }
-    values = seen | derived
+    values = observation | derived
     return numpy.array([min(max(values[name], 0), 1) for name in FEATURES], dtype=numpy.float32)
 
 
-def answer(line, action):
-    """The answer to a line of the type `loop` for an index of ACTIONS. An action that has no subject does nothing."""
-    seen, name = line["observation"], ACTIONS[action]
+def response(line, action):
+    """Returns the response to a `loop` request for an index into ACTIONS. An action without a target is a no-op."""
+    observation, name = line["observation"], ACTIONS[action]
     if name == "nothing":
         return {"actions": []}
     if name == "failover_dead":
-        return {"actions": [{"remedy": "failover", "subject": peer} for peer in seen["dead"]]}
+        return {"actions": [{"remedy": "failover", "subject": peer} for peer in observation["dead"]]}
     if name in ("unthrottle", "unreroute", "undegrade"):
-        ended = [each for each in seen["active"] if "un" + each["remedy"] == name]
+        ended = [each for each in observation["active"] if "un" + each["remedy"] == name]
         return {"actions": [{"revoke": each["remedy"], "subject": each["subject"]} for each in ended]}
     if name in ("reroute", "degrade"):
-        shares = seen["link_loss" if name == "reroute" else "dependency_failures"]
-        return {"actions": [{"remedy": name, "subject": max(shares, key=shares.get)}] if any(shares.values()) else []}
+        shares = observation["link_loss" if name == "reroute" else "dependency_failures"]
+        return {
+            "actions": [{"remedy": name, "subject": max(shares, key=shares.get)}] if any(shares.values()) else []
+        }
     return {"actions": [{"remedy": name}]}
 
 
@@ -69,14 +96,14 @@ class FaultlineError(RuntimeError):
 class MeshEnv(gymnasium.Env):
     """An episode is one run of a scenario, and a step is one cycle of one node.
 
-    The reward is minus the number of requests that have failed in the whole mesh since the last step. `info` is the
-    line that the node has sent, with `node` and `time`. The last step is `truncated`, and its `info` has the run's
+    The reward is minus the number of requests that failed in the whole mesh since the last step. `info` is the
+    node's request, with `node` and `time`. The last step is `truncated`, and its `info` has the run's
     `utility` in percent.
 
     Args:
-        scenario: the path of a scenario of a mesh with `healing`.
-        settings: values that replace those of the scenario, such as {"duration": "60s"}.
-        program: the path of Faultline; by default $FAULTLINE, ./faultline, or `faultline` in PATH.
+        scenario: the path of a mesh scenario with `healing`.
+        settings: overrides of scenario keys, such as {"duration": "60s"}.
+        program: the Faultline executable; by default $FAULTLINE, ./faultline, or `faultline` in PATH.
     """
 
     metadata = {"render_modes": []}
@@ -86,7 +113,7 @@ class MeshEnv(gymnasium.Env):
         self.action_space = gymnasium.spaces.Discrete(len(ACTIONS))
         program = program or os.environ.get("FAULTLINE") or shutil.which("./faultline") or "faultline"
         if not shutil.which(program):
-            raise FaultlineError(f"there is no program '{program}'; expected its path in FAULTLINE")
+            raise FaultlineError(f"the executable '{program}' was not found; set FAULTLINE to its path")
         self._command = [str(program), "run", str(scenario), "--format", "json", "--quiet", "--artifacts", "none"]
         self._command += ["--no-trace", "--no-metrics"]
         for key, value in (settings or {}).items():
@@ -95,7 +122,7 @@ class MeshEnv(gymnasium.Env):
         self._line = None
 
     def reset(self, *, seed=None, options=None):
-        """Begins the run with this seed, or with the next of a series that follows from the last given one."""
+        """Starts a run with `seed`, or with the next seed derived from the last explicit one."""
         super().reset(seed=seed)
         self.close()
         self._run = _Run(self._command, int(self.np_random.integers(2**32)) if seed is None else seed)
@@ -107,11 +134,11 @@ class MeshEnv(gymnasium.Env):
 
     def step(self, action):
         if self._run is None:
-            raise gymnasium.error.ResetNeeded("no episode is running; expected a call of reset()")
+            raise gymnasium.error.ResetNeeded("no episode is running; call reset() first")
         if not (isinstance(action, int) and 0 <= action < len(ACTIONS) or self.action_space.contains(action)):
             raise ValueError(f"found the action {action!r}; expected a number from 0 to {len(ACTIONS) - 1}")
         last = self._line
-        self._run.send(answer(last, action))
+        self._run.send(response(last, action))
         self._line = self._run.receive()
         if self._line is not None:
             reward = last["failed_requests"] - self._line["failed_requests"]
@@ -133,35 +160,43 @@ class MeshEnv(gymnasium.Env):
             self.close()
 
 
-# The policy of a run hands its standard input and output to the environment, so that no process has to copy the lines.
-_HAND_OVER = "import socket, sys; s = socket.socket(socket.AF_UNIX); s.connect(sys.argv[1]); socket.send_fds(s, [b'.'], [0, 1])"
+# The policy process passes its stdin and stdout descriptors to the environment, so that no process has to relay
+# messages.
+_PASS_DESCRIPTORS = "import socket, sys; s = socket.socket(socket.AF_UNIX); s.connect(sys.argv[1]); socket.send_fds(s, [b'.'], [0, 1])"
 
 
 class _Run:
-    """A process of Faultline, and the two pipes to its policy."""
+    """A Faultline process, and the two pipes of its policy protocol."""
 
     def __init__(self, command, seed):
-        self._lines = self._answers = None
+        self._lines = self._responses = None
         self._errors = tempfile.TemporaryFile()
-        with tempfile.TemporaryDirectory(prefix="faultline-gym-") as folder, socket.socket(socket.AF_UNIX) as listener:
-            listener.bind(os.path.join(folder, "policy"))
+        with (
+            tempfile.TemporaryDirectory(prefix="faultline-gym-") as directory,
+            socket.socket(socket.AF_UNIX) as listener,
+        ):
+            listener.bind(os.path.join(directory, "policy"))
             listener.listen()
-            words = json.dumps([sys.executable, "-I", "-S", "-c", _HAND_OVER, listener.getsockname()])
-            policy = f"cluster.mesh.healing.policy={{command: {words}, replaces: loop, feedback: true, timeout: 24h}}"
+            arguments = json.dumps([sys.executable, "-I", "-S", "-c", _PASS_DESCRIPTORS, listener.getsockname()])
+            policy = f"cluster.mesh.healing.policy={{command: {arguments}, replaces: loop, feedback: true, timeout: 24h}}"
             self._process = subprocess.Popen(
-                [*command, "--seed", str(seed), "--set", policy], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=self._errors)
+                [*command, "--seed", str(seed), "--set", policy],
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=self._errors,
+            )
             # The policy never starts if the scenario is rejected.
             if listener in select.select([listener, self._process.stdout], [], [])[0]:
                 with listener.accept()[0] as connection:
-                    lines, answers = socket.recv_fds(connection, 1, 2)[1]
-                self._lines, self._answers = open(lines, "rb"), open(answers, "wb", buffering=0)
+                    lines, responses = socket.recv_fds(connection, 1, 2)[1]
+                self._lines, self._responses = open(lines, "rb"), open(responses, "wb", buffering=0)
 
     def send(self, message):
-        with contextlib.suppress(BrokenPipeError):  # `summary` tells why the run has ended.
-            self._answers.write(json.dumps(message).encode() + b"\n")
+        with contextlib.suppress(BrokenPipeError):  # `summary` reports why the run ended.
+            self._responses.write(json.dumps(message).encode() + b"\n")
 
     def receive(self):
-        """The next line; None if the run has ended."""
+        """Returns the next request, or None if the run ended."""
         text = self._lines and self._lines.readline()
         return json.loads(text.decode()) if text else None
 
@@ -184,7 +219,7 @@ class _Run:
         self._errors.close()
 
     def _close_pipes(self):
-        for pipe in filter(None, (self._lines, self._answers)):
+        for pipe in filter(None, (self._lines, self._responses)):
             pipe.close()
 
 

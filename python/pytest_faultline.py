@@ -1,4 +1,4 @@
-"""A plug-in of pytest that collects scenarios as tests. docs/how-to/ci.md explains it."""
+"""A pytest plugin that collects scenarios as tests. See docs/how-to/ci.md."""
 
 import os
 import shutil
@@ -13,17 +13,17 @@ MEANINGS = {1: "a violation", 2: "inconclusive", 3: "not deterministic"}
 def pytest_addoption(parser):
     group = parser.getgroup("faultline")
     group.addoption("--faultline-seeds", metavar="A..B", help="run each scenario with these seeds")
-    group.addoption("--faultline-hunt", metavar="TIME", help="hunt in each scenario for this time, such as 1m")
+    group.addoption("--faultline-hunt", metavar="TIME", help="fuzz each scenario for this duration, such as 1m")
 
 
 def pytest_configure(config):
-    config.addinivalue_line("markers", "faultline: a scenario of Faultline")
+    config.addinivalue_line("markers", "faultline: a Faultline scenario")
 
 
 def pytest_ignore_collect(collection_path):
-    """The results have copies of scenarios, and findings."""
-    is_of_faultline = collection_path.parent.name == "results" and collection_path.name in ("runs", "hunts", "sweeps")
-    return is_of_faultline or None
+    """Skips Faultline's output directories, which contain copies of scenarios."""
+    is_output = collection_path.parent.name == "results" and collection_path.name in ("runs", "hunts", "sweeps")
+    return is_output or None
 
 
 def pytest_collect_file(file_path, parent):
@@ -44,11 +44,13 @@ class ScenarioFile(pytest.File):
 
 class Scenario(pytest.Item):
     def runtest(self):
-        # A virtual environment need not be activated.
+        # Find the executable even if its virtual environment is not activated.
         program = shutil.which("faultline", path=sysconfig.get_path("scripts")) or "faultline"
         time, seeds = self.config.option.faultline_hunt, self.config.option.faultline_seeds
         options = ["--for", time] if time else ["--artifacts", "failures"] + (["--seeds", seeds] if seeds else [])
-        done = subprocess.run([program, self.name, os.path.relpath(self.path), *options], capture_output=True, text=True)
+        done = subprocess.run(
+            [program, self.name, os.path.relpath(self.path), *options], capture_output=True, text=True
+        )
         if done.returncode:
             pytest.fail(f"{MEANINGS.get(done.returncode, 'an error')}\n{done.stderr}{done.stdout}", pytrace=False)
 

@@ -1,13 +1,16 @@
-yardstick: 1
+reference_experiment: 1
 name: leader-crash-elections
 title: The Raft paper's Figure 16
-source: "D. Ongaro and J. Ousterhout, In Search of an Understandable Consensus Algorithm (Extended Version), 2014, figure 16; percentiles of the trials as H. Howard has published them with Raft Refloated"
-notes: >-
-  The original ran on five real machines, with a thousand trials for each timeout range and a hundred for 150–150. It does not
-  describe the latency of network and disks: a latency of 1 to 3 ms, and 5 to 8 ms until a vote is back, fit best and are the
-  same for all ranges. Two of the four remaining servers cannot win, since their logs are too short. Without random timeouts,
-  elections end only because of jitter, which is not described either. For this reason only the order of 150–150 is compared,
-  and only the medians of the ranges that are 1 ms and 5 ms wide.
+source: "D. Ongaro and J. Ousterhout, In Search of an Understandable Consensus Algorithm (Extended Version), 2014, figure 16; percentiles of the trials as published by H. Howard with Raft Refloated"
+notes: |-
+  The original experiment ran on five real machines, with 1,000 trials per timeout range and 100 for
+  150–150 ms. The paper does not give network or disk latencies. All ranges use the values that fit
+  best: a latency of 1 to 3 ms, and 5 to 8 ms for a vote to return. Two of the four surviving servers
+  cannot win, because their logs are too short.
+
+  Without random timeouts, elections end only because of jitter, which the paper does not describe
+  either. The comparison therefore checks only the rank of 150–150 ms, and only the medians of the
+  ranges that are 1 ms and 5 ms wide.
 scenario: ../scenarios/papers/leader-crash-election.yaml
 elections: 5000
 gate: {ks: 10%}

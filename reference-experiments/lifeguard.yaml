@@ -1,12 +1,14 @@
-yardstick: 1
+reference_experiment: 1
 name: lifeguard
 title: False positives of Lifeguard
 source: "A. Dadgar, J. Phillips and J. Currey, Lifeguard: Local Health Awareness for More Accurate Failure Detection, arXiv 1707.00788, the interval experiment"
-notes: >-
-  Counted is how often a member declares a healthy one dead. The paper sums over a grid of anomalies, of which this is one
-  point. Its SWIM suspects for 10.5 s, and the one here for 8 s.
-  The simulation has no buddy system, and no gossip apart from probes. The four cases come out in the published order, but
-  the simulation overstates each improvement, and that of both together about thirty times. The gates ask only for the order of magnitude.
+notes: |-
+  The experiment counts how often a member declares a healthy member dead. The paper sums over a grid
+  of anomalies, and this scenario is one point of that grid. SWIM's suspicion timeout is 10.5 s in the
+  paper and 8 s here. The simulation has no buddy system, and gossips only through probes.
+
+  The four cases rank in the published order, but the simulation overstates each improvement, and the
+  combined improvement by a factor of about 30. The gates check only the order of magnitude.
 scenario: ../scenarios/papers/lifeguard.yaml
 runs: 10
 total: false_deaths_of_healthy

@@ -1,15 +1,19 @@
-yardstick: 1
+reference_experiment: 1
 name: partial-connectivity
 title: Partial connectivity
 source: "H. Ng, S. Haridi and P. Carbone, Omni-Paxos: Breaking the Barriers of Partial Connectivity, EuroSys 2023, table 1; H. Howard and I. Abraham, Raft does not Guarantee Liveness in the face of Network Faults, 2020"
-notes: >-
-  Compared is whether a cluster makes progress again during the fault, within twenty times the longest election timeout, or,
-  where the leader should stay, whether it stays. A verdict holds if every run agrees. For plain Raft under quorum loss, the
-  authors' table and their artifact differ. In the chained case, plain Raft makes no progress according to the table: a leader
-  at one end and a candidate at the other end depose each other as long as their logs are equal, which is the case without
-  clients. With clients, as in the original experiment, the simulation does not confirm this. Each new leader appends an entry
-  that the other end lacks, so the other end can depose it but cannot win. The server in the middle wins sooner or later, and
-  stays leader. The results show how often this happens within twelve seconds.
+notes: |-
+  A run passes if the cluster makes progress during the fault, within 20 times the maximum election
+  timeout. In cases where the leader should keep its role, a run passes if it does. Every run of a
+  case must have the expected outcome. For plain Raft under quorum loss, the authors' table and their
+  artifact disagree.
+
+  According to the paper, plain Raft makes no progress in the chained case. The servers at the two
+  ends depose each other as long as their logs are equal, which is true without clients.
+
+  With clients, as in the original experiment, the simulation does not confirm that result. Each new
+  leader appends an entry that the other end lacks, so the other end can depose it but cannot win. The
+  middle server eventually wins and stays leader. The table shows how often that happens within 12 s.
 runs: 200
 cases:
   - name: quorum loss, plain Raft

@@ -1,14 +1,19 @@
-yardstick: 1
+reference_experiment: 1
 name: refloated-elections
 title: Raft Refloated
 source: "H. Howard, M. Schwarzkopf, A. Madhavapeddy and J. Crowcroft, Raft Refloated: Do We Have Consensus?, 2015; percentiles of the published trials"
-notes: >-
-  The original is another simulator, with a thousand trials for each case. The paper does not give its latency: a round trip
-  of 7 ms with four of five servers up fits all ranges except the narrowest. There, the timeouts differ by less than the time
-  that a message takes, and no server wins before random differences have added up to that time. This takes five times as long
-  here, so 150–151 fails; the paper does not say what else moved the timers. With `fixed`, candidates wait for 23 to 46 ms
-  before they try again; with `expo`, this time doubles each time half of the other servers have rejected them; `combo` does
-  both. All three use timeouts of 150 to 155 ms, and only their order is compared.
+notes: |-
+  The original results come from another simulator, with 1,000 trials per case. The paper does not
+  give its latency. A round trip of 7 ms with four of five servers up fits every range except the
+  narrowest.
+
+  In that range, the timeouts differ by less than the message latency, so no server wins until random
+  differences add up to that latency. This takes five times as long in Faultline, so 150–151 ms fails.
+  The paper does not say what else affected its timers.
+
+  With `fixed`, candidates wait 23 to 46 ms before retrying. With `expo`, the wait doubles whenever
+  half of the other servers reject the candidate. `combo` does both. All three use timeouts of 150 to
+  155 ms, and only their ranking is compared.
 scenario: ../scenarios/papers/refloated-election.yaml
 elections: 5000
 gate: {ks: 10%}

@@ -1,13 +1,16 @@
-yardstick: 1
+reference_experiment: 1
 name: split-votes
 title: Split votes in closed form
 source: "D. Ongaro, Consensus: Bridging Theory and Practice, Stanford University, 2014, chapter 9"
-notes: >-
-  Of n servers, s are up; l is the latency divided by the width of the timeout range. The expected values are calculated with
-  the formula from the settings of each scenario; for varying latencies the original published a share counted in 200,000
-  trials. The formula assumes that all timers of a term start together. This is true for the first term of a run, so here the
-  term after a split vote is the first term of the next seed. Within one run it is not true: servers that split a vote
-  restarted their timers one after another, which makes the next split less likely. The last column shows that number.
+notes: |-
+  In each case, s of n servers are up, and l is the latency divided by the width of the timeout range.
+  The expected values come from Ongaro's formula. For variable latencies, they are his published rates
+  from 200,000 trials.
+
+  The formula assumes that all timers of a term start together, which is true only for a run's first
+  term. The column "with fresh timers" therefore treats the next seed's first term as the term after a
+  split vote. Within one run, servers restart their timers at different times, which makes another
+  split less likely. The column "terms measured" shows that effect.
 scenario: ../scenarios/papers/split-vote.yaml
 elections: 100000
 gate: {split_vote: closed_form}

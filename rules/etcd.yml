@@ -1,4 +1,4 @@
-# The thresholds, windows and waiting times of etcd's alerts (etcd-io/etcd, contrib/mixin/alerts/alerts.libsonnet, commit 5bec2e08),
+# The thresholds, windows and `for` durations of etcd's alerts (etcd-io/etcd, contrib/mixin/alerts/alerts.libsonnet, commit 5bec2e08),
 # applied to Faultline's metrics. docs/how-to/alerts.md has the table of metrics, and results/alerts.md the results.
 groups:
   - name: etcd

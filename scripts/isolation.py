@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""isolation.py FAULTLINE [DATABASE...]: prints the table of results/isolation.md.
+"""Prints the table in results/isolation.md. Usage: isolation.py FAULTLINE [DATABASE...]
 
-For each database and isolation level, it runs seeds until each anomaly that the level permits has been seen, and shrinks a run of each.
-It exits with 1 if one was not seen within ten seconds of processor time, was not shrunk to four transactions, or if the level's model
-was violated.
+For each database and isolation level, runs seeds until every permitted anomaly has occurred, and shrinks one run
+per anomaly. Exits with 1 if an anomaly does not occur within ten CPU seconds or does not shrink to four
+transactions, or if the level's consistency model is violated.
 """
 
 import concurrent.futures
@@ -15,10 +15,11 @@ import sys
 import tempfile
 import time
 
-FAULTLINE, FOLDER = sys.argv[1], pathlib.Path(__file__).parent
+FAULTLINE = sys.argv[1]
+SCENARIOS = pathlib.Path(__file__).resolve().parents[1] / "scenarios/servers/workloads"
 WEAK = ["lost-update", "internal", "G-single-item", "G-nonadjacent-item", "G2-item"]
 COLUMNS = ["G0", "G1a", "G1b", "G1c"] + WEAK
-# The model that each level has to satisfy, and the anomalies that it permits (github.com/ept/hermitage).
+# The model that each level must satisfy, and the anomalies that it permits (github.com/ept/hermitage).
 LEVELS = [
     ("postgres", "read uncommitted", "strong-session-monotonic-atomic-view", WEAK),
     ("postgres", "read committed", "strong-session-monotonic-atomic-view", WEAK),
@@ -38,40 +39,75 @@ def faultline(*arguments):
 
 def row(database, level, model, permitted):
     options = f"cluster.server.client.options={{isolation: {level}, rollback_every: 20}}"
-    scenario = [FOLDER / f"{database}.yaml", "--set", options, "--set", "workload.rate=300/s"]
-    # The hosts of a run share one processor and never sleep, so its real time is at least its processor time.
-    seconds, seen, sizes, is_held = 0, {}, {}, True
+    scenario = [SCENARIOS / f"{database}.yaml", "--set", options, "--set", "workload.rate=300/s"]
+    # All nodes of a run share one CPU and never sleep, so wall-clock time is an upper bound on CPU time.
+    seconds = 0
+    seen = {}
+    sizes = {}
+    satisfies_model = True
     with tempfile.TemporaryDirectory() as out:
         for seed in range(1, SEEDS + 1):
             if seed > 3 and all(sizes.get(name, 99) <= TRANSACTIONS for name in permitted):
                 break
-            began = time.monotonic()
+            start = time.monotonic()
             faultline("run", *scenario, "--seed", seed, "--out", f"{out}/{seed}", "--no-report", "--no-gzip")
-            seconds += time.monotonic() - began
+            seconds += time.monotonic() - start
             history = next(pathlib.Path(out).glob(f"{seed}/*/*/history.jsonl"))
-            lines = faultline("check", history, "--format", "json", "--guarantee", f"{model},serializable").splitlines()
+            lines = faultline(
+                "check", history, "--format", "json", "--guarantee", f"{model},serializable"
+            ).splitlines()
             own, strongest = map(json.loads, lines)
-            is_held &= own["verdict"] == "held"
+            satisfies_model &= own["verdict"] == "held"
             for name in (proof["name"] for proof in strongest["anomalies"]):
                 seen.setdefault(name, seconds)
                 if name not in permitted or sizes.get(name, 99) <= TRANSACTIONS:
                     continue
                 small = pathlib.Path(out, "small.yaml")
                 expect = f"expect=[{{without: {name}}}]"
-                faultline("shrink", *scenario, "--seed", seed, "--set", expect, "--jobs", 1, "--budget", "10s", "--out", small)
+                faultline(
+                    "shrink",
+                    *scenario,
+                    "--seed",
+                    seed,
+                    "--set",
+                    expect,
+                    "--jobs",
+                    1,
+                    "--budget",
+                    "10s",
+                    "--out",
+                    small,
+                )
                 if only := re.search(r"only: \[(.*?)\]", small.read_text(), re.DOTALL):
                     sizes[name] = min(sizes.get(name, 9999), len(only[1].split(",")))
-    cells = [f"{seen[name]:.1f} s, {sizes.get(name, '?')}" if name in seen else "**missed**" if name in permitted else "" for name in COLUMNS]
-    is_right = is_held and all(
-        seen.get(name, 99) <= SECONDS and sizes.get(name, 99) <= TRANSACTIONS if name in permitted else name not in seen for name in COLUMNS
+    cells = [
+        f"{seen[name]:.1f} s, {sizes.get(name, '?')}" if name in seen else "**missed**" if name in permitted else ""
+        for name in COLUMNS
+    ]
+    is_expected = satisfies_model and all(
+        seen.get(name, 99) <= SECONDS and sizes.get(name, 99) <= TRANSACTIONS
+        if name in permitted
+        else name not in seen
+        for name in COLUMNS
     )
-    return is_right, "| " + " | ".join([database, level, model if is_held else f"**not** {model}"] + cells) + " |"
+    return is_expected, "| " + " | ".join(
+        [database, level, model if satisfies_model else f"**not** {model}"] + cells
+    ) + " |"
 
 
-print("| " + " | ".join(["database", "level", "holds"] + COLUMNS) + " |\n" + "|---" * (3 + len(COLUMNS)) + "|", flush=True)
+print(
+    "| "
+    + " | ".join(["database", "level", "model satisfied"] + COLUMNS)
+    + " |\n"
+    + "|---" * (3 + len(COLUMNS))
+    + "|",
+    flush=True,
+)
 status = 0
 with concurrent.futures.ThreadPoolExecutor(2) as pool:
-    for is_right, line in pool.map(lambda each: row(*each), [each for each in LEVELS if each[0] in sys.argv[2:] or not sys.argv[2:]]):
+    for is_expected, line in pool.map(
+        lambda each: row(*each), [each for each in LEVELS if each[0] in sys.argv[2:] or not sys.argv[2:]]
+    ):
         print(line, flush=True)
-        status |= not is_right
+        status |= not is_expected
 sys.exit(status)

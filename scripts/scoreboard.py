@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Makes the tables of results/bugs.md.
+"""Prints the tables in results/bugs.md.
 
-`scenarios` runs the short scenario of each bug, which must fail, and its control, which must not. `hunts` measures the CPU time
-after which blind hunts have met each bug. Both take the names of systems or bugs, and otherwise use all.
+`scenarios` checks that each bug's pattern matches the failure of its scenario, and that its control passes. `hunts`
+measures the CPU time that blind hunts need to find each bug. Both accept names of systems or bugs, and default to
+all.
 """
 
 import argparse
@@ -19,7 +20,9 @@ import sys
 import time
 from typing import NamedTuple
 
-FOLDER = pathlib.Path(__file__).parents[1]
+import scenarios
+
+SERVERS = scenarios.SCENARIOS / "servers"
 SERVER = "cluster.server"
 ETCD, REDIS = "https://github.com/etcd-io/etcd/issues", "https://github.com/redis/redis"
 NATS, ZOOKEEPER = "https://github.com/nats-io/nats-server/issues", "https://issues.apache.org/jira/browse/ZOOKEEPER"
@@ -28,24 +31,33 @@ CONTROL_SEEDS = 3
 MODES = ["guided", "independent"]
 
 
-def version(folder):
-    return f"{SERVER}.environment.PATH={folder}/bin:/usr/bin:/bin"
+def version(directory):
+    return f"{SERVER}.environment.PATH={directory}/bin:/usr/bin:/bin"
 
 
 class Bug(NamedTuple):
     name: str
     report: str
-    # A pattern for the failure with its faults, and the points of the sweep at which it counts, from 0. No workload of the blind scenario can show
-    # a bug without points.
-    failure: str
+    # A regular expression over a failure and its faults, if the scenario's `expected_verdict` does not
+    # identify the bug among the findings of a hunt.
+    pattern: str = ""
+    # The zero-based sweep points at which a match counts. Empty if no blind workload can expose the bug.
     points: list = range(100)
-    # What the control is, and its settings.
+    # The label and the settings of a configuration that does not have the bug.
     control: tuple = ()
+
+    @property
+    def failure(self):
+        """The regular expression that recognizes this bug."""
+        expected = scenarios.expectation(SERVERS / f"bugs/{self.name}.yaml")
+        name = "linearizability violated" if expected.violation == "linearizable" else expected.violation
+        assert self.pattern or name, f"{self.name} needs a pattern or a named violation"
+        return self.pattern or re.escape(expected.message or name)
 
 
 class System(NamedTuple):
     name: str
-    # The blind scenario with its settings.
+    # The scenario for blind hunts, followed by its settings.
     hunt: tuple
     bugs: list
 
@@ -55,101 +67,195 @@ DEBIAN = "Debian's version", f"{SERVER}.environment.PATH=/usr/bin:/bin"
 FENCED = "`fenced-lock`", "workload.type=fenced-lock"
 EXT4 = "ext4", "disks.filesystem=ext4"
 SINGLE = range(2, 6)
-# A hunt writes "power: n1", and a run "power of n1".
+# Hunts print "power: n1", and runs print "power of n1".
 POWER = "power(:| of) "
-ONE_LOSS_OF_POWER = rf"loss of power at(?!.*{POWER}.*{POWER}).*{POWER}n\d(?!,n)"
+ONE_POWER_LOSS = rf"power loss at(?!.*{POWER}.*{POWER}).*{POWER}n\d(?!,n)"
 SYSTEMS = [
-    System("etcd", ("hunts/etcd",), [
-        Bug("etcd-18089", f"{ETCD}/18089", r"left the deletion .* at revision (\d+) out of a watch from revision \1"),
-        Bug("etcd-11456", f"{ETCD}/11456", "one-holder", control=FENCED),
-        Bug("etcd-2877", f"{ETCD}/2877", "recovers violated: no operation succeeded", SINGLE),
-        Bug("etcd-16596", f"{ETCD}/16596", "process-runs.*(invalid database|bus error|SIGBUS|too small|panic)"),
-        Bug("etcd-17780", f"{ETCD}/17780", "one-event-for-each-revision"),
-        Bug("etcd-15247", f"{ETCD}/15247", "read k and got nothing", []),
-        Bug("etcd-20418", f"{ETCD}/20418", "linearizability violated", [0], ("3.4.16", version("/opt/etcd-3.4.16"))),
-    ]),
-    System("etcd-3.4.3", ("hunts/etcd", version("/opt/etcd-3.4.3")), [
-        Bug("etcd-14370", f"{ETCD}/14370", "linearizability violated|no-element-is-lost", SINGLE, DEBIAN),
-        Bug("etcd-11651", f"{ETCD}/11651", "linearizability violated", [], DEBIAN),
-    ]),
-    System("redis-7.0.0", ("hunts/redis", version("/opt/redis-7.0.0")), [
-        Bug("redis-10737", f"{REDIS}/pull/10737", "rename of appendonlydir|Unable to obtain the AOF", control=DEBIAN),
-    ]),
-    System("redis", ("hunts/redis",), [
-        Bug("redis-10924", f"{REDIS}/pull/10924", "WRONGPASS", control=("7.2.11", version("/opt/redis-7.2.11"))),
-        Bug("redis-14058", f"{REDIS}/pull/14058", "Bad file format", [1], EXT4),
-        Bug("redis-3730", f"{REDIS}/issues/3730", "linearizability violated|no-element-is|nothing-invented", [2]),
-        Bug("redis-lock", "https://martin.kleppmann.com/2016/02/08/how-to-do-distributed-locking.html", "one-holder", control=FENCED),
-    ]),
-    System("redis-sentinel", ("redis-steady",), [
-        Bug("redis-sentinel", "https://aphyr.com/posts/283-jepsen-redis", "linearizability violated"),
-    ]),
-    System("nats", ("hunts/nats",), [
-        Bug("nats-7564", f"{NATS}/7564", "linearizability violated.*loss of power", [0]),
-        Bug("nats-7567", f"{NATS}/7567", f"linearizability violated.*{ONE_LOSS_OF_POWER}", [0, 1]),
-        Bug("nats-7549", f"{NATS}/7549", "linearizability violated.*damage", [2], ("without the damage", "faults=[{at: 10s, for: 100ms, crash: all}]")),
-    ]),
-    System("zookeeper", ("hunts/zookeeper",), [
-        Bug("zookeeper-2332", f"{ZOOKEEPER}-2332", "EOFException"),
-        Bug("zookeeper-2003", f"{ZOOKEEPER}-2003", "no-element-is-lost", [2], EXT4),
-        Bug("zookeeper-snapshot", "https://github.com/dsrhaslab/lazyfs", "No snapshot found", control=EXT4),
-    ]),
-    System("postgres-12.3", ("hunts/postgres", version("/opt/postgresql-12.3")), [
-        Bug("postgres-g2-item", f"{JEPSEN}/postgresql-12.3", "G2-item", control=("15", version("/usr/lib/postgresql/15"))),
-    ]),
-    System("postgres-10.6", ("hunts/postgres", version("/opt/postgresql-10.6"), f"{SERVER}.environment.SEGMENTS=''"), [
-        Bug("postgres-fsync", "https://wiki.postgresql.org/wiki/Fsync_Errors", "linearizability violated", [1],
-            ("15", version("/usr/lib/postgresql/15"))),
-    ]),
-    System("mariadb", ("hunts/mariadb",), [
-        Bug("mariadb-lost-update", f"{JEPSEN}/mysql-8.0.34", "lost-update: ", control=SNAPSHOTS),
-        Bug("mariadb-repeated-read", f"{JEPSEN}/mysql-8.0.34", "internal: ", control=SNAPSHOTS),
-    ]),
-    System("galera", ("hunts/galera",), [
-        Bug("galera-stale-read", "https://jepsen.io/blog/2026-03-16-mariadb-galera-cluster-12.1.2", "linearizability violated",
-            control=("`wsrep_sync_wait`", f"{SERVER}.environment.WAIT=1")),
-    ]),
-    System("mongodb", ("hunts/mongodb",), [
-        Bug("mongodb-rollback", f"{JEPSEN}/mongodb-4.2.6", "no-element-is-lost", [0],
-            ("`majority`", f"{SERVER}.client.options.write_concern=majority")),
-    ]),
-    System("sqlite", ("hunts/sqlite",), [
-        Bug("sqlite-journal", "https://sqlite.org/pragma.html#pragma_synchronous", "linearizability violated.*removal of kv.db-journal",
-            control=("`extra`", f"{SERVER}.environment.PRAGMAS=pragma synchronous = extra")),
-    ]),
+    System(
+        "etcd",
+        ("hunts/etcd",),
+        [
+            Bug(
+                "etcd-18089",
+                f"{ETCD}/18089",
+                r"left the deletion .* at revision (\d+) out of a watch from revision \1",
+            ),
+            Bug("etcd-11456", f"{ETCD}/11456", control=FENCED),
+            Bug("etcd-2877", f"{ETCD}/2877", "recovers violated: no operation succeeded", SINGLE),
+            Bug("etcd-16596", f"{ETCD}/16596", "process-runs.*(invalid database|bus error|SIGBUS|too small|panic)"),
+            Bug("etcd-17780", f"{ETCD}/17780"),
+            Bug("etcd-15247", f"{ETCD}/15247", points=[]),
+            Bug("etcd-20418", f"{ETCD}/20418", points=[0], control=("3.4.16", version("/opt/etcd-3.4.16"))),
+        ],
+    ),
+    System(
+        "etcd-3.4.3",
+        ("hunts/etcd", version("/opt/etcd-3.4.3")),
+        [
+            Bug("etcd-14370", f"{ETCD}/14370", "linearizability violated|no-element-is-lost", SINGLE, DEBIAN),
+            Bug("etcd-11651", f"{ETCD}/11651", points=[], control=DEBIAN),
+        ],
+    ),
+    System(
+        "redis-7.0.0",
+        ("hunts/redis", version("/opt/redis-7.0.0")),
+        [
+            Bug(
+                "redis-10737",
+                f"{REDIS}/pull/10737",
+                "rename of appendonlydir|Unable to obtain the AOF",
+                control=DEBIAN,
+            ),
+        ],
+    ),
+    System(
+        "redis",
+        ("hunts/redis",),
+        [
+            Bug(
+                "redis-10924", f"{REDIS}/pull/10924", "WRONGPASS", control=("7.2.11", version("/opt/redis-7.2.11"))
+            ),
+            Bug("redis-14058", f"{REDIS}/pull/14058", points=[1], control=EXT4),
+            Bug(
+                "redis-3730", f"{REDIS}/issues/3730", "linearizability violated|no-element-is|nothing-invented", [2]
+            ),
+            Bug(
+                "redis-lock",
+                "https://martin.kleppmann.com/2016/02/08/how-to-do-distributed-locking.html",
+                control=FENCED,
+            ),
+        ],
+    ),
+    System(
+        "redis-sentinel",
+        ("redis-steady",),
+        [
+            Bug("redis-sentinel", "https://aphyr.com/posts/283-jepsen-redis"),
+        ],
+    ),
+    System(
+        "nats",
+        ("hunts/nats",),
+        [
+            Bug("nats-7564", f"{NATS}/7564", "linearizability violated.*power loss", [0]),
+            Bug("nats-7567", f"{NATS}/7567", f"linearizability violated.*{ONE_POWER_LOSS}", [0, 1]),
+            Bug(
+                "nats-7549",
+                f"{NATS}/7549",
+                "linearizability violated.*damage",
+                [2],
+                ("without the damage", "faults=[{at: 10s, for: 100ms, crash: all}]"),
+            ),
+        ],
+    ),
+    System(
+        "zookeeper",
+        ("hunts/zookeeper",),
+        [
+            Bug("zookeeper-2332", f"{ZOOKEEPER}-2332"),
+            Bug("zookeeper-2003", f"{ZOOKEEPER}-2003", points=[2], control=EXT4),
+            Bug("zookeeper-snapshot", "https://github.com/dsrhaslab/lazyfs", control=EXT4),
+        ],
+    ),
+    System(
+        "postgres-12.3",
+        ("hunts/postgres", version("/opt/postgresql-12.3")),
+        [
+            Bug("postgres-g2-item", f"{JEPSEN}/postgresql-12.3", control=("15", version("/usr/lib/postgresql/15"))),
+        ],
+    ),
+    System(
+        "postgres-10.6",
+        ("hunts/postgres", version("/opt/postgresql-10.6"), f"{SERVER}.environment.SEGMENTS=''"),
+        [
+            Bug(
+                "postgres-fsync",
+                "https://wiki.postgresql.org/wiki/Fsync_Errors",
+                points=[1],
+                control=("15", version("/usr/lib/postgresql/15")),
+            ),
+        ],
+    ),
+    System(
+        "mariadb",
+        ("hunts/mariadb",),
+        [
+            Bug("mariadb-lost-update", f"{JEPSEN}/mysql-8.0.34", control=SNAPSHOTS),
+            Bug("mariadb-repeated-read", f"{JEPSEN}/mysql-8.0.34", control=SNAPSHOTS),
+        ],
+    ),
+    System(
+        "galera",
+        ("hunts/galera",),
+        [
+            Bug(
+                "galera-stale-read",
+                "https://jepsen.io/blog/2026-03-16-mariadb-galera-cluster-12.1.2",
+                control=("`wsrep_sync_wait`", f"{SERVER}.environment.WAIT=1"),
+            ),
+        ],
+    ),
+    System(
+        "mongodb",
+        ("hunts/mongodb",),
+        [
+            Bug(
+                "mongodb-rollback",
+                f"{JEPSEN}/mongodb-4.2.6",
+                points=[0],
+                control=("`majority`", f"{SERVER}.client.options.write_concern=majority"),
+            ),
+        ],
+    ),
+    System(
+        "sqlite",
+        ("hunts/sqlite",),
+        [
+            Bug(
+                "sqlite-journal",
+                "https://sqlite.org/pragma.html#pragma_synchronous",
+                "linearizability violated.*removal of kv.db-journal",
+                control=("`extra`", f"{SERVER}.environment.PRAGMAS=pragma synchronous = extra"),
+            ),
+        ],
+    ),
 ]
 
 
 def command(verb, scenario, *settings):
-    return [arguments.faultline, verb, FOLDER / f"{scenario}.yaml", *(f"--set={each}" for each in settings)]
+    return [arguments.faultline, verb, SERVERS / f"{scenario}.yaml", *(f"--set={each}" for each in settings)]
 
 
 def run(bug, *settings):
-    """Returns the exit code and the output as one line."""
-    done = subprocess.run(command("run", f"bugs/{bug.name}", *settings) + ["--artifacts=none"], capture_output=True, text=True)
+    """Runs a bug's scenario. Returns the exit code, and the output joined into one line."""
+    done = subprocess.run(
+        command("run", f"bugs/{bug.name}", *settings) + ["--artifacts=none"], capture_output=True, text=True
+    )
     assert done.returncode in (0, 1, 2), done.stderr
     return done.returncode, " ".join(done.stdout.split())
 
 
 def scenario_row(bug):
     code, text = run(bug)
-    is_right, remark = code == 1 and re.search(bug.failure, text), "none"
+    is_expected, remark = code == 1 and re.search(bug.failure, text), "none"
     if bug.control:
         name, *settings = bug.control
-        codes = [run(bug, *settings)[0]] + [run(bug, *settings, f"seed={100 + each}")[0] for each in range(1, CONTROL_SEEDS)]
-        is_right = is_right and 0 in codes and 1 not in codes
+        codes = [run(bug, *settings)[0]] + [
+            run(bug, *settings, f"seed={100 + each}")[0] for each in range(1, CONTROL_SEEDS)
+        ]
+        is_expected = is_expected and 0 in codes and 1 not in codes
         remark = f"{name}: {codes.count(0)} of {CONTROL_SEEDS} pass"
-    return f"| [{bug.name}]({bug.report}) | {remark} |" + ("" if is_right else " WRONG")
+    return f"| [{bug.name}]({bug.report}) | {remark} |" + ("" if is_expected else " WRONG")
 
 
-def processor_seconds(process):
-    """Those of the hunt, and of the programs of its finished runs."""
+def cpu_seconds(process):
+    """Returns the CPU time of a hunt, including the servers of its finished runs."""
     fields = pathlib.Path(f"/proc/{process.pid}/stat").read_text().rpartition(")")[2].split()
     return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
 
 
 def hunt(system, mode, seed, seconds, bugs):
-    """Returns the CPU seconds of a hunt and its failures. It ends when it has met these bugs, and goes on where an earlier one has ended."""
+    """Starts or resumes a hunt, until it finds `bugs` or runs out of time. Returns its CPU time and failures."""
     out = arguments.out / f"{system.name}-{mode}-{seed}"
     out.mkdir(parents=True, exist_ok=True)
     times, log = out / "times.json", out / "trials-1-of-1.jsonl"
@@ -160,40 +266,48 @@ def hunt(system, mode, seed, seconds, bugs):
 
     if is_over():
         return state
-    options = f"--seed {seed} --for 24h --jobs 1 --no-report --out {out}".split() + ["--independent"] * (mode == "independent")
+    options = f"--seed {seed} --for 24h --jobs 1 --no-report --out {out}".split() + ["--independent"] * (
+        mode == "independent"
+    )
     before, size = state["seconds"], 0
     with subprocess.Popen(command("hunt", *system.hunt) + options, stderr=subprocess.DEVNULL) as process:
         while not is_over():
             time.sleep(0.1)
-            assert process.poll() is None, f"the hunt in {system.name} has ended with {process.returncode}"
-            state["seconds"] = before + processor_seconds(process)
+            assert process.poll() is None, f"the hunt in {system.name} exited with {process.returncode}"
+            state["seconds"] = before + cpu_seconds(process)
             if not log.exists() or log.stat().st_size == size:
                 continue
             text = log.read_bytes()
             size = len(text)
-            # After a change of any program, the hunt drops its rows, and those that follow would not be counted.
+            # If an executable changed, the hunt discards its log, and new rows would not be counted.
             identity = re.search(rb'"identity":"(\w+)"', text)
             if identity and state.setdefault("identity", identity[1].decode()) != identity[1].decode():
                 process.send_signal(signal.SIGINT)
-                sys.exit(f"a program has changed since the last hunt in {out}; remove that folder")
-            for row in map(json.loads, text.split(b"\n")[state["runs"]:-1]):
+                sys.exit(f"an executable changed since the last hunt in {out}; remove that directory")
+            for row in map(json.loads, text.split(b"\n")[state["runs"] : -1]):
                 state["runs"] += 1
                 if row["verdict"] == "violation":
                     faults = [fault["action"] for fault in row.get("failed", {}).get("faults", [])]
-                    state["failures"].append([state["seconds"], row["lesson"]["point"], " ".join([row["sentence"], *faults])])
+                    state["failures"].append(
+                        [state["seconds"], row["lesson"]["point"], " ".join([row["sentence"], *faults])]
+                    )
         process.send_signal(signal.SIGINT)
     times.write_text(json.dumps(state))
     return state
 
 
 def first(bug, state):
-    """The CPU seconds after which a hunt has first met the bug."""
-    matches = (seconds for seconds, point, text in state["failures"] if point in bug.points and re.search(bug.failure, text))
+    """Returns the CPU seconds until a hunt first found the bug, or infinity."""
+    matches = (
+        seconds
+        for seconds, point, text in state["failures"]
+        if point in bug.points and re.search(bug.failure, text)
+    )
     return next(matches, math.inf)
 
 
 def median(bug, hunts):
-    """Returns the median, for which a hunt without success counts with its length, and the words for the table."""
+    """Returns the median time to find the bug, and its table cell. An unsuccessful hunt counts in full."""
     found = [first(bug, each) for each in hunts]
     least = statistics.median(min(seconds, each["seconds"]) for seconds, each in zip(found, hunts))
     sign = "" if least == statistics.median(found) else "> "
@@ -201,10 +315,12 @@ def median(bug, hunts):
 
 
 def measure(system, mode):
-    """Returns the hunts. Their time grows until the median of each bug is known, for which not all of them have to find it."""
+    """Extends the hunts until the median time is known for each bug, and returns their results."""
     bugs, seconds = [bug for bug in system.bugs if bug.points], 60
     while True:
-        hunts = [hunt(system, mode, seed + 1, min(seconds, arguments.seconds), bugs) for seed in range(arguments.hunts)]
+        hunts = [
+            hunt(system, mode, seed + 1, min(seconds, arguments.seconds), bugs) for seed in range(arguments.hunts)
+        ]
         bugs = [bug for bug in bugs if median(bug, hunts)[1].startswith(">")]
         if not bugs or seconds >= arguments.seconds:
             return hunts
@@ -217,9 +333,9 @@ def print_hunts(pool, systems):
     for system in systems:
         hunts = [jobs[system.name, mode].result() for mode in arguments.modes]
         for bug in filter(lambda bug: bug.points, system.bugs):
-            seconds, words = zip(*(median(bug, each) for each in hunts))
-            print(f"| {system.name} | {bug.name} | {' | '.join(words)} |", flush=True)
-            if len(seconds) == 2 and not all(each.startswith(">") for each in words):
+            seconds, cells = zip(*(median(bug, each) for each in hunts))
+            print(f"| {system.name} | {bug.name} | {' | '.join(cells)} |", flush=True)
+            if len(seconds) == 2 and not all(each.startswith(">") for each in cells):
                 gains.append(seconds[1] / seconds[0])
     if gains:
         print(f"\nFor {len(gains)} bugs, guided hunts are {statistics.geometric_mean(gains):.2f} times as fast.")
@@ -237,16 +353,23 @@ parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("faultline")
 parser.add_argument("table", choices=["scenarios", "hunts"])
 parser.add_argument("systems", nargs="*", metavar="system", help=", ".join(system.name for system in SYSTEMS))
-parser.add_argument("--seconds", type=float, default=3600, help="the most CPU time of a hunt")
-parser.add_argument("--hunts", type=int, default=5, help="the number of hunts in each system and mode")
+parser.add_argument("--seconds", type=float, default=3600, help="CPU time limit per hunt")
+parser.add_argument("--hunts", type=int, default=5, help="number of hunts per system and mode")
 parser.add_argument("--modes", nargs="+", choices=MODES, default=MODES)
-parser.add_argument("--out", type=pathlib.Path, default="results/hunts/scoreboard", help="remove it after a change of the program")
+parser.add_argument(
+    "--out",
+    type=pathlib.Path,
+    default="results/hunts/scoreboard",
+    help="output directory; remove it after a rebuild",
+)
 parser.add_argument("--jobs", type=int, default=os.cpu_count())
 arguments = parser.parse_intermixed_args()
 names = set(arguments.systems) or {system.name for system in SYSTEMS}
 if unknown := names - {each.name for system in SYSTEMS for each in [system, *system.bugs]}:
-    parser.error(f"found {min(unknown)}; expected a system that --help lists, or a bug of results/bugs.md")
-chosen = [system._replace(bugs=[bug for bug in system.bugs if names & {system.name, bug.name}]) for system in SYSTEMS]
+    parser.error(f"found {min(unknown)}; expected a system that --help lists, or a bug in results/bugs.md")
+chosen = [
+    system._replace(bugs=[bug for bug in system.bugs if names & {system.name, bug.name}]) for system in SYSTEMS
+]
 chosen = [system for system in chosen if system.bugs]
 with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as workers:
     (print_hunts if arguments.table == "hunts" else print_scenarios)(workers, chosen)

@@ -5,8 +5,8 @@ on:
 jobs:
   build:
     runs-on: ubuntu-latest
-    # The program needs a glibc that is at least as new as the one here.
-    container: swift:6.2-bookworm
+    # Profile-guided optimization needs Swift 6.3. The image's glibc is the oldest that the release supports.
+    container: swift:6.3-bookworm
     steps:
       - uses: actions/checkout@v4
       - run: ./faultline release dist

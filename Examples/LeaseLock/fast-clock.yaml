@@ -1,6 +1,6 @@
 faultline: 1
 name: fast-clock
-description: Four nodes want a lock, and one clock runs a tenth fast.
+description: Four nodes compete for a lock while one clock runs 10 % fast.
 duration: 60s
 cluster:
   nodes: 5

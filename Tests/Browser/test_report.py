@@ -1,9 +1,9 @@
-"""The page of a run in a real browser: it is clicked, zoomed and typed into, and what is then on it is looked at.
+"""Tests the HTML report in a real browser, with mouse and keyboard input.
 
-    python3 -m venv venv && venv/bin/pip install playwright pytest
+    python3 -m venv venv && venv/bin/pip install -r Tests/requirements.txt
     FAULTLINE=./faultline SHOTS=shots venv/bin/pytest Tests/Browser
 
-needs Debian's chromium. A screenshot of each view goes to the folder SHOTS, where one is named.
+Requires the Debian package chromium. If SHOTS is set, a screenshot of each view is saved in that directory.
 """
 
 import json
@@ -23,12 +23,12 @@ LANES = 168
 
 
 def run(out, scenario, *arguments):
-    """The folder of a run, whatever its verdict."""
+    """Runs a scenario and returns its output directory, regardless of the verdict."""
     done = subprocess.run(
         [FAULTLINE, "run", str(ROOT / "scenarios" / scenario), "--out", str(out), "--quiet", *arguments], cwd=ROOT
     )
     assert done.returncode in (0, 1, 2)
-    return next(folder for folder in pathlib.Path(out).glob("*/*") if (folder / "report.html").exists())
+    return next(directory for directory in pathlib.Path(out).glob("*/*") if (directory / "report.html").exists())
 
 
 @pytest.fixture(scope="session")
@@ -38,7 +38,7 @@ def crash(tmp_path_factory):
 
 @pytest.fixture(scope="session")
 def missed(tmp_path_factory):
-    """A run that misses what it was told to hold."""
+    """A run that violates an expectation."""
     wish = "expect=[{measure: leader_changes, at_most: 0}, {measure: availability, at_least: 99%}]"
     return run(tmp_path_factory.mktemp("missed"), "raft/nemesis.yaml", "--set", wish)
 
@@ -50,10 +50,10 @@ def mesh(tmp_path_factory):
 
 @pytest.fixture(scope="session")
 def disorder(tmp_path_factory):
-    """A run to whose history somebody has objected."""
-    folder = run(tmp_path_factory.mktemp("disorder"), "raft/leader-crash.yaml")
+    """A run whose history is not linearizable."""
+    directory = run(tmp_path_factory.mktemp("disorder"), "raft/leader-crash.yaml")
     calls = {}
-    for line in open(folder / "history.jsonl"):
+    for line in open(directory / "history.jsonl"):
         event = json.loads(line)
         if event["type"] == "invoke":
             calls[event["operation"]] = event | {"end": None}
@@ -61,16 +61,26 @@ def disorder(tmp_path_factory):
             calls[event["operation"]]["end"] = event["time_ns"]
     key = [call for call in calls.values() if call.get("key") == "k3" and call["end"]][:9]
     lines = [
-        {"number": c["operation"], "process": c["process"], "text": c["op"], "call_ns": c["time_ns"], "end_ns": c["end"]}
+        {
+            "number": c["operation"],
+            "process": c["process"],
+            "text": c["op"],
+            "call_ns": c["time_ns"],
+            "end_ns": c["end"],
+        }
         for c in key
     ]
     explanation = {
-        "key": "k3", "sentence": "Operation 7 read a value that nobody had written.", "operation": lines[-1],
-        "states": ["12"], "order": lines[:-1], "around": lines[-3:-1],
+        "key": "k3",
+        "sentence": "Operation 7 read a value that nobody had written.",
+        "operation": lines[-1],
+        "states": ["12"],
+        "order": lines[:-1],
+        "around": lines[-3:-1],
     }
-    (folder / "linearizability.json").write_text(json.dumps(explanation))
-    subprocess.run([FAULTLINE, "report", str(folder), "--quiet"], cwd=ROOT, check=True)
-    return folder
+    (directory / "linearizability.json").write_text(json.dumps(explanation))
+    subprocess.run([FAULTLINE, "report", str(directory), "--quiet"], cwd=ROOT, check=True)
+    return directory
 
 
 @pytest.fixture(scope="session")
@@ -82,16 +92,16 @@ def browser():
 
 
 class Page:
-    """A page whose console stays empty, and that asks the network for nothing."""
+    """A browser page that must not log to the console or make network requests."""
 
-    def __init__(self, browser, folder, width=1280, **context):
+    def __init__(self, browser, directory, width=1280, **context):
         self.complaints = []
         self.context = browser.new_context(viewport={"width": width, "height": 900}, **context)
         self.tab = self.context.new_page()
         self.tab.on("console", lambda message: self.complaints.append(message.text))
         self.tab.on("pageerror", lambda error: self.complaints.append(str(error)))
         self.tab.on("request", lambda request: self.asked(request.url))
-        self.tab.goto(f"file://{folder / 'report.html'}")
+        self.tab.goto(f"file://{directory / 'report.html'}")
 
     def asked(self, url):
         if not url.startswith(("file://", "data:", "blob:")):
@@ -122,7 +132,7 @@ class Page:
 
 
 def window(page, of):
-    """The window of a picture in seconds."""
+    """Returns the visible time range of a chart in seconds."""
     numbers = re.findall(r"([\d.]+)\s*s", page.text(f"#{of}-window"))
     return float(numbers[0]), float(numbers[1])
 
@@ -130,7 +140,9 @@ def window(page, of):
 def test_a_run_opens_with_its_verdict_lanes_and_messages(browser, crash):
     with Page(browser, crash) as page:
         assert "leader-crash passed (6 checks)" in page.text("#verdict")
-        assert {"availability", "operations", "latency"} <= set(page.tab.locator("#timeline text.label").all_text_contents())
+        assert {"availability", "operations", "latency"} <= set(
+            page.tab.locator("#timeline text.label").all_text_contents()
+        )
         assert "4 clients, up all the time, have no lane" in page.text("#timeline-window")
         for node in ("n1", "n5"):
             assert page.tab.locator("#timeline text.label", has_text=node).count() == 1
@@ -160,14 +172,14 @@ def test_buttons_and_keys_zoom_and_pan(browser, crash, picture):
         page.tab.keyboard.press("Home")
         page.tab.keyboard.press("ArrowLeft")
         page.settle()
-        assert window(page, picture) == (0, 20), "nobody pans beyond the run"
+        assert window(page, picture) == (0, 20), "panning stops at the bounds of the run"
         page.tab.keyboard.press("f")
         page.settle()
         start, end = window(page, picture)
         assert start < 6 < end and end - start < 1, "what matters"
 
 
-def test_dragging_pans_and_the_wheel_zooms_where_it_points(browser, crash):
+def test_dragging_pans_and_the_wheel_zooms_at_the_pointer(browser, crash):
     with Page(browser, crash) as page:
         page.tab.click("[data-do=in][data-of=timeline]")
         page.settle()
@@ -188,7 +200,7 @@ def test_dragging_pans_and_the_wheel_zooms_where_it_points(browser, crash):
         assert nearer[1] - nearer[0] < 5 and start < nearer[0] < nearer[1] < end
 
 
-def test_many_messages_are_counted_and_say_so(browser, crash):
+def test_dense_messages_are_aggregated_with_a_note(browser, crash):
     with Page(browser, crash) as page:
         page.tab.click("[data-do=all][data-of=spacetime]")
         page.settle()
@@ -198,7 +210,7 @@ def test_many_messages_are_counted_and_say_so(browser, crash):
         page.shot("counted")
 
 
-def test_a_message_lights_all_that_led_to_it_and_came_of_it(browser, crash):
+def test_selecting_a_message_highlights_its_causes_and_effects(browser, crash):
     with Page(browser, crash) as page:
         page.tab.focus("#spacetime")
         for _ in range(3):
@@ -216,13 +228,15 @@ def test_a_message_lights_all_that_led_to_it_and_came_of_it(browser, crash):
         page.settle()
         assert page.tab.locator("#spacetime .lit").count() == 0
         page.tab.locator("#spacetime .message .hit").first.dispatch_event("pointerdown", {"pointerId": 1})
-        page.tab.locator("#spacetime .message .hit").first.dispatch_event("pointerup", {"pointerId": 1, "bubbles": True})
+        page.tab.locator("#spacetime .message .hit").first.dispatch_event(
+            "pointerup", {"pointerId": 1, "bubbles": True}
+        )
         page.settle()
         assert page.tab.locator("#spacetime .lit").count() >= 1
         page.shot("path")
 
 
-def test_a_process_at_a_moment_shows_its_state_and_what_had_changed(browser, crash):
+def test_selecting_a_process_shows_its_state_and_latest_changes(browser, crash):
     with Page(browser, crash) as page:
         box = page.tab.locator("#timeline").bounding_box()
         # The middle of the run, on the lane of n1.
@@ -230,7 +244,7 @@ def test_a_process_at_a_moment_shows_its_state_and_what_had_changed(browser, cra
         page.settle()
         look = page.text("#look")
         assert "n1" in look and "after event" in look
-        # Some events change nothing that is shown, such as an answer that tells what was known.
+        # Some events change no visible state, such as a response with no new information.
         for _ in range(20):
             rows = page.tab.locator("#look table.state tr").all()
             changed = ["changed" in (row.get_attribute("class") or "") for row in rows]
@@ -238,10 +252,10 @@ def test_a_process_at_a_moment_shows_its_state_and_what_had_changed(browser, cra
                 break
             page.tab.click("#look button:has-text('previous event')")
             page.settle()
-        assert changed[0] and changed == sorted(changed, reverse=True), "what changed stands first"
+        assert changed[0] and changed == sorted(changed, reverse=True), "changed fields come first"
         style = page.tab.evaluate("""() => { const { backgroundAttachment, overflowY } = getComputedStyle(look);
             return [backgroundAttachment, overflowY]; }""")
-        assert style == ["local, scroll", "auto"], "a shadow stands at its foot for as long as there is more"
+        assert style == ["local, scroll", "auto"], "a shadow indicates more content below"
         row = page.tab.locator("#look table.state tr", has_text="role")
         assert "leader" in row.inner_text()
         assert page.tab.locator("#look table.state tr", has_text="term").first.inner_text().split() == ["term", "2"]
@@ -253,7 +267,7 @@ def test_a_process_at_a_moment_shows_its_state_and_what_had_changed(browser, cra
         page.shot("state")
 
 
-def test_an_entry_and_an_operation_show_their_way(browser, crash):
+def test_log_entries_and_operations_show_their_paths(browser, crash):
     with Page(browser, crash) as page:
         box = page.tab.locator("#timeline").bounding_box()
         page.tab.mouse.click(box["x"] + box["width"] * 0.6, box["y"] + LANES + 13)
@@ -263,23 +277,27 @@ def test_an_entry_and_an_operation_show_their_way(browser, crash):
         look = page.text("#look")
         assert "When each log first reached this index" in look
         assert page.tab.locator("#look table tr").count() == 6
-        # Its way: to the other four and, with the news that it is committed, all that led from one to the next.
+        # The path covers replication to the four followers, and the messages that announce the commit.
         lit = page.tab.locator("#spacetime .lit-event").count()
-        assert lit > 10, "more than where it arrived"
+        assert lit > 10, "the path includes more than the arrivals"
         page.tab.fill("#operation", "1000")
         page.tab.press("#operation", "Enter")
         page.settle()
         look = page.text("#look")
         assert "Operation 1,000" in look and "Path to the response" in look and "ClientResponse" in look
         assert page.tab.locator("#spacetime .stroke.lit").count() >= 2
-        assert page.tab.locator("#spacetime text.label", has_text=re.compile("^c")).count() >= 1, "its client is drawn"
+        assert page.tab.locator("#spacetime text.label", has_text=re.compile("^c")).count() >= 1, (
+            "the operation's client is drawn"
+        )
         page.shot("operation")
 
 
-def test_what_leaves_as_the_run_ends_has_a_stub(browser, tmp_path_factory):
+def test_a_message_in_flight_at_the_end_of_the_run_has_a_stub(browser, tmp_path_factory):
     busy = ["network.latency={constant: 1ms}", "workload.rate=380/s", "workload.stop=20s"]
-    folder = run(tmp_path_factory.mktemp("busy"), "raft/leader-crash.yaml", *(f"--set={setting}" for setting in busy))
-    with Page(browser, folder) as page:
+    directory = run(
+        tmp_path_factory.mktemp("busy"), "raft/leader-crash.yaml", *(f"--set={setting}" for setting in busy)
+    )
+    with Page(browser, directory) as page:
         page.tab.click("[data-do=all][data-of=spacetime]")
         page.tab.focus("#spacetime")
         for _ in range(6):
@@ -295,7 +313,7 @@ def test_what_leaves_as_the_run_ends_has_a_stub(browser, tmp_path_factory):
         assert min(lengths) >= 5
 
 
-def test_kinds_and_processes_are_chosen(browser, crash):
+def test_messages_can_be_filtered_by_kind_and_process(browser, crash):
     with Page(browser, crash) as page:
         everything = page.tab.locator("#spacetime .message").count()
         page.tab.uncheck("#kinds label:has-text('AppendEntries') input")
@@ -311,7 +329,7 @@ def test_kinds_and_processes_are_chosen(browser, crash):
         assert page.tab.locator("#spacetime text.label").count() == 9
 
 
-def test_a_run_that_misses_its_promise_says_which_and_why(browser, missed):
+def test_a_failed_run_shows_the_violated_check_and_the_reason(browser, missed):
     with Page(browser, missed) as page:
         verdict = page.text("#verdict")
         assert "leader_changes violated" in verdict and "expected at most 0" in verdict
@@ -325,16 +343,20 @@ def test_a_run_that_misses_its_promise_says_which_and_why(browser, missed):
         page.shot("missed")
 
 
-def test_lanes_show_clocks_that_are_wrong_and_disks_that_hold_what_a_crash_may_lose(browser, tmp_path_factory):
-    folder = run(tmp_path_factory.mktemp("clocks"), "hunt/clocks.yaml", "--seed", "3", "--set", "workload.rate=20/s")
-    with Page(browser, folder) as page:
+def test_lanes_show_clock_skew_and_unsynced_writes(browser, tmp_path_factory):
+    directory = run(
+        tmp_path_factory.mktemp("clocks"), "hunt/clocks.yaml", "--seed", "3", "--set", "workload.rate=20/s"
+    )
+    with Page(browser, directory) as page:
         titles = page.tab.locator("#timeline .clock title").all_text_contents()
         assert any("ahead" in title for title in titles) and any("behind" in title for title in titles)
         assert page.tab.locator("#timeline .clock.behind").count() >= 1
         assert "unsynced writes" in page.tab.locator("#timeline .disk title").first.text_content()
-        # A clock that drifts makes no lane a crowd of changes.
+        # Clock drift must not flood a lane with state changes.
         assert page.tab.locator("#timeline .lane").count() > page.tab.locator("#timeline .crowd").count()
-        availability = page.tab.locator("#timeline svg text.note", has_text="here").text_content().replace("\u00a0", " ")
+        availability = (
+            page.tab.locator("#timeline svg text.note", has_text="here").text_content().replace("\u00a0", " ")
+        )
         assert re.fullmatch(r"[\d.]+ % here", availability) and availability != "100 % here"
         assert page.tab.locator("#timeline path.availability").get_attribute("d").count("V") > 5
         page.shot("clocks")
@@ -358,10 +380,12 @@ def test_a_mesh_shows_its_topology_with_a_node_out_of_service(browser, tmp_path)
         assert page.tab.locator("#topology .lane.idle").count() == 0
 
 
-def test_the_order_is_drawn_through_the_operations_of_the_key(browser, disorder):
+def test_the_linearization_order_is_drawn_through_the_operations_of_a_key(browser, disorder):
     with Page(browser, disorder) as page:
         bars = page.tab.locator("#order .bar").count()
-        assert bars == 9 == page.tab.locator("#order .bar > text:not(.verdict)").count() and not page.text("#order-note")
+        assert bars == 9 == page.tab.locator("#order .bar > text:not(.verdict)").count() and not page.text(
+            "#order-note"
+        )
         assert page.tab.locator("#order .bar.culprit").count() == 1
         assert page.tab.locator("#order .taken").count() == bars - 1
         assert "cannot be linearized" in page.tab.locator("#order .verdict").text_content()
@@ -374,7 +398,7 @@ def test_the_order_is_drawn_through_the_operations_of_the_key(browser, disorder)
 
 @pytest.mark.parametrize("width", [1280, 390])
 @pytest.mark.parametrize("scheme", ["light", "dark"])
-def test_it_fits_in_light_and_dark_on_a_desk_and_in_a_hand(browser, missed, width, scheme):
+def test_the_layout_fits_desktop_and_mobile_in_light_and_dark_mode(browser, missed, width, scheme):
     with Page(browser, missed, width=width, color_scheme=scheme) as page:
         assert page.tab.evaluate("document.documentElement.scrollWidth") <= width
         paper = page.tab.evaluate("getComputedStyle(document.body).backgroundColor")
@@ -383,7 +407,7 @@ def test_it_fits_in_light_and_dark_on_a_desk_and_in_a_hand(browser, missed, widt
         page.shot(f"{scheme}-{width}")
 
 
-def test_it_prints_and_shows_its_pictures_without_scripts(browser, crash):
+def test_the_report_prints_and_shows_charts_without_javascript(browser, crash):
     with Page(browser, crash) as page:
         page.tab.emulate_media(media="print")
         assert not page.tab.is_visible("[data-do=in]")
@@ -394,7 +418,7 @@ def test_it_prints_and_shows_its_pictures_without_scripts(browser, crash):
     plain.context.close()
 
 
-def test_a_run_without_its_tape_shows_what_there_is(browser, crash, tmp_path):
+def test_a_run_without_a_tape_has_a_partial_report(browser, crash, tmp_path):
     for file in crash.iterdir():
         if file.name != "tape.jsonl":
             (tmp_path / file.name).write_bytes(file.read_bytes())
@@ -407,12 +431,13 @@ def test_a_run_without_its_tape_shows_what_there_is(browser, crash, tmp_path):
 
 
 @pytest.mark.parametrize("width", [1280, 390])
-def test_a_sweep_and_a_comparison_have_pages_that_fit(browser, tmp_path, width):
+def test_sweep_and_comparison_reports_fit_the_viewport(browser, tmp_path, width):
     crash = str(ROOT / "scenarios" / "raft" / "leader-crash.yaml")
     for name, latency in [("slow", "30ms"), ("fast", "1ms")]:
         settings = ["--set", f"network.latency={{constant: {latency}}}", "--set", "expect.5.at_least=98.5%"]
         subprocess.run(
-            [FAULTLINE, "sweep", crash, "--seeds", "1..12", "--out", str(tmp_path / name), "--quiet", *settings], cwd=ROOT
+            [FAULTLINE, "sweep", crash, "--seeds", "1..12", "--out", str(tmp_path / name), "--quiet", *settings],
+            cwd=ROOT,
         )
     subprocess.run([FAULTLINE, "report", str(tmp_path / "slow"), "--quiet"], cwd=ROOT, check=True)
     (tmp_path / "comparison").mkdir()
@@ -433,6 +458,8 @@ def test_rehearsed_alerts_have_lanes_below_the_faults(browser, tmp_path):
     subprocess.run([FAULTLINE, *arguments], cwd=ROOT, check=True)
     with Page(browser, next(tmp_path.glob("*/*"))) as page:
         assert "etcdNoLeader" in page.tab.locator("#timeline .alert-name").all_text_contents()
-        alert, fault = (page.tab.locator(f"#timeline rect.{kind}").first.bounding_box() for kind in ("alert", "fault"))
+        alert, fault = (
+            page.tab.locator(f"#timeline rect.{kind}").first.bounding_box() for kind in ("alert", "fault")
+        )
         assert fault["x"] < alert["x"] < fault["x"] + fault["width"] and alert["y"] > fault["y"]
         page.shot("alerts")

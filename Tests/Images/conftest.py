@@ -1,10 +1,10 @@
-"""Container images, and Faultline as its users get it.
+"""Tests of container images and of the release files.
 
     python3 -m venv venv && venv/bin/pip install -r Tests/requirements.txt
     sudo venv/bin/pytest Tests/Images
 
-It needs Debian's packages mmdebstrap, skopeo, umoci, docker-registry, musl-tools, python3-pytest and golang-go. Root makes the image, and the root file system
-in which an ordinary user installs the wheel.
+Requires the Debian packages mmdebstrap, skopeo, umoci, docker-registry, musl-tools, python3-pytest and golang-go.
+Root privileges are needed to build the root file system in which an unprivileged user installs the wheel.
 """
 
 import os
@@ -17,12 +17,14 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 FAULTLINE = os.environ.get("FAULTLINE", str(ROOT / "faultline"))
 
 
-def call(*words, **options):
-    return subprocess.run(list(map(str, words)), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=900, **options)
+def call(*command, **options):
+    return subprocess.run(
+        list(map(str, command)), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=900, **options
+    )
 
 
-def succeed(*words, **options):
-    done = call(*words, **options)
+def succeed(*command, **options):
+    done = call(*command, **options)
     assert done.returncode == 0, done.stdout
     return done.stdout
 
@@ -34,7 +36,7 @@ def cache(tmp_path_factory):
 
 @pytest.fixture(scope="session")
 def debian(tmp_path_factory):
-    """A root folder with Python and Redis."""
+    """A Debian root file system with Python and Redis."""
     root = tmp_path_factory.mktemp("debian") / "root"
     succeed("mmdebstrap", "--variant=essential", "--include=python3-venv,redis-server,gosu", "bookworm", root)
     return root

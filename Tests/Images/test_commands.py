@@ -1,4 +1,4 @@
-"""Test runners as clients. Each has a test that a Redis without syncs fails after a loss of power."""
+"""Test runners as clients. Each runs a test that fails after a power loss if Redis does not sync."""
 
 import pytest
 from conftest import call, succeed
@@ -34,17 +34,21 @@ func TestValueStays(t *testing.T) {
 """
 
 
-@pytest.mark.parametrize("command", ["pytest-3 -q -p no:cacheprovider /scenario/test_store.py", "/scenario/store.test"])
+@pytest.mark.parametrize(
+    "command", ["pytest-3 -q -p no:cacheprovider /scenario/test_store.py", "/scenario/store.test"]
+)
 def test_the_exit_code_of_a_test_runner_is_the_verdict(tmp_path, command):
     (tmp_path / "test_store.py").write_text(PYTHON)
     (tmp_path / "store_test.go").write_text(GO)
     succeed("go", "test", "-c", "store_test.go", cwd=tmp_path)
     keys = {
-        "workload": {"type": "test", "clients": 1, "think": "100ms"}, "duration": "10s",
+        "workload": {"type": "test", "clients": 1, "think": "100ms"},
+        "duration": "10s",
         "faults": [{"at": "2s", "for": "100ms", "power": "n1", "keeps": "nothing"}],
     }
     server = {
-        "command": "redis-server --protected-mode no --appendonly yes --appendfsync always", "ready": {"port": 6379},
+        "command": "redis-server --protected-mode no --appendonly yes --appendfsync always",
+        "ready": {"port": 6379},
         "client": {"test": {"command": command}},
     }
     succeed(*scenario(tmp_path, server, **keys), "--twice")

@@ -1,4 +1,4 @@
-"""Images in each form, and those that are wrong."""
+"""Tests of each image format, and of invalid images."""
 
 import hashlib
 import io
@@ -35,7 +35,7 @@ QUIET = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
 
 
 def tar(files):
-    """A text is the target of a link."""
+    """Builds a tar archive. A string value becomes a symlink to that path."""
     content = io.BytesIO()
     with tarfile.open(fileobj=content, mode="w") as archive:
         for name, value in files.items():
@@ -49,23 +49,36 @@ def tar(files):
 
 
 def saved(*layers, architecture="amd64", **settings):
-    """An archive as `docker save` writes it."""
+    """Builds an archive in the format of `docker save`."""
     layers = {f"{number}.tar": tar(layer) for number, layer in enumerate(layers)}
     digests = ["sha256:" + hashlib.sha256(layer).hexdigest() for layer in layers.values()]
-    configuration = {"architecture": architecture, "os": "linux", "config": SETTINGS | settings, "rootfs": {"type": "layers", "diff_ids": digests}}
+    configuration = {
+        "architecture": architecture,
+        "os": "linux",
+        "config": SETTINGS | settings,
+        "rootfs": {"type": "layers", "diff_ids": digests},
+    }
     manifest = [{"Config": "config.json", "Layers": list(layers)}]
-    return tar({"manifest.json": json.dumps(manifest).encode(), "config.json": json.dumps(configuration).encode(), **layers})
+    return tar(
+        {
+            "manifest.json": json.dumps(manifest).encode(),
+            "config.json": json.dumps(configuration).encode(),
+            **layers,
+        }
+    )
 
 
-def scenario(folder, server, **keys):
+def scenario(directory, server, **keys):
     keys = {"faultline": 1, "name": "test", "duration": "5s", "expect": ["safety"], **keys}
-    (folder / "test.yaml").write_text(json.dumps({**keys, "cluster": {"nodes": 1, "program": "server", "server": server}}))
-    return [FAULTLINE, "run", folder / "test.yaml", "--out", folder / "runs", "--format", "json"]
+    (directory / "test.yaml").write_text(
+        json.dumps({**keys, "cluster": {"nodes": 1, "program": "server", "server": server}})
+    )
+    return [FAULTLINE, "run", directory / "test.yaml", "--out", directory / "runs", "--format", "json"]
 
 
-def run(folder, server, **keys):
-    """Returns the summary and the output of a run that passes twice in the same way."""
-    lines = succeed(*scenario(folder, server, **keys), "--twice").splitlines()
+def run(directory, server, **keys):
+    """Checks that a run passes deterministically, and returns its summary and output."""
+    lines = succeed(*scenario(directory, server, **keys), "--twice").splitlines()
     files = pathlib.Path(next(json.loads(line) for line in lines if line.startswith("{"))["artifacts"])
     return json.loads((files / "summary.json").read_text()), (files / "output.log").read_text()
 
@@ -75,22 +88,39 @@ def musl(tmp_path):
     """An archive whose second layer removes a file of the first."""
     succeed("musl-gcc", "-x", "c", "-", "-o", tmp_path / "server", input=SERVER)
     loader = "lib/ld-musl-x86_64.so.1"
-    first = {"server": (tmp_path / "server").read_bytes(), loader: pathlib.Path("/", loader).read_bytes(), "gone": b""}
+    first = {
+        "server": (tmp_path / "server").read_bytes(),
+        loader: pathlib.Path("/", loader).read_bytes(),
+        "gone": b"",
+    }
     (tmp_path / "musl.tar").write_bytes(saved(first, {".wh.gone": b""}))
     return tmp_path / "musl.tar"
 
 
-def test_each_form_of_an_image_gives_the_same_run_and_a_pulled_one_stays_in_the_cache(tmp_path, musl):
+def test_all_image_formats_give_the_same_run_and_pulled_images_are_cached(tmp_path, musl):
     with socket.create_server(("127.0.0.1", 0)) as free:
         address = "127.0.0.1:%d" % free.getsockname()[1]
     settings = {"version": "0.1", "storage": {"inmemory": {}}, "http": {"addr": address}}
     (tmp_path / "registry.yaml").write_text(json.dumps(settings))
-    with subprocess.Popen(["timeout", "300", "docker-registry", "serve", tmp_path / "registry.yaml"], **QUIET) as registry:
+    with subprocess.Popen(
+        ["timeout", "300", "docker-registry", "serve", tmp_path / "registry.yaml"], **QUIET
+    ) as registry:
         try:
             while call("curl", "--noproxy", "*", address).returncode and registry.poll() is None:
                 time.sleep(0.1)
-            for target in f"docker://{address}/musl:1", f"oci:{tmp_path}/layout:1", f"oci-archive:{tmp_path}/oci.tar":
-                succeed("skopeo", "--insecure-policy", "copy", "--dest-tls-verify=false", f"docker-archive:{musl}", target)
+            for target in (
+                f"docker://{address}/musl:1",
+                f"oci:{tmp_path}/layout:1",
+                f"oci-archive:{tmp_path}/oci.tar",
+            ):
+                succeed(
+                    "skopeo",
+                    "--insecure-policy",
+                    "copy",
+                    "--dest-tls-verify=false",
+                    f"docker-archive:{musl}",
+                    target,
+                )
             first, output = run(tmp_path, {"image": f"{address}/musl:1"})
         finally:
             registry.terminate()
@@ -100,19 +130,26 @@ def test_each_form_of_an_image_gives_the_same_run_and_a_pulled_one_stays_in_the_
         assert run(tmp_path, {"image": image})[0]["digest"] == first["digest"], image
 
 
-@pytest.mark.parametrize("drop", ["gosu redis", "setpriv --reuid redis --regid redis --clear-groups --inh-caps=-all --bounding-set=-all"])
-def test_an_entry_point_gives_its_files_away_and_drops_root(tmp_path, debian, drop):
+@pytest.mark.parametrize(
+    "drop", ["gosu redis", "setpriv --reuid redis --regid redis --clear-groups --inh-caps=-all --bounding-set=-all"]
+)
+def test_an_entrypoint_can_chown_files_and_drop_privileges(tmp_path, debian, drop):
     (tmp_path / "entry").write_text(f"""set -e
         if [ $(id -u) = 0 ]; then chown -R redis:redis .; exec {drop} sh $0 "$@"; fi
         echo say $(id -un) $(stat -c %U .) $(gosu root true 2>/dev/null || echo refused)
         exec "$@"
     """)
     server = {
-        "image": str(debian), "entrypoint": ["sh", "/scenario/entry"], "workdir": "/var/lib/redis", "ready": {"port": 6379},
-        "command": "redis-server --protected-mode no --appendonly yes --appendfsync always", "client": {"ready": "redis"},
+        "image": str(debian),
+        "entrypoint": ["sh", "/scenario/entry"],
+        "workdir": "/var/lib/redis",
+        "ready": {"port": 6379},
+        "command": "redis-server --protected-mode no --appendonly yes --appendfsync always",
+        "client": {"builtin": "redis"},
     }
     keys = {
-        "workload": {"type": "register", "clients": 1, "think": "20ms"}, "expect": ["linearizable"],
+        "workload": {"type": "register", "clients": 1, "think": "20ms"},
+        "expect": ["linearizable"],
         "faults": [{"at": "1s", "for": "100ms", "power": "n1", "keeps": "nothing"}],
     }
     assert run(tmp_path, server, **keys)[1].count("say redis redis refused") == 2
@@ -120,9 +157,14 @@ def test_an_entry_point_gives_its_files_away_and_drops_root(tmp_path, debian, dr
     assert call(*scenario(tmp_path, server, **keys)).returncode == 1
 
 
-def test_what_an_image_asks_for_in_vain_is_named(tmp_path):
+def test_unsupported_image_features_are_reported(tmp_path):
     files = {"sleep": pathlib.Path("/bin/busybox").read_bytes()}
-    settings = {"Entrypoint": ["/sleep"], "Cmd": ["9"], "StopSignal": "SIGINT", "Healthcheck": {"Test": ["CMD", "/ping"]}}
+    settings = {
+        "Entrypoint": ["/sleep"],
+        "Cmd": ["9"],
+        "StopSignal": "SIGINT",
+        "Healthcheck": {"Test": ["CMD", "/ping"]},
+    }
     (tmp_path / "image.tar").write_bytes(saved(files, **settings))
     text = succeed(*scenario(tmp_path, {"image": "image.tar"}))
     assert "n1: the HEALTHCHECK" in text and "/ping" in text and "STOPSIGNAL 'SIGINT'" in text
@@ -145,48 +187,65 @@ WRONG = {
 
 
 @pytest.mark.parametrize("words", WRONG)
-def test_a_wrong_archive_gets_one_sentence(tmp_path, words):
+def test_an_invalid_archive_gives_a_short_error(tmp_path, words):
     (tmp_path / "wrong.tar").write_bytes(WRONG[words])
     assert words in refusal(*scenario(tmp_path, {"image": "wrong.tar"}))
 
 
-def test_a_link_in_a_layer_leads_to_no_real_folder(tmp_path):
+def test_a_symlink_in_a_layer_cannot_reach_a_host_directory(tmp_path):
     (tmp_path / "wrong.tar").write_bytes(saved({"link": str(tmp_path), "link/escaped": b""}))
     refusal(*scenario(tmp_path, {"image": "wrong.tar"}))
     assert not (tmp_path / "escaped").exists()
 
 
-def test_a_missing_image_without_a_network_gets_one_sentence(tmp_path):
+def test_a_missing_image_without_a_network_gives_a_short_error(tmp_path):
     assert "it is not in the cache" in refusal(*scenario(tmp_path, {"image": "127.0.0.1:1/absent"}))
 
 
-def test_a_full_cache_gets_one_sentence(tmp_path, musl):
+def test_a_full_cache_gives_a_short_error(tmp_path, musl):
     small = 'mount -t tmpfs -o size=200k none "$FAULTLINE_CACHE" && exec "$@"'
-    assert "is full" in refusal("unshare", "--mount", "sh", "-c", small, "sh", *scenario(tmp_path, {"image": "musl.tar"}))
+    assert "is full" in refusal(
+        "unshare", "--mount", "sh", "-c", small, "sh", *scenario(tmp_path, {"image": "musl.tar"})
+    )
 
 
-def layout(folder, layers, declared):
+def layout(directory, layers, declared):
     """An OCI layout whose configuration has the digests of the `declared` layers."""
-    (folder / "blobs/sha256").mkdir(parents=True)
+    (directory / "blobs/sha256").mkdir(parents=True)
 
     def blob(data, kind):
         digest = hashlib.sha256(data).hexdigest()
-        (folder / "blobs/sha256" / digest).write_bytes(data)
+        (directory / "blobs/sha256" / digest).write_bytes(data)
         return {"mediaType": f"application/vnd.oci.image.{kind}", "digest": f"sha256:{digest}", "size": len(data)}
 
     digests = ["sha256:" + hashlib.sha256(layer).hexdigest() for layer in declared]
-    configuration = {"architecture": "amd64", "os": "linux", "config": SETTINGS, "rootfs": {"type": "layers", "diff_ids": digests}}
-    manifest = {"schemaVersion": 2, "config": blob(json.dumps(configuration).encode(), "config.v1+json"), "layers": [blob(layer, "layer.v1.tar") for layer in layers]}
-    (folder / "index.json").write_text(json.dumps({"schemaVersion": 2, "manifests": [blob(json.dumps(manifest).encode(), "manifest.v1+json")]}))
-    (folder / "oci-layout").write_text('{"imageLayoutVersion": "1.0.0"}')
+    configuration = {
+        "architecture": "amd64",
+        "os": "linux",
+        "config": SETTINGS,
+        "rootfs": {"type": "layers", "diff_ids": digests},
+    }
+    manifest = {
+        "schemaVersion": 2,
+        "config": blob(json.dumps(configuration).encode(), "config.v1+json"),
+        "layers": [blob(layer, "layer.v1.tar") for layer in layers],
+    }
+    (directory / "index.json").write_text(
+        json.dumps({"schemaVersion": 2, "manifests": [blob(json.dumps(manifest).encode(), "manifest.v1+json")]})
+    )
+    (directory / "oci-layout").write_text('{"imageLayoutVersion": "1.0.0"}')
 
 
 @pytest.mark.parametrize("order", ["a", "abb", "ba", "aa"])
-def test_other_layers_than_declared_are_rejected_even_if_the_genuine_image_is_cached(tmp_path, order):
+def test_undeclared_layers_are_rejected_even_if_the_genuine_image_is_cached(tmp_path, order):
     layers = {name: tar({name: order.encode()}) for name in "ab"}
     layout(tmp_path / "forged", [layers[name] for name in order], layers.values())
     layout(tmp_path / "genuine", layers.values(), layers.values())
-    for image, words in ("forged", "cannot use the image"), ("genuine", "has no program"), ("forged", "cannot use the image"):
+    for image, words in (
+        ("forged", "cannot use the image"),
+        ("genuine", "has no program"),
+        ("forged", "cannot use the image"),
+    ):
         assert words in refusal(*scenario(tmp_path, {"image": f"./{image}"}))
 
 

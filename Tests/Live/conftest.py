@@ -1,7 +1,7 @@
-"""Real nodes, tested with clients that others have written: grpcio, httpx and Chromium.
+"""Tests of live nodes with third-party clients: grpcio, httpx and Chromium.
 
-    python3 -m venv venv && venv/bin/pip install -r Tests/requirements.txt
-    ./faultline-live --version && venv/bin/pytest Tests/Live
+python3 -m venv venv && venv/bin/pip install -r Tests/requirements.txt
+./faultline-live --version && venv/bin/pytest Tests/Live
 """
 
 import itertools
@@ -30,48 +30,59 @@ FAULTLINE = os.environ.get("FAULTLINE", str(ROOT / "faultline"))
 LIVE = os.environ.get("FAULTLINE_LIVE", str(ROOT / "faultline-live"))
 TRANSPORTS = ["grpc", "http1", "http2"]
 
-sys.path += [str(ROOT / "api"), str(ROOT / "Tests/Oracles")]
+sys.path.append(str(ROOT / "api"))
 kv = grpc.protos("kv.proto")
 OPENAPI = YAML(typ="safe").load(ROOT / "api/openapi.yaml")
 PATHS = {item["post"]["operationId"]: path for path, item in OPENAPI["paths"].items() if "post" in item}
 
 
 def command(*words, program=LIVE, input=None):
-    return subprocess.run([program, *map(str, words)], cwd=ROOT, input=input, capture_output=True, text=True, timeout=600)
+    return subprocess.run(
+        [program, *map(str, words)], cwd=ROOT, input=input, capture_output=True, text=True, timeout=600
+    )
 
 
 def background(*words, log, **options):
-    """Starts a server that ends with this process, however that ends."""
+    """Starts a server that is killed when this process exits for any reason."""
     with open(log, "a") as file:
         return subprocess.Popen(
-            [LIVE, *map(str, words)], stdin=subprocess.PIPE, stdout=file, stderr=file, env=os.environ | {"FAULTLINE_LIVE_CHILD": "1"},
-            **options)
+            [LIVE, *map(str, words)],
+            stdin=subprocess.PIPE,
+            stdout=file,
+            stderr=file,
+            env=os.environ | {"FAULTLINE_LIVE_CHILD": "1"},
+            **options,
+        )
 
 
 def eventually(look, within=60):
-    """Returns the first true result."""
+    """Polls until the result is truthy, and returns it."""
     deadline = time.monotonic() + within
     while True:
         try:
             if found := look():
                 return found
-            assert time.monotonic() < deadline, f"not within {within} s"
+            assert time.monotonic() < deadline, f"timed out after {within} s"
         except (Refusal, httpx.TransportError):
             if time.monotonic() > deadline:
                 raise
         time.sleep(0.05)
 
 
-# Each process of pytest-xdist has a range of its own.
+# Each pytest-xdist worker has its own port range.
 FIRST_PORT = 10_000 + 4000 * (int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:]) % 5) + random.randrange(1000)
 
 
 def free_port(ports=itertools.count(FIRST_PORT, 7)):
-    """The first of some free ports, below those of outgoing connections."""
+    """Returns the first of several free ports below the ephemeral range."""
+
     def is_free(port):
         with socket.socket() as probe:
             return probe.connect_ex(("127.0.0.1", port)) != 0
-    return next(port for port in ports if all(is_free(port + node + more) for node in range(5) for more in (0, 100)))
+
+    return next(
+        port for port in ports if all(is_free(port + node + more) for node in range(5) for more in (0, 100))
+    )
 
 
 def frame(content, name=b"FLBA"):
@@ -91,26 +102,42 @@ def refusal(call, *arguments, **more):
 
 
 class Cluster:
-    """Nodes are numbered from 1. `settings` are keys for the files of all nodes."""
+    """A cluster of live nodes, numbered from 1. `settings` go into every node's configuration file."""
 
-    def __init__(self, folder, transport, nodes=3, spares=0, tls=False, raft={}, **settings):
-        self.folder, self.transport, self.port, self.processes = folder, transport, free_port(), {}
-        self.tls, self.headers, self.identity = tls or transport == "http2", {}, folder / "client"
-        done = command("init", folder, "--nodes", nodes, "--spares", spares, "--port", self.port, "--transport", transport, *["--tls"] * tls)
+    def __init__(self, directory, transport, nodes=3, spares=0, tls=False, raft={}, **settings):
+        self.directory, self.transport, self.port, self.processes = directory, transport, free_port(), {}
+        self.tls, self.headers, self.identity = tls or transport == "http2", {}, directory / "client"
+        done = command(
+            "init",
+            directory,
+            "--nodes",
+            nodes,
+            "--spares",
+            spares,
+            "--port",
+            self.port,
+            "--transport",
+            transport,
+            *["--tls"] * tls,
+        )
         assert done.returncode == 0, done.stderr
         # Long timeouts keep the leader the same on a busy machine.
-        timing = {"election_timeout": "1500ms..2500ms", "heartbeat": "150ms", "begin": {"leader": "n1"}}
+        timing = {"election_timeout": "1500ms..2500ms", "heartbeat": "150ms", "initial_state": {"leader": "n1"}}
         for node in range(1, nodes + spares + 1):
-            self.configure(f"n{node}", raft={"voters": [f"n{each + 1}" for each in range(nodes)]} | timing | raft, **settings)
+            self.configure(
+                f"n{node}", raft={"voters": [f"n{each + 1}" for each in range(nodes)]} | timing | raft, **settings
+            )
         self.voters = range(1, nodes + 1)
 
     def configure(self, file, **settings):
-        path = self.folder / f"{file}.yaml"
+        path = self.directory / f"{file}.yaml"
         YAML().dump(dict(YAML().load(path)) | settings, path)
 
     def start(self, *nodes, **options):
         for node in nodes or reversed(self.voters):
-            self.processes[node] = background("node", "--config", self.folder / f"n{node}.yaml", log=self.folder / f"n{node}.log", **options)
+            self.processes[node] = background(
+                "node", "--config", self.directory / f"n{node}.yaml", log=self.directory / f"n{node}.log", **options
+            )
             eventually(lambda: self.call("Status", node) and self.http(node, "/healthz"))
         return self
 
@@ -120,10 +147,12 @@ class Cluster:
         return process.wait(60)
 
     def log(self, node):
-        return (self.folder / f"n{node}.log").read_text()
+        return (self.directory / f"n{node}.log").read_text()
 
     def leader(self):
-        return eventually(lambda: next((node for node in self.processes if self.call("Status", node).role == "leader"), None))
+        return eventually(
+            lambda: next((node for node in self.processes if self.call("Status", node).role == "leader"), None)
+        )
 
     def followers(self):
         leader = self.leader()
@@ -132,34 +161,45 @@ class Cluster:
         return others
 
     def kv(self, *words, timeout="30s", input=None):
-        return command("kv", *words, "--config", self.folder / "client.yaml", "--timeout", timeout, input=input)
+        return command("kv", *words, "--config", self.directory / "client.yaml", "--timeout", timeout, input=input)
 
     def context(self):
-        context = ssl.create_default_context(cafile=self.folder / "ca.pem")
+        context = ssl.create_default_context(cafile=self.directory / "ca.pem")
         if self.identity:
             context.load_cert_chain(f"{self.identity}.pem", f"{self.identity}.key")
         return context
 
     def http(self, node, path, headers={}, **body):
-        with httpx.Client(verify=self.tls and self.context(), http2=self.transport == "http2", trust_env=False, timeout=60) as client:
+        with httpx.Client(
+            verify=self.tls and self.context(), http2=self.transport == "http2", trust_env=False, timeout=60
+        ) as client:
             url = f"http{'s' * self.tls}://127.0.0.1:{self.port + 99 + node}{path}"
             response = client.request("POST" if body else "GET", url, headers=self.headers | headers, **body)
             assert response.http_version == ("HTTP/2" if self.transport == "http2" else "HTTP/1.1")
             return response
 
     def channel(self, node):
-        target, options = f"127.0.0.1:{self.port + node - 1}", [("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1)]
+        target, options = (
+            f"127.0.0.1:{self.port + node - 1}",
+            [("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1)],
+        )
         if not self.tls:
             return grpc.insecure_channel(target, options)
-        files = [self.folder / "ca.pem"] + [f"{self.identity}.{suffix}" for suffix in ("key", "pem") if self.identity]
-        return grpc.secure_channel(target, grpc.ssl_channel_credentials(*(pathlib.Path(file).read_bytes() for file in files)), options)
+        files = [self.directory / "ca.pem"] + [
+            f"{self.identity}.{suffix}" for suffix in ("key", "pem") if self.identity
+        ]
+        return grpc.secure_channel(
+            target, grpc.ssl_channel_credentials(*(pathlib.Path(file).read_bytes() for file in files)), options
+        )
 
     def send(self, node, grpc_path, http_path, body, timeout=30):
-        """Sends bytes over the cluster's transport, and returns those of the answer."""
+        """Sends bytes over the cluster's transport, and returns the response bytes."""
         try:
             if self.transport == "grpc":
                 with self.channel(node) as channel:
-                    return channel.unary_unary(grpc_path)(body, timeout=timeout, metadata=list(self.headers.items()))
+                    return channel.unary_unary(grpc_path)(
+                        body, timeout=timeout, metadata=list(self.headers.items())
+                    )
             response = self.http(node, http_path, {"faultline-timeout": f"{timeout}s"}, content=body)
         except grpc.RpcError as error:
             trailers = dict(error.trailing_metadata() or [])
@@ -169,7 +209,10 @@ class Cluster:
             raise Refusal("connection_lost") from error
         if response.status_code != 200:
             error = response.json()
-            assert f"{response.status_code} {error['code']}" in OPENAPI["components"]["responses"]["Error"]["description"]
+            assert (
+                f"{response.status_code} {error['code']}"
+                in OPENAPI["components"]["responses"]["Error"]["description"]
+            )
             raise Refusal(error["code"], error.get("leader"))
         return response.content
 
@@ -177,7 +220,7 @@ class Cluster:
         return self.send(node, "/faultline.v1.Internal/Exchange", "/internal/exchange", batch, timeout=3)
 
     def call(self, name, node=None, timeout=30, **fields):
-        """Calls a method of the API, by default at the leader."""
+        """Calls an API method, by default on the leader."""
         method = kv.DESCRIPTOR.services_by_name["KeyValue"].methods_by_name[name]
         request, response = getattr(kv, method.input_type.name)(**fields), getattr(kv, method.output_type.name)
         body = request.SerializeToString() if self.transport == "grpc" else json_format.MessageToJson(request)
@@ -189,8 +232,16 @@ class Cluster:
         return json_format.Parse(answer, response())
 
     def metric(self, node, name, **labels):
-        samples = [sample for family in text_string_to_metric_families(self.http(node, "/metrics").text) for sample in family.samples]
-        return sum(each.value for each in samples if each.name == f"faultline_{name}" and labels.items() <= each.labels.items())
+        samples = [
+            sample
+            for family in text_string_to_metric_families(self.http(node, "/metrics").text)
+            for sample in family.samples
+        ]
+        return sum(
+            each.value
+            for each in samples
+            if each.name == f"faultline_{name}" and labels.items() <= each.labels.items()
+        )
 
     def refusals(self, reason, node=1):
         return self.metric(node, "refusals_total", reason=reason)
@@ -204,7 +255,7 @@ class Cluster:
 
 @pytest.fixture
 def make(tmp_path):
-    """Makes clusters, whose nodes must not end by themselves."""
+    """A cluster factory that checks that no node exits unexpectedly."""
     clusters = []
 
     def make(transport="grpc", **options):

@@ -1,4 +1,4 @@
-"""Makes certificates, CRLs and OCSP responses with pyca/cryptography, and asks Faultline and OpenSSL about them."""
+"""Creates certificates, CRLs and OCSP responses, and validates them with Faultline and OpenSSL."""
 
 import base64
 import dataclasses
@@ -38,14 +38,32 @@ def points(*urls, kind=x509.CRLDistributionPoints):
 
 
 def scope(url=None, leaves=False, authorities=False, reasons=None):
-    return x509.IssuingDistributionPoint(url and [URI(url)], None, leaves, authorities, reasons and frozenset(reasons), False, False), True
+    return x509.IssuingDistributionPoint(
+        url and [URI(url)], None, leaves, authorities, reasons and frozenset(reasons), False, False
+    ), True
 
 
 class Party:
-    """A key and its certificate. `extensions` replace the usual ones by name, each as (value, critical), or None to leave it out."""
+    """A key and its certificate.
 
-    def __init__(self, name, issuer=None, ca=True, key=None, during=CURRENT, digest=hashes.SHA256(), names=[URI(API)], **extensions):
-        self.key, self.name = key or ec.generate_private_key(ec.SECP256R1()), x509.Name.from_rfc4514_string(f"CN={name}")
+    `extensions` overrides the default extensions by name: (value, critical) replaces one, and None omits it.
+    """
+
+    def __init__(
+        self,
+        name,
+        issuer=None,
+        ca=True,
+        key=None,
+        during=CURRENT,
+        digest=hashes.SHA256(),
+        names=[URI(API)],
+        **extensions,
+    ):
+        self.key, self.name = (
+            key or ec.generate_private_key(ec.SECP256R1()),
+            x509.Name.from_rfc4514_string(f"CN={name}"),
+        )
         self.issuer = issuer = issuer or self
         usual = {
             "constraints": (x509.BasicConstraints(ca, None), True),
@@ -54,7 +72,9 @@ class Party:
             "key": (x509.SubjectKeyIdentifier.from_public_key(self.key.public_key()), False),
             "issuer": (x509.AuthorityKeyIdentifier.from_issuer_public_key(issuer.key.public_key()), False),
         }
-        builder = x509.CertificateBuilder(issuer.name, self.name, self.key.public_key(), x509.random_serial_number(), *map(moment, during))
+        builder = x509.CertificateBuilder(
+            issuer.name, self.name, self.key.public_key(), x509.random_serial_number(), *map(moment, during)
+        )
         self.certificate = issuer.sign(builder, (usual | extensions).values(), digest)
         self.der = self.certificate.public_bytes(DER)
 
@@ -67,13 +87,24 @@ class Party:
         builder = x509.CertificateRevocationListBuilder(self.name, *map(moment, during))
         for party in revoked:
             entry = x509.RevokedCertificateBuilder(party.certificate.serial_number, moment(-2 * DAY))
-            builder = builder.add_revoked_certificate((entry.add_extension(x509.CRLReason(reason), False) if reason else entry).build())
-        return self.sign(builder, [(x509.CRLNumber(number), False), base and (x509.DeltaCRLIndicator(base), True), *more]).public_bytes(DER)
+            builder = builder.add_revoked_certificate(
+                (entry.add_extension(x509.CRLReason(reason), False) if reason else entry).build()
+            )
+        return self.sign(
+            builder, [(x509.CRLNumber(number), False), base and (x509.DeltaCRLIndicator(base), True), *more]
+        ).public_bytes(DER)
 
     def response(self, about, status="GOOD", during=CURRENT, digest=hashes.SHA1(), by="HASH", attach=True, more=[]):
         builder = ocsp.OCSPResponseBuilder().add_response(
-            about.certificate, about.issuer.certificate, digest, ocsp.OCSPCertStatus[status], moment(during[0]),
-            during[1] and moment(during[1]), moment(-2 * DAY) if status == "REVOKED" else None, None)
+            about.certificate,
+            about.issuer.certificate,
+            digest,
+            ocsp.OCSPCertStatus[status],
+            moment(during[0]),
+            during[1] and moment(during[1]),
+            moment(-2 * DAY) if status == "REVOKED" else None,
+            None,
+        )
         builder = builder.responder_id(ocsp.OCSPResponderEncoding[by], self.certificate)
         return self.sign(builder.certificates([self.certificate]) if attach else builder, more).public_bytes(DER)
 
@@ -94,7 +125,7 @@ def pem(values, label="CERTIFICATE"):
 
 
 def ask(questions):
-    """Returns Faultline's answers. It has to answer each question, whatever its bytes are."""
+    """Returns Faultline's response to each request. Even malformed requests must get a response."""
     lines = [json.dumps(each, default=lambda data: base64.b64encode(data).decode()) for each in questions]
     done = command("certs", "batch", input="".join(line + "\n" for line in lines))
     answers = [json.loads(line) for line in done.stdout.split("\n")[:-1]]
@@ -103,24 +134,31 @@ def ask(questions):
 
 
 def openssl(*words):
-    done = subprocess.run(["openssl", *map(str, words)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace", timeout=60)
+    done = subprocess.run(
+        ["openssl", *map(str, words)],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        errors="replace",
+        timeout=60,
+    )
     return done.returncode, done.stdout
 
 
 @dataclasses.dataclass
 class Case:
     name: str
-    expected: str  # "ok", or the rule that refuses it
+    expected: str  # "ok", or the rule that rejects the chain
     question: dict
-    request: bytes = None  # of OCSP
+    request: bytes = None  # OCSP responses
 
-    def by_openssl(self, folder):
-        """Whether OpenSSL accepts it."""
+    def by_openssl(self, directory):
+        """Returns whether OpenSSL accepts this case."""
         question = self.question
 
         def file(name, content):
-            (folder / name).write_bytes(content if isinstance(content, bytes) else content.encode())
-            return folder / name
+            (directory / name).write_bytes(content if isinstance(content, bytes) else content.encode())
+            return directory / name
 
         trust = ["-no-CApath", "-no-CAstore", "-CAfile", file("roots", b"".join(question["trust"].values()))]
         words = ["-attime", question["at"], "-auth_level", 2, "-policy_check", "-policy", "2.5.29.32.0", *trust]
@@ -129,23 +167,41 @@ class Case:
         if "purpose" in question:
             words += ["-purpose", "ssl" + question["purpose"]]
         if "crls" in question:
-            words += ["-crl_check" if question.get("leaf_only") else "-crl_check_all", "-extended_crl", "-use_deltas"]
+            words += [
+                "-crl_check" if question.get("leaf_only") else "-crl_check_all",
+                "-extended_crl",
+                "-use_deltas",
+            ]
             words += ["-CRLfile", file("crls", pem(question["crls"], "X509 CRL"))] * bool(question["crls"])
         if openssl("verify", *words, file("leaf", pem(question["chain"][:1])))[0] != 0:
             return False
         if "ocsp" not in question:
             return True
-        words = ["ocsp", "-respin", file("response", question["ocsp"][0]), "-verify_other", folder / "others", *trust]
+        words = [
+            "ocsp",
+            "-respin",
+            file("response", question["ocsp"][0]),
+            "-verify_other",
+            directory / "others",
+            *trust,
+        ]
         digest = ocsp.load_der_ocsp_request(self.request).hash_algorithm.name
-        code, text = openssl(*words, f"-{digest}", "-issuer", folder / "others", "-cert", folder / "leaf", "-no_nonce")
-        return code == 0 and "leaf: good" in text and openssl(*words, "-reqin", file("request", self.request))[0] == 0
+        code, text = openssl(
+            *words, f"-{digest}", "-issuer", directory / "others", "-cert", directory / "leaf", "-no_nonce"
+        )
+        return (
+            code == 0 and "leaf: good" in text and openssl(*words, "-reqin", file("request", self.request))[0] == 0
+        )
 
 
 def question(parties, roots=None, **more):
-    """The last of the parties is the root, unless `roots` are given."""
+    """Builds a validation request. The last party is the root, unless `roots` is given."""
     chain, roots = (parties, roots) if roots else (parties[:-1], parties[-1:])
     checks = "crls" in more or "ocsp" in more or "fetch" in more
     return {
-        "at": NOW, "chain": [each.der for each in chain], "trust": {"example.org": pem(each.der for each in roots).encode()},
-        "revocation": "hard-fail" if checks else "off", "leaf_only": True,
+        "at": NOW,
+        "chain": [each.der for each in chain],
+        "trust": {"example.org": pem(each.der for each in roots).encode()},
+        "revocation": "hard-fail" if checks else "off",
+        "leaf_only": True,
     } | more

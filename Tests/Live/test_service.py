@@ -1,4 +1,4 @@
-"""`faultline-live serve`, by its API and in Chromium."""
+"""Tests `faultline-live serve` through its API and in Chromium."""
 
 import json
 import os
@@ -19,8 +19,11 @@ ENDLESS = {"scenario": SMALL, "kind": "sweep", "seeds": "1..5000000"}
 def service(tmp_path):
     port = free_port()
     with httpx.Client(base_url=f"http://127.0.0.1:{port}", trust_env=False, timeout=60) as client:
+
         def start(*options):
-            client.process = background("serve", "--listen", f"127.0.0.1:{port}", "--data", tmp_path, *options, log=tmp_path / "log")
+            client.process = background(
+                "serve", "--listen", f"127.0.0.1:{port}", "--data", tmp_path, *options, log=tmp_path / "log"
+            )
             eventually(lambda: client.get("/"))
 
         client.start, client.job = start, lambda number: client.get(f"/jobs/{number}").json()
@@ -34,21 +37,30 @@ def test_the_queue_is_bounded_and_survives_a_crash(service, tmp_path):
         return subprocess.run(["pgrep", "-f", f"{tmp_path}/jobs"], capture_output=True).stdout
 
     service.start("--queue", 2)
-    jobs = [ENDLESS, {"scenario": SMALL, "kind": "live"}, {"scenario": SMALL, "kind": "sweep", "seeds": "1..5"}, ENDLESS]
+    jobs = [
+        ENDLESS,
+        {"scenario": SMALL, "kind": "live"},
+        {"scenario": SMALL, "kind": "sweep", "seeds": "1..5"},
+        ENDLESS,
+    ]
     assert [service.post("/jobs", json=job).status_code for job in jobs] == [201, 201, 201, 429]
     assert "in use by another service" in command("serve", "--data", tmp_path).stderr
     eventually(workers)
     service.process.kill()
     eventually(lambda: not workers())
     service.start()
-    assert [(job["state"], job["attempts"]) for job in service.get("/jobs").json()] == [("queued", 0), ("queued", 0), ("running", 2)]
+    assert [(job["state"], job["attempts"]) for job in service.get("/jobs").json()] == [
+        ("queued", 0),
+        ("queued", 0),
+        ("running", 2),
+    ]
     assert [service.post(f"/jobs/{number}/cancel").status_code for number in (1, 1, 9)] == [200, 409, 404]
     eventually(lambda: service.job(3)["state"] == "finished", within=120)
     for number in (2, 3):
         assert service.job(number)["verdict"] == "pass" and "small" in service.get(service.job(number)["page"]).text
 
 
-def test_a_job_cannot_use_the_machine_or_run_without_end(service, tmp_path):
+def test_a_job_cannot_access_the_host_or_run_forever(service, tmp_path):
     token = secrets.token_hex()
     (tmp_path / "token").write_text(token)
     service.start("--token-file", tmp_path / "token", "--time-limit", "1s")
@@ -56,7 +68,10 @@ def test_a_job_cannot_use_the_machine_or_run_without_end(service, tmp_path):
     service.auth = ("anyone", token)
     server = (ROOT / "scenarios/servers/redis-steady.yaml").read_text()
     joined = "sweep: {vary: {cluster.policy.file+duration: [[/etc/passwd, 1s]]}}"
-    files = [(text, "does not read other files") for text in ("extends: /etc/passwd", "compose: /etc/passwd", "services: $HOME", joined)]
+    files = [
+        (text, "does not read other files")
+        for text in ("extends: /etc/passwd", "compose: /etc/passwd", "services: $HOME", joined)
+    ]
     for scenario, reason in [(server, "does not run external programs"), *files]:
         assert reason in service.post("/jobs", json={"scenario": scenario}).json()["message"]
     assert service.post("/jobs", json=ENDLESS | {"seeds": "--help"}).status_code == 400
@@ -68,7 +83,7 @@ def test_a_job_cannot_use_the_machine_or_run_without_end(service, tmp_path):
     assert command("serve", "--listen", "0.0.0.0:1").returncode == 64
 
 
-def test_no_text_of_a_submission_is_served_as_a_page(service):
+def test_submitted_content_is_never_served_as_html(service):
     service.start()
     service.post("/jobs", json={"scenario": "# <script>document.title = 'ran'</script>\n" + SMALL})
     page = eventually(lambda: service.job(1).get("page"))
@@ -81,12 +96,14 @@ def test_no_text_of_a_submission_is_served_as_a_page(service):
         assert headers["content-security-policy"].startswith("default-src 'none'")
 
 
-def test_a_submission_that_takes_long_to_check_blocks_nobody(service):
+def test_slow_validation_does_not_block_other_submissions(service):
     service.start()
     times = [f"{number}ms" for number in range(1, 11)]
     heavy = YAML(typ="safe").load(SMALL) | {
-        "cluster": {"nodes": 200}, "faults": [{"at": "1s", "for": "1s", "crash": "all"}] * 900,
-        "sweep": {"vary": dict.fromkeys(["network.latency", "cluster.restart_after", "disks.sync"], times)}}
+        "cluster": {"nodes": 200},
+        "faults": [{"at": "1s", "for": "1s", "crash": "all"}] * 900,
+        "sweep": {"vary": dict.fromkeys(["network.latency", "cluster.restart_after", "disks.sync"], times)},
+    }
     with pytest.raises(httpx.ReadTimeout):
         service.post("/jobs", json={"scenario": json.dumps(heavy)}, timeout=1)
     # The later submission overtakes the heavy one.
@@ -94,11 +111,14 @@ def test_a_submission_that_takes_long_to_check_blocks_nobody(service):
     assert [job["name"] for job in service.get("/jobs").json()] == ["small"]
 
 
-def test_the_page(service):
+def test_the_web_interface(service):
     service.start()
     expect.set_options(timeout=120_000)
     with sync_playwright() as playwright:
-        page, errors = playwright.chromium.launch(executable_path="/usr/bin/chromium", args=["--no-sandbox"]).new_page(), []
+        page, errors = (
+            playwright.chromium.launch(executable_path="/usr/bin/chromium", args=["--no-sandbox"]).new_page(),
+            [],
+        )
         page.on("pageerror", lambda error: errors.append(error))
         page.goto(str(service.base_url))
         example = page.input_value("#scenario")
@@ -116,8 +136,8 @@ def test_the_page(service):
         expect(page.locator("#job-2")).to_contain_text("✗ violation")
         submit(example.replace("10s", "60s"), "live")
         eventually(lambda: page.locator("#job-3 progress").evaluate("bar => bar.value") > 3)
-        if folder := os.environ.get("SHOTS"):
-            page.screenshot(path=f"{folder}/service.png")
+        if directory := os.environ.get("SHOTS"):
+            page.screenshot(path=f"{directory}/service.png")
         page.get_by_role("button", name="Cancel").click()
         expect(page.locator("#job-3")).to_contain_text("canceled")
         page.locator("#job-1").get_by_role("link", name="report").click()

@@ -1,4 +1,4 @@
-"""The embedded server with the Python client `spiffe`, OpenSSL and grpcio, and live nodes that use its SVIDs."""
+"""Tests the embedded SPIRE server with `spiffe`, OpenSSL and grpcio, and live nodes that use its SVIDs."""
 
 import contextlib
 import datetime
@@ -29,24 +29,41 @@ HEADER = ("workload.spiffe.io", "true")
 
 class Server:
     def __init__(self, *options):
-        # The path of a socket has to be short.
-        self.folder, self.port, self.options = pathlib.Path(tempfile.mkdtemp(dir="/tmp")), free_port(), options
-        self.socket, self.tcp = f"unix://{self.folder}/workload.sock", f"tcp://127.0.0.1:{self.port}"
+        # Unix socket paths have a short length limit.
+        self.directory, self.port, self.options = pathlib.Path(tempfile.mkdtemp(dir="/tmp")), free_port(), options
+        self.socket, self.tcp = f"unix://{self.directory}/workload.sock", f"tcp://127.0.0.1:{self.port}"
         self.start()
 
     def start(self):
         self.process = background(
-            "spire", "serve", "--data", self.folder, "--listen", f"127.0.0.1:{self.port}", "--http", f"127.0.0.1:{self.port + 1}",
-            "--workload-api", f"tcp://127.0.0.1:{self.port + 2}", *self.options, log=self.folder / "log")
+            "spire",
+            "serve",
+            "--data",
+            self.directory,
+            "--listen",
+            f"127.0.0.1:{self.port}",
+            "--http",
+            f"127.0.0.1:{self.port + 1}",
+            "--workload-api",
+            f"tcp://127.0.0.1:{self.port + 2}",
+            *self.options,
+            log=self.directory / "log",
+        )
         eventually(lambda: self.attempt("health").returncode == 0)
 
     def kill(self):
-        assert self.process.poll() is None, (self.folder / "log").read_text()
+        assert self.process.poll() is None, (self.directory / "log").read_text()
         self.process.kill()
         self.process.wait()
 
     def attempt(self, *words, input=None):
-        where = ["--endpoint", self.socket] if words[0] == "fetch" else [] if "--server" in words else ["--server", self.folder / "admin.sock"]
+        where = (
+            ["--endpoint", self.socket]
+            if words[0] == "fetch"
+            else []
+            if "--server" in words
+            else ["--server", self.directory / "admin.sock"]
+        )
         return command("spire", *words, *where, input=input)
 
     def __call__(self, *words, input=None):
@@ -55,8 +72,8 @@ class Server:
         return [json.loads(line) if line[0] in '{"' else line for line in done.stdout.splitlines()]
 
     def bundle(self, domain="example.org"):
-        (self.folder / "bundle.json").write_text(json.dumps(self("bundle", "show")[0]))
-        return f"{domain}={self.folder}/bundle.json"
+        (self.directory / "bundle.json").write_text(json.dumps(self("bundle", "show")[0]))
+        return f"{domain}={self.directory}/bundle.json"
 
     def remote(self):
         return ["--server", self.tcp, "--trust", self.bundle()]
@@ -68,8 +85,8 @@ def serve():
     yield lambda *options: servers.append(Server(*options)) or servers[-1]
     for server in servers:
         server.kill()
-        assert all(line.startswith("time=") and len(line) < 200 for line in (server.folder / "log").open())
-        shutil.rmtree(server.folder)
+        assert all(line.startswith("time=") and len(line) < 200 for line in (server.directory / "log").open())
+        shutil.rmtree(server.directory)
 
 
 def test_the_spiffe_client_sees_svids_and_roots_rotate_before_they_expire(serve):
@@ -77,15 +94,23 @@ def test_the_spiffe_client_sees_svids_and_roots_rotate_before_they_expire(serve)
     server("entry", "create", API)
     seen, bundles = [], []
     with spiffe.X509Source(socket_path=server.socket, timeout_in_seconds=30) as source:
+
         def look():
             context = source.get_x509_context()
-            leaf, roots = context.default_svid.leaf, context.x509_bundle_set.get_bundle_for_trust_domain(DOMAIN).x509_authorities
-            assert str(context.default_svid.spiffe_id) == API and context.default_svid.private_key.public_key() == leaf.public_key()
+            leaf, roots = (
+                context.default_svid.leaf,
+                context.x509_bundle_set.get_bundle_for_trust_domain(DOMAIN).x509_authorities,
+            )
+            assert (
+                str(context.default_svid.spiffe_id) == API
+                and context.default_svid.private_key.public_key() == leaf.public_key()
+            )
             assert datetime.datetime.now(datetime.timezone.utc) < leaf.not_valid_after_utc
             leaf.verify_directly_issued_by(next(root for root in roots if root.subject == leaf.issuer))
             seen.append(leaf)
             bundles.append({root.subject.rfc4514_string() for root in roots})
             return "CN=root 1" not in bundles[-1]
+
         eventually(look)
     assert len(set(seen)) > 3 and seen[0].issuer != seen[-1].issuer
     assert any(leaf.issuer == seen[0].issuer and "CN=root 2" in bundle for leaf, bundle in zip(seen, bundles))
@@ -109,37 +134,47 @@ def test_a_workload_needs_the_header_and_all_selectors(serve):
     server, user = serve(), f"unix:uid:{os.geteuid()}"
     server("entry", "create", API, "--selector", user, "--selector", "unix:gid:54321")
     with grpc.insecure_channel(server.socket, [("grpc.default_authority", "localhost")]) as channel:
+
         def code(*metadata):
-            return channel.unary_stream("/SpiffeWorkloadAPI/FetchX509SVID")(b"", metadata=metadata, timeout=10).code().name
+            return (
+                channel.unary_stream("/SpiffeWorkloadAPI/FetchX509SVID")(b"", metadata=metadata, timeout=10)
+                .code()
+                .name
+            )
+
         assert code() == "INVALID_ARGUMENT"
         assert code(HEADER) == code(HEADER, ("faultline-selector-bin", b"unix:gid:54321")) == "PERMISSION_DENIED"
     server("entry", "create", API + "/tcp", "--selector", "tcp:address:127.0.0.1")
     assert server.attempt("fetch").returncode == 77
-    assert command("spire", "fetch", "--endpoint", f"tcp://127.0.0.1:{server.port + 2}").stdout.startswith(API + "/tcp,")
+    assert command("spire", "fetch", "--endpoint", f"tcp://127.0.0.1:{server.port + 2}").stdout.startswith(
+        API + "/tcp,"
+    )
 
 
-def test_entries_have_a_result_each_come_in_pages_and_survive_a_kill(serve):
+def test_entries_have_individual_results_are_paginated_and_survive_a_kill(serve):
     server = serve()
-    entry, = server("entry", "create", API, "--dns", "api")
-    done = server.attempt("entry", "create", API, API + "2", "spiffe://other.org/a", "spiffe://example.org/spire/server")
+    (entry,) = server("entry", "create", API, "--dns", "api")
+    done = server.attempt(
+        "entry", "create", API, API + "2", "spiffe://other.org/a", "spiffe://example.org/spire/server"
+    )
     assert (done.returncode, done.stdout.count("\n"), done.stderr.count("error: ")) == (65, 1, 3)
     changed = server("entry", "update", entry["name"], "--ttl", "2m")
     assert changed == [entry | {"x509Lifetime": 120, "revision": 1}]
     server("entry", "create", *(f"{API}/{number}" for number in range(510)))
     bundle = server("bundle", "show")
-    assert command("spire", "serve", "--data", server.folder).returncode == 74
+    assert command("spire", "serve", "--data", server.directory).returncode == 74
     server.kill()
     server.start()
     assert (server("entry", "list", "--id", API), server("bundle", "show")) == (changed, bundle)
     assert server.attempt("entry", "delete", "absent", entry["name"]).returncode == 65
     assert len({each["name"] for each in server("entry", "list")}) == 511
-    assert (server.folder / "state.json").stat().st_mode & 0o777 == 0o600
+    assert (server.directory / "state.json").stat().st_mode & 0o777 == 0o600
 
 
 def test_tcp_needs_an_administrator_and_the_client_fails_over(serve, tmp_path):
     server, stranger = serve(), serve()
     remote = server.remote()
-    entry, = server("entry", "create", API)
+    (entry,) = server("entry", "create", API)
     server("fetch", "--write", tmp_path / "own")
     assert (tmp_path / "own/svid.key").stat().st_mode & 0o777 == 0o600
     stranger("mint", API, "--write", tmp_path / "foreign")
@@ -151,7 +186,11 @@ def test_tcp_needs_an_administrator_and_the_client_fails_over(serve, tmp_path):
     server("entry", "update", entry["name"], "--admin")
     assert [code(), code("--as", tmp_path / "foreign"), code("--as", tmp_path / "own")] == [77, 77, 0]
     with socket.create_server(("127.0.0.1", 0)) as silent:
-        others = [word for each in ["absent.sock", stranger.tcp, f"tcp://127.0.0.1:{silent.getsockname()[1]}"] for word in ("--server", each)]
+        others = [
+            word
+            for each in ["absent.sock", stranger.tcp, f"tcp://127.0.0.1:{silent.getsockname()[1]}"]
+            for word in ("--server", each)
+        ]
         assert code(*others, "--timeout", "3s", "--as", tmp_path / "own") == 0
     done = server.attempt("health", "--server", stranger.tcp, *remote)
     assert done.returncode == 69 and "trusted authority" in done.stdout and done.stdout.endswith(": serving\n")
@@ -162,23 +201,62 @@ def test_tcp_needs_an_administrator_and_the_client_fails_over(serve, tmp_path):
 def test_agents_attest_and_a_ban_shows_in_ocsp_and_the_crl(serve, tmp_path):
     root = Party("nodes")
     node = Party("node", root, ca=False)
-    for name, party in {"root": root, "node": node, "same-key": Party("node", root, ca=False, key=node.key), "stranger": Party("node", Party("nodes"), ca=False)}.items():
+    for name, party in {
+        "root": root,
+        "node": node,
+        "same-key": Party("node", root, ca=False, key=node.key),
+        "stranger": Party("node", Party("nodes"), ca=False),
+    }.items():
         (tmp_path / f"{name}.pem").write_text(pem([party.der]))
-        (tmp_path / f"{name}.key").write_bytes(party.key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()))
+        (tmp_path / f"{name}.key").write_bytes(
+            party.key.private_bytes(
+                serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
+            )
+        )
     server = serve("--node-roots", tmp_path / "root.pem")
     remote, svid, bundle = server.remote(), tmp_path / "svid.pem", tmp_path / "bundle.pem"
 
     def attest(certificate=None, key=None, token=None):
-        words = [] if token else ["--certificate", tmp_path / f"{certificate}.pem", "--key", tmp_path / f"{key or certificate}.key"]
+        words = (
+            []
+            if token
+            else ["--certificate", tmp_path / f"{certificate}.pem", "--key", tmp_path / f"{key or certificate}.key"]
+        )
         return server.attempt("agent", "attest", *words, "--write", tmp_path, *remote, input=token).returncode
 
     def statuses():
-        text = openssl("ocsp", "-issuer", bundle, "-CAfile", bundle, "-cert", svid, "-url", f"http://127.0.0.1:{server.port + 1}/ocsp/1", "-no_proxy", "127.0.0.1")[1]
+        text = openssl(
+            "ocsp",
+            "-issuer",
+            bundle,
+            "-CAfile",
+            bundle,
+            "-cert",
+            svid,
+            "-url",
+            f"http://127.0.0.1:{server.port + 1}/ocsp/1",
+            "-no_proxy",
+            "127.0.0.1",
+        )[1]
         assert "Response verify OK" in text and "WARNING" not in text
-        own = command("certs", "verify", svid, "--trust", f"example.org={bundle}", "--revocation", "hard-fail", "--fetch", "--nonce")
-        return re.search(r"pem: (\w+)", text)[1], openssl("verify", "-CAfile", bundle, "-crl_check", "-crl_download", svid)[0], own.returncode
+        own = command(
+            "certs",
+            "verify",
+            svid,
+            "--trust",
+            f"example.org={bundle}",
+            "--revocation",
+            "hard-fail",
+            "--fetch",
+            "--nonce",
+        )
+        return (
+            re.search(r"pem: (\w+)", text)[1],
+            openssl("verify", "-CAfile", bundle, "-crl_check", "-crl_download", svid)[0],
+            own.returncode,
+        )
 
-    token, = server("agent", "token")
+    (token,) = server("agent", "token")
     assert [attest(token="wrong"), attest(token=token), attest(token=token)] == [77, 0, 77]
     assert [attest("stranger"), attest("node", "stranger"), attest("node")] == [77, 77, 0]
     assert statuses() == ("good", 0, 0)
@@ -199,11 +277,20 @@ def test_federation(serve):
         assert [name for line in server("fetch", kind) for name in line] == ["example.org", "partner.org"]
     with spiffe.WorkloadApiClient(server.socket) as client:
         assert len(client.fetch_x509_context().x509_bundle_set.bundles) == 2
-        for token in partner("mint", "spiffe://partner.org/a", "--audience", "db") + server("fetch", "jwt", "--audience", "db"):
+        for token in partner("mint", "spiffe://partner.org/a", "--audience", "db") + server(
+            "fetch", "jwt", "--audience", "db"
+        ):
             client.validate_jwt_svid(token, "db")
     assert server.attempt("bundle", "delete", "partner.org").returncode == 65
     server("federation", "set", "partner.org", "https://partner.org/a")
-    changed = server("federation", "set", "partner.org", "https://partner.org/b", "--endpoint-id", "spiffe://partner.org/spire/server")
+    changed = server(
+        "federation",
+        "set",
+        "partner.org",
+        "https://partner.org/b",
+        "--endpoint-id",
+        "spiffe://partner.org/spire/server",
+    )
     assert server("federation", "list") == changed and changed[0]["endpoint"].endswith("/b")
     server("federation", "delete", "partner.org")
     assert server("federation", "list") == []
@@ -215,25 +302,31 @@ KV = "spiffe://example.org/kv"
 def start_with_svids(server, cluster):
     for name in ["n1", "n2", "n3", "client"]:
         server("entry", "create", f"{KV}/{name}", "--dns", name)
-        file = cluster.folder / f"{name}.yaml"
+        file = cluster.directory / f"{name}.yaml"
         file.write_text(re.sub(r"^tls:.*\n( .*\n)*", "", file.read_text(), flags=re.MULTILINE))
-        cluster.configure(name, spiffe={"endpoint": server.socket, "nodes": KV, "id": f"{KV}/client"}, clients=[f"{KV}/client"])
+        cluster.configure(
+            name, spiffe={"endpoint": server.socket, "nodes": KV, "id": f"{KV}/client"}, clients=[f"{KV}/client"]
+        )
     for node in (3, 2, 1):
-        cluster.processes[node] = background("node", "--config", cluster.folder / f"n{node}.yaml", log=cluster.folder / f"n{node}.log")
-    eventually(lambda: cluster.kv("put", "a", "1").returncode == 0 and cluster.kv("status").stdout.count("follower") == 2)
+        cluster.processes[node] = background(
+            "node", "--config", cluster.directory / f"n{node}.yaml", log=cluster.directory / f"n{node}.log"
+        )
+    eventually(
+        lambda: cluster.kv("put", "a", "1").returncode == 0 and cluster.kv("status").stdout.count("follower") == 2
+    )
 
 
-def tls_as(server, name, folder, side=ssl.PROTOCOL_TLS_CLIENT):
-    server("fetch", "--id", name, "--write", folder)
+def tls_as(server, name, directory, side=ssl.PROTOCOL_TLS_CLIENT):
+    server("fetch", "--id", name, "--write", directory)
     context = ssl.SSLContext(side)
     context.check_hostname = False
-    context.load_verify_locations(folder / "bundle.pem")
-    context.load_cert_chain(folder / "svid.pem", folder / "svid.key")
+    context.load_verify_locations(directory / "bundle.pem")
+    context.load_cert_chain(directory / "svid.pem", directory / "svid.key")
     return context
 
 
 def put(connection):
-    """Returns the status and the location of a write on this very connection; None if it is closed."""
+    """Writes over the given connection. Returns the status and location, or None if the connection is closed."""
     try:
         connection.request("POST", "/v1/put", '{"key": "YQ=="}')
         response = connection.getresponse()
@@ -250,7 +343,7 @@ def connect(cluster, node, context):
     return connection
 
 
-def test_a_revocation_ends_the_connections_of_clients_and_nodes(serve, make, transport, tmp_path):
+def test_revocation_closes_client_and_peer_connections(serve, make, transport, tmp_path):
     server, cluster = serve(), make(transport)
     start_with_svids(server, cluster)
     context = tls_as(server, f"{KV}/client", tmp_path / "client")
@@ -263,7 +356,7 @@ def test_a_revocation_ends_the_connections_of_clients_and_nodes(serve, make, tra
     connection = connect(cluster, leader, context)
     assert put(connection)[0] == 200
     cluster.stop(other)
-    assert put(connection)[0] != 200, "the revoked node is no second vote"
+    assert put(connection)[0] != 200, "the revoked node must not count toward the quorum"
 
     connection = connect(cluster, leader, context)
     server("entry", "delete", f"{KV}/client")
@@ -271,7 +364,9 @@ def test_a_revocation_ends_the_connections_of_clients_and_nodes(serve, make, tra
 
 
 @pytest.mark.parametrize("holder", ["kv/n1", "web"])
-def test_a_client_sends_nothing_to_a_server_that_is_revoked_or_has_another_id(serve, make, transport, holder, tmp_path):
+def test_a_client_sends_nothing_to_a_server_that_is_revoked_or_has_another_id(
+    serve, make, transport, holder, tmp_path
+):
     server, cluster = serve(), make(transport, nodes=1)
     server("entry", "create", f"spiffe://example.org/{holder}", "--dns", "n1")
     server("entry", "create", f"{KV}/client")
@@ -279,7 +374,7 @@ def test_a_client_sends_nothing_to_a_server_that_is_revoked_or_has_another_id(se
     context.set_alpn_protocols(["http/1.1" if transport == "http1" else "h2"])
     if holder == "kv/n1":
         server("entry", "delete", f"{KV}/n1")
-    file = cluster.folder / "client.yaml"
+    file = cluster.directory / "client.yaml"
     file.write_text(re.sub(r"^tls:.*\n( .*\n)*", "", file.read_text(), flags=re.MULTILINE))
     cluster.configure("client", spiffe={"endpoint": server.socket, "nodes": KV, "id": f"{KV}/client"})
     received = []
@@ -289,7 +384,7 @@ def test_a_client_sends_nothing_to_a_server_that_is_revoked_or_has_another_id(se
             received.append(b"")
             self.request.settimeout(1)
             with contextlib.suppress(OSError), context.wrap_socket(self.request, server_side=True) as connection:
-                # The settings with which a server begins HTTP/2.
+                # The server's initial HTTP/2 SETTINGS frame.
                 connection.sendall(b"\0\0\0\4\0\0\0\0\0" * (transport != "http1"))
                 while data := connection.recv(4096):
                     received.append(data)
@@ -299,12 +394,12 @@ def test_a_client_sends_nothing_to_a_server_that_is_revoked_or_has_another_id(se
         threading.Thread(target=impostor.serve_forever).start()
         done = cluster.kv("put", "k", "v", timeout="3s")
         impostor.shutdown()
-    # The preface and the settings of HTTP/2 have fewer bytes than any request.
+    # The HTTP/2 preface and SETTINGS frame are shorter than any request.
     assert done.returncode != 0 and received and max(map(len, received)) < 80 and b"POST" not in b"".join(received)
     assert "revoked" in done.stderr or "unexpected_id" in done.stderr
 
 
-def test_live_nodes_follow_the_rotation_of_svids_and_end_connections_with_expired_ones(serve, make, transport, tmp_path):
+def test_live_nodes_follow_svid_rotation_and_close_connections_on_expiry(serve, make, transport, tmp_path):
     server, cluster, prefix = serve("--svid-ttl", "10s"), make(transport), KV
     start_with_svids(server, cluster)
     old = connect(cluster, 1, tls_as(server, f"{KV}/client", tmp_path / "client"))
@@ -322,28 +417,44 @@ def test_live_nodes_follow_the_rotation_of_svids_and_end_connections_with_expire
 
 
 @pytest.mark.parametrize("scenario", sorted(file.stem for file in (ROOT / "scenarios/identity").glob("*.yaml")))
-def test_real_certificates_give_the_digest_of_symbolic_ones(scenario):
-    """The contract of the two fidelities. Each decision about a peer, and its reason, is part of the digest."""
+def test_real_and_symbolic_certificates_give_the_same_digest(scenario):
+    """The digest covers every authentication decision and its reason, so both certificate models must agree."""
     words = ["run", f"scenarios/identity/{scenario}.yaml", "--format", "json", "--artifacts", "none", "--quiet"]
-    symbolic, real = (json.loads(done.stdout) for done in [command(*words, program=FAULTLINE), command("sim", *words, "--set", "identity.fidelity=x509")])
+    symbolic, real = (
+        json.loads(done.stdout)
+        for done in [command(*words, program=FAULTLINE), command("sim", *words, "--set", "identity.fidelity=x509")]
+    )
     assert (real["verdict"], real["digest"]) == ("pass", symbolic["digest"])
 
 
-@pytest.mark.parametrize("page", ["spire", "certificates"])
-def test_the_commands_of_the_docs_print_what_they_show(page, tmp_path):
-    """An ellipsis stands for any text."""
+@pytest.mark.parametrize("page", ["how-to/spire", "how-to/certificates"])
+def test_documented_commands_print_the_documented_output(page, tmp_path):
+    """An ellipsis in the documented output matches any text."""
     (tmp_path / "faultline-live").write_text(f'#!/bin/sh\nexec "{LIVE}" "$@"\n')
     (tmp_path / "faultline-live").chmod(0o700)
-    examples, servers = re.findall(r"^    \$ (.*)\n((?:    (?!\$).*\n)*)", (ROOT / f"docs/{page}.md").read_text(), re.MULTILINE), []
+    examples, servers = (
+        re.findall(r"^    \$ (.*)\n((?:    (?!\$).*\n)*)", (ROOT / f"docs/{page}.md").read_text(), re.MULTILINE),
+        [],
+    )
     assert len(examples) > 3
     try:
         for line, shown in examples:
             if line.endswith("&"):
                 servers.append(background(*line.split()[1:-1], log=tmp_path / "log", cwd=tmp_path))
                 continue
-            done = subprocess.run(line, shell=True, cwd=tmp_path, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60)
+            done = subprocess.run(
+                line,
+                shell=True,
+                cwd=tmp_path,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT,
+                text=True,
+                timeout=60,
+            )
             pattern = ".*".join(map(re.escape, re.sub("^    ", "", shown, flags=re.MULTILINE).split("…")))
-            assert re.fullmatch(pattern, done.stdout, re.DOTALL) and "error: " not in done.stdout.replace(shown.strip(), ""), line
+            assert re.fullmatch(pattern, done.stdout, re.DOTALL) and "error: " not in done.stdout.replace(
+                shown.strip(), ""
+            ), line
     finally:
         for server in servers:
             server.kill()

@@ -1,6 +1,6 @@
 faultline: 1
 name: raft
-description: The included Raft with its settings, its kinds of reads and its administration, and no faults.
+description: The built-in Raft with varied settings, read modes and admin commands, and no faults.
 duration: 30s
 cluster:
   nodes: 5
@@ -20,7 +20,7 @@ expect: &all [safety, linearizable, {recovers: {within: 3s}}, {converges: {withi
 sweep:
   vary:
     cluster+network.transport+clocks+hunt+expect:
-      - - {nodes: 5, raft: {pre_vote: false, snapshots: &snapshots {entries: 30, keep: 5, piece: 256B, in_flight: 1KiB}}}
+      - - {nodes: 5, raft: {pre_vote: false, snapshots: &snapshots {entries: 30, keep: 5, chunk_size: 256B, in_flight: 1KiB}}}
         - datagram
         - {}
         - {with: [io_error]}

@@ -1,9 +1,10 @@
-"""Faultline's telemetry, checked by the programs that others have written for it.
+"""Checks Faultline's telemetry and integrations with third-party tools.
 
     python3 -m venv venv && venv/bin/pip install -r Tests/requirements.txt
     venv/bin/pytest Tests/Oracles
 
-It needs Debian's packages prometheus, prometheus-alertmanager, curl, gdb and tshark, and those of scenarios/servers/operations/shop.yaml.
+Requires the Debian packages prometheus, prometheus-alertmanager, curl, gdb and tshark, and the packages that
+scenarios/servers/operations/shop.yaml requires.
 """
 
 import json
@@ -19,13 +20,26 @@ FAULTLINE = os.environ.get("FAULTLINE", str(ROOT / "faultline"))
 
 def faultline(*arguments, env={}, input=None):
     command = [FAULTLINE, *map(str, arguments)]
-    return subprocess.run(command, cwd=ROOT, env=os.environ | env, input=input, capture_output=True, text=True, timeout=900)
+    return subprocess.run(
+        command, cwd=ROOT, env=os.environ | env, input=input, capture_output=True, text=True, timeout=900
+    )
 
 
 def run(out, scenario, *settings, env={}):
-    """Returns the folder of a run, whatever its verdict."""
+    """Runs a scenario and returns its output directory, regardless of the verdict."""
     options = [word for setting in settings for word in ("--set", setting)]
-    done = faultline("run", f"scenarios/{scenario}.yaml", "--out", out, "--no-report", "--no-gzip", "--format", "json", *options, env=env)
+    done = faultline(
+        "run",
+        f"scenarios/{scenario}.yaml",
+        "--out",
+        out,
+        "--no-report",
+        "--no-gzip",
+        "--format",
+        "json",
+        *options,
+        env=env,
+    )
     assert done.returncode in (0, 1, 2), done.stderr
     return pathlib.Path(json.loads(done.stdout)["artifacts"])
 
@@ -34,8 +48,12 @@ def lines(path):
     return [json.loads(line) for line in path.read_text().splitlines()]
 
 
-def spans(folder):
-    return [span for line in lines(folder / "trace.otlp.jsonl") for span in line["resourceSpans"][0]["scopeSpans"][0]["spans"]]
+def spans(directory):
+    return [
+        span
+        for line in lines(directory / "trace.otlp.jsonl")
+        for span in line["resourceSpans"][0]["scopeSpans"][0]["spans"]
+    ]
 
 
 @pytest.fixture(scope="session")

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Prints a scenario without faults, whose included program and whose world have random settings.
+"""Prints a fault-free scenario with random settings for a built-in program and its environment.
 
-All settings are ones with which the program must keep its promises. So a hunt that fails in such a scenario has found a defect of
-the program, of a checker or of the world.
+The program's guarantees must hold under all of these settings. Any finding of a hunt is therefore a bug in the
+program, a checker or the simulator.
 """
 
 import argparse
@@ -12,7 +12,7 @@ from random import choice
 
 
 def sometimes(**options):
-    """About half of the keys, each with one of its values."""
+    """Picks about half of the keys, and a random value for each."""
     return {key: choice(values) for key, values in options.items() if random.random() < 0.5}
 
 
@@ -39,17 +39,33 @@ def disks(nodes):
 def raft():
     nodes = choice([1, 2, 3, 3, 3, 4, 5, 5, 7])
     snapshots = {"entries": choice([5, 20, 100]), "keep": choice([0, 2, 30])}
-    snapshots |= sometimes(piece=["128B", "1KiB"], build_time=["5ms", "300ms"])
+    snapshots |= sometimes(chunk_size=["128B", "1KiB"], build_time=["5ms", "300ms"])
     settings = choice([{}, {"heartbeat": "100ms", "election_timeout": "500ms..1s"}]) | sometimes(
-        pre_vote=[False], backoff=[True], clock_error=["10%"], batch=[1, 3, 10], batch_size=["256B", "4KiB"], in_flight=[4, 16],
-        queue=[20, 200], segment=[4, 16], sessions=[64], snapshots=[snapshots, snapshots, "off"])
+        pre_vote=[False],
+        backoff=[True],
+        clock_error=["10%"],
+        batch=[1, 3, 10],
+        batch_size=["256B", "4KiB"],
+        in_flight=[4, 16],
+        queue=[20, 200],
+        segment=[4, 16],
+        sessions=[64],
+        snapshots=[snapshots, snapshots, "off"],
+    )
     actions = some({"transfer_leadership": "random"}) if nodes > 1 else []
     if nodes > 3 and random.random() < 0.5:
         settings["voters"] = ["n1", "n2", "n3"]
-        changes = some({"turn": "random"}, {"turn": "some"}, {"add": "random", "remove": "random"}, {"remove": "leader"}, "abandon")
+        changes = some(
+            {"turn": "random"},
+            {"turn": "some"},
+            {"add": "random", "remove": "random"},
+            {"remove": "leader"},
+            "abandon",
+        )
         actions += [{"membership": change} for change in changes]
     seconds = choice([15, 25, 40])
-    # Four entries in each round trip are fewer than the retries of 30 operations a second, so the overload would not end.
+    # Four entries per round trip cannot keep up with retries at 30 operations per second, so an overload would
+    # never end.
     high_rate = "5/s" if settings.get("in_flight") == 4 else "30/s"
     workload = choice([{"rate": "5/s"}, {"rate": high_rate}, {"think": "200ms"}]) | {
         "clients": choice([1, 3, 6]),
@@ -71,7 +87,7 @@ def raft():
 
 
 def converging(program, nodes, settings, seconds):
-    """These programs acknowledge what only one disk has, so no disk is wiped."""
+    """Builds a gossip or CRDT scenario. These acknowledge writes that are on only one disk, so no disk is wiped."""
     return {
         "duration": f"{seconds}s",
         "cluster": {"nodes": nodes, "program": program, program: settings},
@@ -82,7 +98,9 @@ def converging(program, nodes, settings, seconds):
 
 
 def gossip():
-    return converging("gossip", choice([3, 5, 12]), sometimes(fanout=[1], interval=["50ms", "300ms"], rumours=[1, 40]), 40)
+    return converging(
+        "gossip", choice([3, 5, 12]), sometimes(fanout=[1], interval=["50ms", "300ms"], rumors=[1, 40]), 40
+    )
 
 
 def crdt():
@@ -91,10 +109,16 @@ def crdt():
 
 
 def mesh():
-    # With `phi`, a few late hellos are enough for a false death.
+    # With `phi`, a few late hellos are enough to declare a live node dead.
     settings = sometimes(
-        topology=["ring", {"random": {"degree": 3}}], hello=["500ms"], period=["500ms"], proxies=[1], local_health=[4],
-        suspicion_formula=["memberlist"], targets=["round_robin"])
+        topology=["ring", {"random": {"degree": 3}}],
+        hello=["500ms"],
+        period=["500ms"],
+        indirect_probes=[1],
+        local_health=[4],
+        suspicion_formula=["memberlist"],
+        targets=["round_robin"],
+    )
     # With the default factor, this formula can leave a node three periods to refute a suspicion, too few on lossy links.
     if "suspicion_formula" in settings:
         settings["suspicion"] = 6

@@ -1,4 +1,4 @@
-"""Dashboards, rules and routing, checked by Prometheus, promtool, amtool and Grafana's models on the files of real runs."""
+"""Checks dashboards, rules and routing against run artifacts with Prometheus, amtool and the Grafana SDK."""
 
 import json
 import math
@@ -30,7 +30,7 @@ def tool(*words, input=None):
 
 
 def documented(mark):
-    """The names in a table of the documentation, which is generated from the program's lists. Tests/Live has those of live nodes."""
+    """Returns the names in a generated documentation table. Tests/Live covers the names for live nodes."""
     table = (ROOT / "docs/reference/telemetry.md").read_text().split(f"<!-- {mark} -->")[1].split("\n\n")[0]
     return set(re.findall(r"^\| `([^`]+)`(?!.*Live nodes only)", table, re.M))
 
@@ -49,23 +49,40 @@ def rules(files):
 
 @pytest.fixture(scope="module")
 def query(runs, tmp_path_factory):
-    """Asks a Prometheus that has the metrics of all runs, and returns the series that have a number at some time.
+    """Queries a Prometheus server loaded with all runs, and returns the series with at least one numeric sample.
 
-    If the variable VICTORIA_METRICS names that program, it is asked instead, and gets the metrics by OTLP.
+    If VICTORIA_METRICS is the path of a VictoriaMetrics executable, that server is used instead, loaded over OTLP.
     """
     data, victoria, start = tmp_path_factory.mktemp("data"), os.environ.get("VICTORIA_METRICS"), START
-    for folder in [] if victoria else runs:
-        tool("promtool", "tsdb", "create-blocks-from", "openmetrics", folder / "metrics.om", data)
+    for directory in [] if victoria else runs:
+        tool("promtool", "tsdb", "create-blocks-from", "openmetrics", directory / "metrics.om", data)
     with socket.create_server(("127.0.0.1", 0)) as free:
         address = f"127.0.0.1:{free.getsockname()[1]}"
 
     def query(expression, **variables):
         variables = {"scenario": ".*", "run": ".*", "node": ".*", "window": "10s", "__range": "10m"} | variables
-        form = {"query": re.sub(r"\$(\w+)", lambda name: variables[name[1]], expression), "start": start, "end": start + 300, "step": 1}
-        with urllib.request.urlopen(f"http://{address}/api/v1/query_range", urllib.parse.urlencode(form).encode()) as answer:
-            return [series for series in json.load(answer)["data"]["result"] if any(math.isfinite(float(v)) for _, v in series["values"])]
+        form = {
+            "query": re.sub(r"\$(\w+)", lambda name: variables[name[1]], expression),
+            "start": start,
+            "end": start + 300,
+            "step": 1,
+        }
+        with urllib.request.urlopen(
+            f"http://{address}/api/v1/query_range", urllib.parse.urlencode(form).encode()
+        ) as answer:
+            return [
+                series
+                for series in json.load(answer)["data"]["result"]
+                if any(math.isfinite(float(v)) for _, v in series["values"])
+            ]
 
-    words = ["prometheus", "--config.file=/dev/null", f"--storage.tsdb.path={data}", "--storage.tsdb.retention.time=100y", f"--web.listen-address={address}"]
+    words = [
+        "prometheus",
+        "--config.file=/dev/null",
+        f"--storage.tsdb.path={data}",
+        "--storage.tsdb.retention.time=100y",
+        f"--web.listen-address={address}",
+    ]
     if victoria:
         words = [victoria, f"-storageDataPath={data}", f"-httpListenAddr={address}"]
     with subprocess.Popen(["timeout", "900", *words], stderr=subprocess.DEVNULL) as server:
@@ -76,7 +93,15 @@ def query(runs, tmp_path_factory):
             except OSError:
                 time.sleep(0.1)
         if victoria:
-            options = ["--otlp", f"http://{address}/opentelemetry", "--only", "metrics", "--encoding", "protobuf", "--shift-to-now"]
+            options = [
+                "--otlp",
+                f"http://{address}/opentelemetry",
+                "--only",
+                "metrics",
+                "--encoding",
+                "protobuf",
+                "--shift-to-now",
+            ]
             done = faultline("export", *runs, *options)
             assert done.returncode == 0, done.stderr
             start = int(re.search(r"from=(\d+)", done.stdout)[1]) / 1000
@@ -92,7 +117,9 @@ def dashboard(files, name):
 @pytest.mark.parametrize("name", DASHBOARDS)
 def test_every_expression_has_data_and_every_variable_filters(files, query, name):
     board = dashboard(files, name)
-    targets = [target for panel in board["panels"] for target in panel["targets"] if "expr" in target] + board["annotations"]["list"]
+    targets = [target for panel in board["panels"] for target in panel["targets"] if "expr" in target] + board[
+        "annotations"
+    ]["list"]
     for target in targets:
         found = query(target["expr"])
         assert found, target["expr"]
@@ -108,10 +135,14 @@ def test_every_expression_has_data_and_every_variable_filters(files, query, name
 
 
 @pytest.mark.parametrize("name", DASHBOARDS)
-def test_the_models_of_grafana_know_every_key(files, name):
+def test_the_grafana_sdk_recognizes_every_key(files, name):
     def lost(ours, theirs):
         if isinstance(ours, dict):
-            return {name for key, value in ours.items() for name in (lost(value, theirs[key]) if key in theirs else [key])}
+            return {
+                name
+                for key, value in ours.items()
+                for name in (lost(value, theirs[key]) if key in theirs else [key])
+            }
         return set().union(*map(lost, ours, theirs)) if isinstance(ours, list) else set()
 
     register_default_plugins()
@@ -123,7 +154,11 @@ def test_the_models_of_grafana_know_every_key(files, name):
 def test_every_rule_has_data_and_every_alert_fires_in_some_runs_only(rules, query, runs):
     records = {rule["record"]: rule["expr"] for rule in rules if "record" in rule}
     assert [name for name, expression in records.items() if not query(expression)] == []
-    firing = {rule["alert"]: len(query(re.sub(r"run:\S+", lambda name: f"({records[name[0]]})", rule["expr"]))) for rule in rules if "alert" in rule}
+    firing = {
+        rule["alert"]: len(query(re.sub(r"run:\S+", lambda name: f"({records[name[0]]})", rule["expr"])))
+        for rule in rules
+        if "alert" in rule
+    }
     assert [name for name, count in firing.items() if not 0 < count < len(runs)] == []
 
 
@@ -131,37 +166,53 @@ def test_every_alert_passes_a_firing_and_a_silent_case(files, rules):
     tool("promtool", "check", "config", files / "prometheus.yml")
     tool("promtool", "test", "rules", files / "rules_test.yml")
     cases = [test["alert_rule_test"][0] for test in YAML().load(files / "rules_test.yml")["tests"]]
-    assert {(case["alertname"], len(case["exp_alerts"])) for case in cases} == {(rule["alert"], n) for rule in rules if "alert" in rule for n in (0, 1)}
+    assert {(case["alertname"], len(case["exp_alerts"])) for case in cases} == {
+        (rule["alert"], n) for rule in rules if "alert" in rule for n in (0, 1)
+    }
 
 
 def test_every_alert_reaches_the_receiver_for_its_severity(files, rules):
     tool("amtool", "check-config", files / "alertmanager.yml")
     for rule in (each for each in rules if "alert" in each):
         severity = rule["labels"]["severity"]
-        receiver = tool("amtool", "config", "routes", "test", f"--config.file={files}/alertmanager.yml", f"alertname={rule['alert']}", f"severity={severity}")
+        receiver = tool(
+            "amtool",
+            "config",
+            "routes",
+            "test",
+            f"--config.file={files}/alertmanager.yml",
+            f"alertname={rule['alert']}",
+            f"severity={severity}",
+        )
         assert receiver.strip() == {"critical": "pager", "warning": "tickets"}[severity]
 
 
-def scrape(folder):
+def scrape(directory):
     """The lines of metrics.om with the samples of the fifth second."""
-    return [line for line in (folder / "metrics.om").read_text().splitlines() if line[0] == "#" or line.split(" # ")[0].endswith(f" {START + 5}")]
+    return [
+        line
+        for line in (directory / "metrics.om").read_text().splitlines()
+        if line[0] == "#" or line.split(" # ")[0].endswith(f" {START + 5}")
+    ]
 
 
 def test_every_metric_is_recorded_and_follows_the_conventions(runs, query):
     for name in documented("metrics"):
         assert query(f'max({{__name__=~"{name}(_sum)?"}}) > 0'), name
     # promtool lints the older text format, in which a counter's family has the suffix.
-    for folder in runs:
-        text = "".join(line.split(f" {START + 5}")[0] + "\n" for line in scrape(folder))
+    for directory in runs:
+        text = "".join(line.split(f" {START + 5}")[0] + "\n" for line in scrape(directory))
         counters = "|".join(re.findall(r"# TYPE (\w+) counter", text))
         assert text.count("\nfaultline_") > 100
         tool("promtool", "check", "metrics", input=re.sub(rf"(# \w+ (?:{counters})) ", r"\1_total ", text))
 
 
-def test_the_reference_parser_of_openmetrics_accepts_a_file_with_exemplars(runs):
+def test_the_openmetrics_reference_parser_accepts_exemplars(runs):
     # This parser reads only one sample of a histogram correctly, as in a scrape.
     families = list(text_string_to_metric_families("\n".join(scrape(runs[0])) + "\n"))
-    exemplars = {sample.exemplar.labels["trace_id"] for family in families for sample in family.samples if sample.exemplar}
+    exemplars = {
+        sample.exemplar.labels["trace_id"] for family in families for sample in family.samples if sample.exemplar
+    }
     assert exemplars and exemplars <= {span["traceId"] for span in spans(runs[0])}
 
 
@@ -176,6 +227,8 @@ def test_counters_end_at_the_totals_of_the_summary(runs, query):
     assert total("client_operation_duration_seconds_count") == summary["operations"]["ok"]
 
 
-def test_every_span_is_recorded_and_traces_are_whole(runs):
+def test_every_span_is_recorded_and_traces_are_complete(runs):
     assert check_trace.main(list(map(str, runs))) == 0
-    assert {span["name"] if "." in span["name"] else "operation" for folder in runs for span in spans(folder)} == documented("spans")
+    assert {
+        span["name"] if "." in span["name"] else "operation" for directory in runs for span in spans(directory)
+    } == documented("spans")

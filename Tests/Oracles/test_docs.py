@@ -1,4 +1,4 @@
-"""The commands after `$` in these pages print what the pages show. An ellipsis stands for any lines."""
+"""Checks that the `$` commands in the documentation print the output shown. An ellipsis matches any lines."""
 
 import re
 import subprocess
@@ -7,14 +7,36 @@ import pytest
 from conftest import FAULTLINE, ROOT
 
 
-@pytest.mark.parametrize("page", ["telemetry", "dashboards", "alerts", "policies", "transactions", "histories", "clusters", "listening"])
+@pytest.mark.parametrize(
+    "page",
+    [
+        "reference/telemetry",
+        "how-to/dashboards",
+        "how-to/alerts",
+        "how-to/policies",
+        "how-to/transactions",
+        "how-to/histories",
+        "how-to/clusters",
+        "how-to/server-telemetry",
+    ],
+)
 def test_examples(page, tmp_path):
     for name in "scenarios", "rules", "python":
         (tmp_path / name).symlink_to(ROOT / name)
     examples = re.findall(r"^    \$ (.*)\n((?:\n|    (?!\$ ).*\n)*)", (ROOT / f"docs/{page}.md").read_text(), re.M)
     assert examples
     for command, shown in examples:
-        done = subprocess.run(command.replace("./faultline", f"'{FAULTLINE}'"), shell=True, cwd=tmp_path, capture_output=True, text=True)
-        shown, found = ([line.strip() + "\n" for line in text.splitlines() if line.strip()] for text in (shown, done.stdout))
+        done = subprocess.run(
+            command.replace("./faultline", f"'{FAULTLINE}'"),
+            shell=True,
+            cwd=tmp_path,
+            capture_output=True,
+            text=True,
+        )
+        shown, found = (
+            [line.strip() + "\n" for line in text.splitlines() if line.strip()] for text in (shown, done.stdout)
+        )
         pattern = "".join(r"(.*\n)*" if line == "…\n" else re.escape(line) for line in shown)
-        assert done.returncode in (0, 1) and re.fullmatch(pattern, "".join(found)), f"{command} prints:\n{done.stdout}{done.stderr}"
+        assert done.returncode in (0, 1) and re.fullmatch(pattern, "".join(found)), (
+            f"{command} prints:\n{done.stdout}{done.stderr}"
+        )

@@ -1,4 +1,4 @@
-"""The package, as SwiftPM reads it."""
+"""Tests the package manifest as evaluated by SwiftPM."""
 
 import json
 import pathlib
@@ -8,7 +8,9 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
 def test_a_target_is_compiled_again_if_an_indirect_dependency_changes(tmp_path):
-    text = subprocess.check_output(["swift", "package", "--package-path", ROOT, "--scratch-path", tmp_path, "dump-package"])
+    text = subprocess.check_output(
+        ["swift", "package", "--package-path", ROOT, "--scratch-path", tmp_path, "dump-package"]
+    )
     needs = {
         target["name"]: {each["target"][0] for each in target["dependencies"] if "target" in each}
         for target in json.loads(text)["targets"]

@@ -1,4 +1,4 @@
-"""The Gymnasium environment, the example policies, and the Python of docs/how-to/policies.md."""
+"""Tests the Gymnasium environment, the example policies, and the code in docs/how-to/policies.md."""
 
 import json
 import os
@@ -18,8 +18,10 @@ RECURRING = ROOT / "scenarios/mesh/suite/recurring.yaml"
 ENVIRONMENT = {"PYTHONPATH": str(ROOT / "python"), "FAULTLINE": FAULTLINE}
 
 
-def python(*arguments, folder):
-    subprocess.run([sys.executable, *arguments], cwd=folder, env=os.environ | ENVIRONMENT, check=True, timeout=900)
+def python(*arguments, directory):
+    subprocess.run(
+        [sys.executable, *arguments], cwd=directory, env=os.environ | ENVIRONMENT, check=True, timeout=900
+    )
 
 
 def test_gymnasium_accepts_the_environment():
@@ -46,7 +48,7 @@ def test_a_bad_scenario_is_an_error_with_its_message():
         MeshEnv(RECURRING, {"durattion": "1s"}, FAULTLINE).reset()
 
 
-def test_the_planner_of_the_page_heals_the_scenario_of_the_page(tmp_path):
+def test_the_documented_planner_heals_the_documented_scenario(tmp_path):
     page = (ROOT / "docs/how-to/policies.md").read_text()
     for language, name in ("python", "planner.py"), ("yaml", "my-mesh.yaml"):
         (tmp_path / name).write_text(re.search(f"```{language}\n(.*?)```", page, re.S)[1])
@@ -54,7 +56,7 @@ def test_the_planner_of_the_page_heals_the_scenario_of_the_page(tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_the_default_does_no_harm_in_the_suite_where_the_rules_do(tmp_path):
+def test_the_default_policy_does_no_harm_where_the_rules_policy_does(tmp_path):
     done = faultline("score", "--policy", "rules", "--policy", "guarded", "--seeds", "1..1", "--out", tmp_path)
     assert done.returncode == 0, done.stderr
     utility = pandas.read_csv(tmp_path / "runs.csv").pivot(index="scenario", columns="policy", values="utility")
@@ -72,26 +74,45 @@ def summary(scenario, *settings):
 
 
 @pytest.mark.parametrize("scenario, cost", [("flash-crowd", "spare_start=20s"), ("site-loss", "handover=30s")])
-def test_a_remedy_has_its_cost(scenario, cost):
+def test_remediation_has_a_cost(scenario, cost):
     usual, costly = summary(f"suite/{scenario}"), summary(f"suite/{scenario}", f"cluster.mesh.healing.{cost}")
     assert costly["measures"]["utility"]["mean"] < usual["measures"]["utility"]["mean"] - 1
 
 
 @pytest.mark.parametrize("nodes", [5, 20])
 def test_the_load_can_grow_with_the_mesh(nodes):
-    settings = [f"cluster.nodes={nodes}", "cluster.mesh={requests_per_node: 10/s, timeout: 1s}", "faults=[]", "expect=[safety]"]
+    settings = [
+        f"cluster.nodes={nodes}",
+        "cluster.mesh={requests_per_node: 10/s, timeout: 1s}",
+        "faults=[]",
+        "expect=[safety]",
+    ]
     invoked = summary("suite/flapping", *settings)["operations"]["invoked"]
     assert invoked == pytest.approx(nodes * 10 * 119, rel=0.05)
 
 
-def test_the_learner_beats_the_rules_on_other_seeds_and_the_page_plots_it(tmp_path):
+def test_the_learner_beats_the_rules_on_unseen_seeds_and_the_documented_plot_works(tmp_path):
     learner, out = ROOT / "python/examples/learner.py", tmp_path / "results/runs/score"
-    python(learner, "train", RECURRING, "table.json", folder=tmp_path)
+    python(learner, "train", RECURRING, "table.json", directory=tmp_path)
     player = f"{sys.executable} {learner} play {tmp_path}/table.json"
-    done = faultline("score", RECURRING, "--policy", "rules", "--replaces", "loop", "--command", player, "--out", out, env=ENVIRONMENT)
+    done = faultline(
+        "score",
+        RECURRING,
+        "--policy",
+        "rules",
+        "--replaces",
+        "loop",
+        "--command",
+        player,
+        "--out",
+        out,
+        env=ENVIRONMENT,
+    )
     assert done.returncode == 0, done.stderr
     utility = pandas.read_csv(out / "runs.csv").pivot(index="seed", columns="policy", values="utility")
     assert (utility[player] > utility["rules"]).all()
-    for code in re.findall(r"```python\n(import (?:pandas|gymnasium)\n.*?)```", (ROOT / "docs/how-to/policies.md").read_text(), re.S):
-        python("-c", code.replace("scenarios/", f"{ROOT}/scenarios/"), folder=tmp_path)
+    for code in re.findall(
+        r"```python\n(import (?:pandas|gymnasium)\n.*?)```", (ROOT / "docs/how-to/policies.md").read_text(), re.S
+    ):
+        python("-c", code.replace("scenarios/", f"{ROOT}/scenarios/"), directory=tmp_path)
     assert (tmp_path / "utility.png").exists()

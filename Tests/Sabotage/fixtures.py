@@ -10,12 +10,18 @@ from ruamel.yaml import YAML
 HERE = pathlib.Path(__file__).absolute().parent
 ROOT = HERE.parents[1]
 PYTHON = "/usr/bin/python3"
-# The clients of app/server.py. Of the built-in clients, it speaks the protocol of `http`.
+# The clients that can talk to app/server.py. `http` is the only built-in one.
 OWN_CLIENTS = ["lines", "maelstrom", "commands", "reporting", "http", "library"]
 ALIASES = ["commands", "txn-list-append", "txn-rw-register"]
 RESTARTING_MODES = ["crash-loop", "crashes-on-request"]
-# What a real server does instead of starting again.
-INSTEAD_OF_RESTART = {"none": ":", "hangs-at-start": "exec sleep 1000000", "exits": "exit 1", "exits-with-0": "exit 0", "crash-loop": "exit 1"}
+# The shell command that replaces a real server's restart in each failure mode.
+INSTEAD_OF_RESTART = {
+    "none": ":",
+    "hangs-at-start": "exec sleep 1000000",
+    "exits": "exit 1",
+    "exits-with-0": "exit 0",
+    "crash-loop": "exit 1",
+}
 INITIATE_MONGODB = (
     "import pymongo; pymongo.MongoClient(directConnection=True).admin.command('replSetInitiate');"
     "pymongo.MongoClient(replicaSet='set', w='majority').test.start.insert_one({})"
@@ -31,7 +37,7 @@ def formats(client):
 
 
 def install(directory):
-    """Makes the image `root`, with the programs in /app, and with the parts of the host's Python and Bash that they need."""
+    """Builds the image `root`, with the programs in /app and the parts of the host's Python and Bash they need."""
     app = directory / "root/app"
     shutil.copytree(HERE / "app", app)
     shutil.copy(ROOT / "Sources/Programs/Machine/Clients/faultline_client.py", app)
@@ -55,13 +61,16 @@ def client_settings(cell, app):
     shell = ["bash", f"{app}/client.sh"]
 
     def once(function, *arguments, **patterns):
-        return {"command": shell + ["once", cell.workload, function, "${server}", *arguments], "fail": '"fail"'} | patterns
+        return {
+            "command": shell + ["once", cell.workload, function, "${server}", *arguments],
+            "fail": '"fail"',
+        } | patterns
 
     return {
         "lines": {"command": shell + ["lines"]},
         "reporting": {"command": shell + ["reporting", "${number}"]},
         "library": {"command": ["python3", "-SB", f"{app}/library_client.py"]},
-        "http": {"ready": "http"},
+        "http": {"builtin": "http"},
         "commands": {
             "get": once("get", "${key}"),
             "put": once("put", "${key}", "${value}"),
@@ -73,18 +82,20 @@ def client_settings(cell, app):
 
 
 def real_cluster(cell):
-    """The cluster from the scenario of a built-in client, whose nodes misbehave when they restart."""
+    """Returns the cluster from a built-in client's scenario, modified so that nodes misbehave on restart."""
     name = "mariadb" if cell.client == "mysql" else cell.client
     cluster = YAML(typ="safe").load((ROOT / f"scenarios/servers/workloads/{name}.yaml").read_text())["cluster"]
     server = cluster["server"]
-    server["client"]["ready"] = cell.client
-    server["command"] = f"[ ! -e started ] || {INSTEAD_OF_RESTART[cell.mode]}; touch started; sync started .; {server['command']}"
+    server["client"]["builtin"] = cell.client
+    server["command"] = (
+        f"[ ! -e started ] || {INSTEAD_OF_RESTART[cell.mode]}; touch started; sync started .; {server['command']}"
+    )
     server["on_exit"] = "restart" if cell.mode in RESTARTING_MODES else "violation"
     cluster["nodes"] = 1
     # MariaDB does not sync the files that its first start creates.
     server["ready"]["after_init"] = "sync"
     if name == "mongodb":
-        del server["folder"]
+        del server["directory"]
         server["init"] = ["python3", "-c", INITIATE_MONGODB]
     # One node has no failover.
     server.pop("leader", None)
@@ -111,7 +122,10 @@ def scenario(cell):
     restarts = cell.mode in RESTARTING_MODES
     if cell.format == "compose":
         service = {
-            "image": "./root", "command": ["python3", "-SB", "/app/server.py"], "working_dir": "/data", "environment": environment,
+            "image": "./root",
+            "command": ["python3", "-SB", "/app/server.py"],
+            "working_dir": "/data",
+            "environment": environment,
             "restart": "always" if restarts else "no",
         }
         settings["client"] = client_settings(cell, "/app") | ({} if cell.client == "http" else {"image": "./root"})
@@ -121,8 +135,11 @@ def scenario(cell):
         cluster = {"nodes": 1, "program": {"command": command, "environment": environment}}
     elif cell.client in OWN_CLIENTS:
         server = {
-            "command": ["python3", "-SB", "/scenario/root/app/server.py"], "environment": environment, "ready": {"port": 80},
-            "on_exit": "restart" if restarts else "violation", "client": client_settings(cell, "/scenario/root/app"),
+            "command": ["python3", "-SB", "/scenario/root/app/server.py"],
+            "environment": environment,
+            "ready": {"port": 80},
+            "on_exit": "restart" if restarts else "violation",
+            "client": client_settings(cell, "/scenario/root/app"),
         }
         cluster = {"nodes": 2, "program": "server", "server": server}
     else:

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Crosses gross failure modes of a server with every workload, client, file format and command, all with default expectations.
+"""Tests severe server failure modes with every workload, client, file format and command.
 
-Every sabotaged cell has to exit with 1, and the correct server (the mode `none`) has to pass every cell. The workloads and the built-in
-clients come from `faultline schema`, and `faultline validate` decides which of them go together, so new ones join by themselves.
+With default expectations, every sabotaged cell must exit with 1, and the correct server (mode `none`) must pass.
+Workloads and built-in clients come from `faultline schema`, and `faultline validate` decides which combinations are
+valid, so new ones are covered automatically.
 """
 
 import argparse
@@ -23,29 +24,55 @@ Cell = collections.namedtuple("Cell", "mode workload client format command")
 
 PROCESS_MODES = ["none", "hangs-at-start", "exits", "exits-with-0", "crash-loop"]
 MODES = PROCESS_MODES + [
-    "hangs-later", "never-responds", "closes-connections", "crashes-on-request", "garbage", "loses-everything", "drops-writes",
-    "only-errors", "rejects-writes", "one-node-dead", "one-key-dead",
+    "hangs-later",
+    "never-responds",
+    "closes-connections",
+    "crashes-on-request",
+    "garbage",
+    "loses-everything",
+    "drops-writes",
+    "only-errors",
+    "rejects-writes",
+    "one-node-dead",
+    "one-key-dead",
 ]
-# The cheapest comes first, here and among the clients and formats, and the pairwise sample prefers it.
+# Commands, clients and formats are ordered by cost, because the pairwise sample prefers earlier values.
 COMMANDS = {
     "run": ["--artifacts", "none", "--no-diagnosis"],
     "sweep": ["--seeds", "1..2", "--fail-fast", "--no-report", "--jobs", "1"],
     "hunt": ["--runs", "3", "--fail-fast", "--shrink", "1ms", "--jobs", "1"],
-    "crashes": ["--from", "500ms", "--until", "1400ms", "--down", "100ms", "--states", "0", "--shard", "1/9", "--shrink", "1ms", "--jobs", "1"],
+    "crashes": [
+        "--from",
+        "500ms",
+        "--until",
+        "1400ms",
+        "--down",
+        "100ms",
+        "--states",
+        "0",
+        "--shard",
+        "1/9",
+        "--shrink",
+        "1ms",
+        "--jobs",
+        "1",
+    ],
 }
 BAD_INPUT = 65
 TIME_LIMIT_SECONDS = 1800
 
 
 def is_applicable(cell):
-    """Whether the failure mode exists in this cell, and breaks a promise of its workload."""
+    """Returns whether the failure mode applies to this cell and violates a guarantee of its workload."""
     mode, workload, client, _, command = cell
     if client not in fixtures.OWN_CLIENTS:
         # These clients need their real servers, which can only be sabotaged from outside.
         return mode in PROCESS_MODES
     if client == "maelstrom" and mode in ("closes-connections", "one-node-dead"):
         return False  # There is one node, and no connection.
-    if workload == "echo" and (command == "crashes" or mode in ("loses-everything", "drops-writes", "rejects-writes")):
+    if workload == "echo" and (
+        command == "crashes" or mode in ("loses-everything", "drops-writes", "rejects-writes")
+    ):
         return False  # Nothing is written.
     if workload == "lock" and mode in ("garbage", "loses-everything"):
         return False  # A token can be anything, and a free lock has nothing to lose.
@@ -55,7 +82,7 @@ def is_applicable(cell):
 
 
 def pairwise(cells):
-    """A greedy sample that has every pair of values which any cell has."""
+    """Greedily selects cells until every pair of values is covered."""
     pairs = {cell: set(itertools.combinations(enumerate(cell), 2)) for cell in cells}
     uncovered = set().union(*pairs.values())
     for wanted in range(len(pairs[cells[0]]), 0, -1):
@@ -69,8 +96,12 @@ class Matrix:
     def __init__(self, program, directory):
         self.program, self.directory = program, directory
         schema = json.loads(subprocess.check_output([program, "schema"]))["properties"]
-        self.workloads = [name for name in schema["workload"]["properties"]["type"]["enum"] if name not in fixtures.ALIASES]
-        built_in = schema["cluster"]["properties"]["server"]["properties"]["client"]["properties"]["ready"]["enum"]
+        self.workloads = [
+            name for name in schema["workload"]["properties"]["type"]["enum"] if name not in fixtures.ALIASES
+        ]
+        built_in = schema["cluster"]["properties"]["server"]["properties"]["client"]["properties"]["builtin"][
+            "enum"
+        ]
         self.clients = list(dict.fromkeys(fixtures.OWN_CLIENTS + built_in))
         fixtures.install(directory)
 
@@ -79,8 +110,13 @@ class Matrix:
         path.write_text(json.dumps(fixtures.scenario(cell)))
         environment = os.environ | {"FAULTLINE_CACHE": str(self.directory / "cache")}
         return subprocess.run(
-            [self.program, command, path, *options], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace",
-            env=environment, timeout=TIME_LIMIT_SECONDS,
+            [self.program, command, path, *options],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            errors="replace",
+            env=environment,
+            timeout=TIME_LIMIT_SECONDS,
         )
 
     def cells(self, selection):
@@ -89,14 +125,19 @@ class Matrix:
 
         supported = [
             (client, workload)
-            for client, workload in itertools.product(chosen("client", self.clients), chosen("workload", self.workloads))
+            for client, workload in itertools.product(
+                chosen("client", self.clients), chosen("workload", self.workloads)
+            )
             if fixtures.fits(client, workload)
-            and self.faultline("validate", Cell("none", workload, client, "scenario", "run")).returncode != BAD_INPUT
+            and self.faultline("validate", Cell("none", workload, client, "scenario", "run")).returncode
+            != BAD_INPUT
         ]
         unused = set(chosen("client", self.clients) + chosen("workload", self.workloads)).difference(*supported)
         if unused and not selection["workload"] and "lines" in chosen("client", self.clients):
             sys.exit(f"no valid scenario has {', '.join(sorted(unused))}")
-        for command, (client, workload), mode in itertools.product(chosen("command", COMMANDS), supported, chosen("mode", MODES)):
+        for command, (client, workload), mode in itertools.product(
+            chosen("command", COMMANDS), supported, chosen("mode", MODES)
+        ):
             for file_format in chosen("format", fixtures.formats(client)):
                 if is_applicable(cell := Cell(mode, workload, client, file_format, command)):
                     yield cell
@@ -111,9 +152,13 @@ class Matrix:
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", type=os.path.abspath, help="the faultline executable")
-    parser.add_argument("--pairwise", action="store_true", help="run a sample with every pair of values, instead of all cells")
+    parser.add_argument(
+        "--pairwise", action="store_true", help="run a sample with every pair of values, instead of all cells"
+    )
     parser.add_argument("--list", action="store_true", help="print the cells, and run nothing")
-    parser.add_argument("--keep", type=pathlib.Path, help="write the scenarios into this new directory, and keep them")
+    parser.add_argument(
+        "--keep", type=pathlib.Path, help="write the scenarios into this new directory, and keep them"
+    )
     for dimension in Cell._fields:
         parser.add_argument(f"--{dimension}", nargs="+", help="only these values")
     options = parser.parse_args()
@@ -130,7 +175,13 @@ def main():
         for number, (cell, (done, seconds)) in enumerate(zip(cells, pool.map(matrix.run, cells)), 1):
             is_right = done.returncode == (0 if cell.mode == "none" else 1)
             wrong += not is_right
-            print(f"{number}/{len(cells)}", *cell, f"exit {done.returncode}, {seconds:.1f} s", "" if is_right else "WRONG\n" + done.stdout, flush=True)
+            print(
+                f"{number}/{len(cells)}",
+                *cell,
+                f"exit {done.returncode}, {seconds:.1f} s",
+                "" if is_right else "WRONG\n" + done.stdout,
+                flush=True,
+            )
     print(f"sabotage: {len(cells) - wrong} passed, {wrong} failed")
     sys.exit(wrong > 0)
 

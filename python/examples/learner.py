@@ -1,26 +1,27 @@
-"""Learns what to do about recurring incidents by direct policy search, and then plays what it has learned.
+"""Learns a policy for recurring incidents by direct policy search, and runs the learned policy.
 
     python3 python/examples/learner.py train scenarios/mesh/suite/recurring.yaml table.json
     ./faultline score scenarios/mesh/suite/recurring.yaml --replaces loop --policy rules \\
         --command "python3 python/examples/learner.py play table.json"
 
-The policy is a table with an action for each of a few states. It begins with doing nothing. The search changes one entry
-at a time, and keeps a change that raises the return. All tables meet the same seeds, so luck does not decide among them.
+The policy is a table that maps a few states to actions, and initially does nothing. The search changes one entry at
+a time, and keeps changes that increase the return. All candidates are evaluated on the same seeds.
 """
+
 import json
 import sys
 
-from faultline_gym import ACTIONS, FEATURES, MeshEnv, answer, features
+from faultline_gym import ACTIONS, FEATURES, MeshEnv, features, response
 
-# `faultline score` uses the seeds from 1 on.
+# Training seeds must differ from those of `faultline score`, which start at 1.
 TRAINING_SEEDS = (1001,)
 CHOICES = ("nothing", "restart", "failover", "release", "throttle")
-SIGNS = ("foreign_cpu", "out_of_service")
+SYMPTOMS = ("foreign_cpu", "out_of_service")
 
 
 def state(observation):
-    """The signs that are present, such as 'foreign_cpu out_of_service'."""
-    return " ".join(name for name in SIGNS if observation[FEATURES.index(name)] > 0.5)
+    """Returns the symptoms that are present, such as 'foreign_cpu out_of_service'."""
+    return " ".join(name for name in SYMPTOMS if observation[FEATURES.index(name)] > 0.5)
 
 
 def choose(table, observation):
@@ -28,7 +29,7 @@ def choose(table, observation):
 
 
 def evaluate(env, table, seen_states):
-    """The sum of the rewards with all training seeds."""
+    """Returns the total reward over all training seeds."""
     total = 0
     for seed in TRAINING_SEEDS:
         observation, _ = env.reset(seed=seed)
@@ -44,7 +45,12 @@ def train(env):
     table, states = {}, set()
     best = evaluate(env, table, states)
     while True:
-        tables = [table | {name: action} for name in sorted(states) for action in CHOICES if action != table.get(name, "nothing")]
+        tables = [
+            table | {name: action}
+            for name in sorted(states)
+            for action in CHOICES
+            if action != table.get(name, "nothing")
+        ]
         returns = [evaluate(env, each, states) for each in tables]
         if max(returns) <= best:
             return table
@@ -64,6 +70,6 @@ match sys.argv[1:]:
             table = json.load(file)
         for text in sys.stdin:
             line = json.loads(text)
-            print(json.dumps(answer(line, choose(table, features(line)))), flush=True)
+            print(json.dumps(response(line, choose(table, features(line)))), flush=True)
     case _:
         sys.exit("usage: learner.py train SCENARIO TABLE | play TABLE")

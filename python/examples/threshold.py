@@ -1,24 +1,28 @@
-"""A planner that acts only if requests suffer, and moves keys only if the other nodes have room for them.
+"""A planner that acts only if requests are affected, and moves keys only if other nodes have spare capacity.
+
+Score it from a checkout, or with the wheel installed:
 
     ./faultline score --command "python3 python/examples/threshold.py"
+    faultline score --command "python3 -m faultline_examples.threshold"
 """
+
 import json
 import sys
 
 DISRUPTIVE = ("restart", "failover", "quarantine")
 
 
-def plan(question):
-    seen = question["observation"]
-    is_slow = seen["latency"] > seen["timeout"] / 2
-    for remedy in question["remedies"]:
-        if remedy in DISRUPTIVE and seen["peer_load"] > 0.85:
+def plan(request):
+    observation = request["observation"]
+    is_slow = observation["latency"] > observation["timeout"] / 2
+    for remedy in request["remedies"]:
+        if remedy in DISRUPTIVE and observation["peer_load"] > 0.85:
             continue
         if remedy == "throttle" and not is_slow:
             continue
-        if question["cause"] == "runaway" and not is_slow:
+        if request["cause"] == "runaway" and not is_slow:
             continue
-        if question["cause"] == "memory_pressure" and seen["memory_growth"] == 0:
+        if request["cause"] == "memory_pressure" and observation["memory_growth"] == 0:
             continue
         return {"remedy": remedy}
     return {"wait": 2}

@@ -1,7 +1,7 @@
-# The scenarios in this folder last long enough for alerting rules as they are written for production. The timeouts are etcd's defaults.
+# The scenarios in this directory run long enough for production alerting rules. The timeouts are etcd's defaults.
 faultline: 1
 name: calm
-description: Three servers work for 45 minutes without a fault.
+description: Three servers run for 45 minutes without faults.
 duration: 45m
 cluster:
   nodes: 3

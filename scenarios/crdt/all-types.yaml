@@ -1,6 +1,6 @@
 faultline: 1
 name: all-types
-description: Replicas change one object of each type during partitions and restarts. They catch up by digests, since they keep few deltas.
+description: Replicas update one object of each type during partitions and restarts. They keep few deltas, so they catch up by comparing digests.
 duration: 40s
 cluster:
   nodes: 5

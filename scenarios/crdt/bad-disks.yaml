@@ -1,6 +1,6 @@
 faultline: 1
 name: bad-disks
-description: Disks fail now and then, are full for a while, and stall; a replica whose write fails ends, and comes back with what its disk holds and nothing else.
+description: Disks fail intermittently, fill up and stall. A replica exits when a write fails, and restarts with only its persisted state.
 seed: 4
 duration: 60s
 cluster:

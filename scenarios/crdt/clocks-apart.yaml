@@ -1,6 +1,6 @@
 faultline: 1
 name: clocks-apart
-description: Wall clocks minutes apart and jumping; who writes after having seen a write must win over it, whatever its clock says.
+description: Wall clocks differ by minutes and jump. A write must win over every write that its replica has seen, regardless of the clock.
 seed: 3
 duration: 40s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: collection-by-age
-description: Replicas forget tombstones by their age, as Cassandra does. A member is away for less than that time, so that no removed key comes back.
+description: Replicas garbage-collect tombstones by age, as Cassandra does. A member is offline for less than that age, so no deleted key reappears.
 seed: 3
 duration: 80s
 cluster:

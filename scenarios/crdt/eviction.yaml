@@ -1,6 +1,6 @@
 faultline: 1
 name: eviction
-description: A member is cut off for long, and goes on working. The others evict it and forget tombstones. When it returns, none of its changes is lost.
+description: A member keeps accepting updates during a long partition. The others evict it and collect tombstones. None of its updates are lost when it rejoins.
 duration: 40s
 cluster:
   nodes: 5

@@ -1,6 +1,6 @@
 faultline: 1
 name: late-joiner
-description: A replica whose register and map were never written starts when the others have long been busy; what is empty must wipe out nothing when it merges.
+description: A replica with an empty register and map starts long after the others. Merging its empty state must not erase any data.
 seed: 5
 duration: 30s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: members-away
-description: Members leave and return while the others remove elements. Tombstones wait for them, and forgetting them changes no value.
+description: Members leave and rejoin while the others remove elements. Tombstones are kept until they rejoin, and collecting them changes no value.
 duration: 40s
 cluster:
   nodes: 5

@@ -1,6 +1,6 @@
 faultline: 1
 name: partition-and-heal
-description: Nine replicas of shared objects are split twice and change them on all sides; what they know comes together again, and what they hold is what the changes come to.
+description: Nine replicas are partitioned twice and update shared objects on all sides. They converge to the state that results from all updates.
 seed: 11
 duration: 40s
 cluster:

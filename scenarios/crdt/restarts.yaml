@@ -1,6 +1,6 @@
 faultline: 1
 name: restarts
-description: Replicas fall again and again with writes under way, and keep few changes for each other; nothing that a disk held is forgotten, and no number of a lost change is used again.
+description: Replicas crash repeatedly with writes in flight, and buffer few deltas for their peers. No persisted update is lost, and no sequence number of a lost update is reused.
 seed: 8
 duration: 60s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: external-broadcast
-description: Five nodes in JavaScript tell each other messages, although a partition separates them for a while.
+description: Five JavaScript nodes broadcast messages despite a temporary partition.
 duration: 30s
 cluster:
   nodes: 5

@@ -1,6 +1,6 @@
 faultline: 1
 name: external-counter
-description: Three nodes in Python count, and must not lose what they have acknowledged when one of them loses power.
+description: Three Python nodes implement a counter. No acknowledged update may be lost when one of them loses power.
 duration: 30s
 cluster:
   nodes: 3

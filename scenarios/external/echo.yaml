@@ -1,6 +1,6 @@
 faultline: 1
 name: external-echo
-description: Three nodes in Bash return what clients send them.
+description: Three Bash nodes echo client requests.
 duration: 10s
 cluster:
   nodes: 3

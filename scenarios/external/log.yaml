@@ -1,6 +1,6 @@
 faultline: 1
 name: external-log
-description: Two nodes in Python offer logs, which they keep in the service `lin-kv`.
+description: Two Python nodes serve logs that they store in the `lin-kv` service.
 duration: 20s
 cluster:
   nodes: 2

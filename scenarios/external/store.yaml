@@ -1,6 +1,6 @@
 faultline: 1
 name: external-store
-description: Three nodes in Python are one linearizable store, with all data on the first one.
+description: Three Python nodes form a linearizable store, with all data on the first node.
 duration: 20s
 cluster:
   nodes: 3

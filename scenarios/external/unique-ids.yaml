@@ -1,6 +1,6 @@
 faultline: 1
 name: external-unique-ids
-description: Three nodes in Perl generate identifiers that must stay unique although nodes crash.
+description: Three Perl nodes generate IDs that must stay unique across crashes.
 duration: 20s
 cluster:
   nodes: 3

@@ -2,10 +2,10 @@
 faultline: 1
 name: gateway-cannot-reach-the-leader
 description: >-
-  The one server that clients reach cannot send to the leader, which serves everybody else. The group has
-  no reason for another leader, and clients wait until the link is back.
+  The only server that clients can reach cannot send to the leader, which still serves the other servers. No
+  election is triggered, so clients wait until the link recovers.
 duration: 60s
-cluster: {nodes: [gateway, n2, n3], program: raft-kv, raft: {begin: {leader: n2}}}
+cluster: {nodes: [gateway, n2, n3], program: raft-kv, raft: {initial_state: {leader: n2}}}
 workload: {clients: 2, rate: 20/s, mix: {put: 50%, get: 50%}, start: 2s, stop: 58s}
 faults:
   - {at: 10s, for: 30s, partition: {from: gateway, to: n2}}

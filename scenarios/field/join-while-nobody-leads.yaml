@@ -2,10 +2,10 @@
 faultline: 1
 name: join-while-nobody-leads
 description: >-
-  The leader is removed while one of the other two servers is down, so that nobody can be elected. It is
-  asked to join again every five seconds, and does once there is a leader.
+  The leader is removed while one of the other two servers is down, so no leader can be elected. A request to add it
+  back is retried every five seconds, and succeeds once there is a leader.
 duration: 60s
-cluster: {nodes: [r1, r2, r3], program: raft-kv, raft: {begin: {leader: r2}}}
+cluster: {nodes: [r1, r2, r3], program: raft-kv, raft: {initial_state: {leader: r2}}}
 workload: {clients: 2, rate: 20/s, mix: {put: 50%, get: 50%}, start: 2s, stop: 58s}
 faults:
   - {at: 5s, for: 25s, crash: r3}

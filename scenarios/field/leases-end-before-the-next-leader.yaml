@@ -2,10 +2,10 @@
 faultline: 1
 name: leases-end-before-the-next-leader
 description: >-
-  A leader that answers reads on its lease is cut off. Its lease is over before the others elect a
-  new leader, so that no client reads an old value.
+  A leader that serves lease reads is partitioned. Its lease expires before a new leader is elected, so no client
+  reads a stale value.
 duration: 70s
-cluster: {nodes: [a, b, c], program: raft-kv, raft: {election_timeout: 10s..11s, heartbeat: 1s, begin: {leader: a}}}
+cluster: {nodes: [a, b, c], program: raft-kv, raft: {election_timeout: 10s..11s, heartbeat: 1s, initial_state: {leader: a}}}
 workload: {clients: 4, rate: 50/s, mix: {put: 50%, get: 50%}, reads: lease, keys: 4, start: 1s, stop: 68s}
 faults:
   - {at: 20s, for: 7s, partition: {isolate: c}}

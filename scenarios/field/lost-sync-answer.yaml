@@ -2,8 +2,8 @@
 faultline: 1
 name: lost-sync-answer
 description: >-
-  Two replicas change the same objects while they are apart, and the first answers after the heal
-  vanish. They must not believe that the other one has got them.
+  Two replicas update the same objects during a partition, and the first responses after it heals are lost. Neither
+  replica may assume that its response was delivered.
 duration: 40s
 cluster: {nodes: [server, client], program: crdt}
 faults:

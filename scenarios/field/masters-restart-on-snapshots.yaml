@@ -2,8 +2,8 @@
 faultline: 1
 name: masters-restart-on-snapshots
 description: >-
-  Servers that take a snapshot every fifty entries and keep no log behind it restart one after
-  another, the leader last. They find a leader again.
+  Servers take a snapshot every 50 entries and keep no trailing log. They restart one at a time, the leader last,
+  and must elect a leader again.
 duration: 40s
 cluster:
   nodes: 3

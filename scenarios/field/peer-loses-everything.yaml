@@ -2,8 +2,8 @@
 faultline: 1
 name: peer-loses-everything
 description: >-
-  One of three replicas loses its disk while the others remember what it had. They bring it up to date
-  again, and synchronisation comes to rest.
+  One of three replicas loses its disk while its peers still track its old state. They bring it up to date, and
+  synchronization terminates.
 duration: 60s
 cluster: {nodes: 3, program: crdt, crdt: {operations: 60}}
 faults:

@@ -2,8 +2,7 @@
 faultline: 1
 name: power-fails-within-100-ms
 description: >-
-  Three servers lose power within a tenth of a second, and two of them return after ten seconds.
-  Those two serve again.
+  Three servers lose power within 100 ms. Two restart after ten seconds and resume service.
 duration: 60s
 cluster: {nodes: [a, b, c], program: raft-kv, raft: {heartbeat: 100ms, election_timeout: 1s..2s}}
 workload: {clients: 4, rate: 40/s, mix: {put: 50%, get: 50%}, start: 3s, stop: 58s}

@@ -2,8 +2,8 @@
 faultline: 1
 name: proxy-hides-a-member
 description: >-
-  All connections of one healthy member fail together for as long as a suspicion lasts. Others hold it
-  dead and say so, it refutes that once it is reachable, and soon everybody knows that it lives.
+  All connections of a healthy member fail for the length of the suspicion timeout, and its peers declare it dead.
+  It refutes this once it is reachable, and all members soon see it as alive.
 duration: 180s
 cluster:
   nodes: 20

@@ -2,8 +2,8 @@
 faultline: 1
 name: two-of-four-stop
 description: >-
-  Two of four servers stop at once, which leaves no majority. One returns after ten seconds, and
-  three serve again.
+  Two of four servers stop simultaneously, which leaves no majority. One restarts after ten seconds, and service
+  resumes.
 duration: 50s
 cluster: {nodes: 4, program: raft-kv, raft: {heartbeat: 100ms, election_timeout: 1s..2s}}
 workload: {clients: 4, rate: 40/s, mix: {put: 50%, get: 50%}, start: 3s, stop: 48s}

@@ -2,10 +2,10 @@
 faultline: 1
 name: unstable-member
 description: >-
-  One of five servers is cut off four seconds out of five. With pre-votes and a leader that checks
-  its quorum it disturbs nobody.
+  One of five servers is partitioned for four seconds out of every five. With pre-vote and check-quorum, it does not
+  disrupt the cluster.
 duration: 60s
-cluster: {nodes: 5, program: raft-kv, raft: {heartbeat: 100ms, election_timeout: 1s..2s, begin: {leader: n1}}}
+cluster: {nodes: 5, program: raft-kv, raft: {heartbeat: 100ms, election_timeout: 1s..2s, initial_state: {leader: n1}}}
 workload: {clients: 4, rate: 40/s, mix: {put: 50%, get: 50%}, start: 3s, stop: 58s}
 faults:
   - {at: 5s, for: 45s, partition: {isolate: n5}, flap: {up: 1s, down: 4s}}

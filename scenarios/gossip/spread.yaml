@@ -1,12 +1,12 @@
 faultline: 1
 name: spread
-description: Thirty nodes tell each other twenty rumours over a lossy network, through a split and a crash.
+description: Thirty nodes spread twenty rumors over a lossy network, with a partition and a crash.
 seed: 4
 duration: 20s
 cluster:
   nodes: 30
   program: gossip
-  gossip: {interval: 200ms, fanout: 2, rumours: 20}
+  gossip: {interval: 200ms, fanout: 2, rumors: 20}
 network:
   transport: datagram
   latency: {exponential: {min: 1ms, mean: 5ms}}

@@ -1,6 +1,6 @@
 faultline: 1
 name: hunt-harm
-description: Random traffic with retries meets random faults. It looks for runs in which the default loop is more than one point of utility worse than no loop, and finds about one in a hundred.
+description: Random traffic with retries under random faults. Searches for runs in which the default control loop scores more than one utility point below no loop; about 1 % of runs do.
 duration: 100s
 cluster:
   nodes: 10

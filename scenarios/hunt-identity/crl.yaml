@@ -1,12 +1,12 @@
 faultline: 1
 name: hunt-crl
-description: SVIDs are revoked, roots retire, entries are deleted and keys are stolen, while hosts, servers and distribution points fail. Receivers need a current CRL.
+description: SVIDs are revoked, roots are retired, entries are deleted and keys are stolen while hosts, servers and distribution points fail. Receivers require a current CRL.
 seed: 1
 duration: 40m
 cluster:
   nodes: 5
   program: gossip
-  gossip: {interval: 10s, fanout: 2, rumours: 10}
+  gossip: {interval: 10s, fanout: 2, rumors: 10}
 clocks: {drift: 0.01%, offset: 2s}
 identity:
   svid_ttl: 6m

@@ -1,12 +1,12 @@
 faultline: 1
 name: hunt-ocsp
-description: The faults of hunt-crl, with receivers that ask OCSP responders and accept an SVID whose status they cannot learn.
+description: The faults of hunt-crl, with receivers that query OCSP responders and accept an SVID whose status is unavailable (soft-fail).
 seed: 1
 duration: 40m
 cluster:
   nodes: 5
   program: gossip
-  gossip: {interval: 10s, fanout: 2, rumours: 10}
+  gossip: {interval: 10s, fanout: 2, rumors: 10}
 clocks: {drift: 0.01%, offset: 2s}
 identity:
   svid_ttl: 6m

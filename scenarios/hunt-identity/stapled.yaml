@@ -6,7 +6,7 @@ duration: 40m
 cluster:
   nodes: 5
   program: gossip
-  gossip: {interval: 10s, fanout: 2, rumours: 10}
+  gossip: {interval: 10s, fanout: 2, rumors: 10}
 clocks: {drift: 0.01%, offset: 2s}
 identity:
   svid_ttl: 6m

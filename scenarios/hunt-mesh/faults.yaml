@@ -1,6 +1,6 @@
 faultline: 1
 name: hunt-mesh
-description: Nodes of a mesh crash, restart and stand still, links lose and are cut, and faults overlap; nobody heals anything.
+description: Overlapping crashes, restarts, pauses, packet loss and partitions in a mesh without healing.
 seed: 1
 duration: 90s
 cluster:
@@ -35,8 +35,8 @@ faults:
       - {link: {from: all, to: all, loss: 20%}, for: 4s}
 expect:
   - safety
-  # After a heal a node can still hold a suspicion that no other node has heard of. With 12 nodes it lasts
-  # 3 × ⌈log₂ 13⌉ = 12 periods of a second. The death that follows is then refuted within a few more.
+  # After a heal, a node can still have a suspicion that no other node received. With 12 nodes, it times out after 3
+  # × ⌈log₂ 13⌉ = 12 one-second periods. The resulting death notice is refuted within a few more.
   - converges: {within: 20s}
   - recovers: {within: 5s}
   - {measure: availability, at_least: 30%}

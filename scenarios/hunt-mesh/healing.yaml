@@ -1,6 +1,6 @@
 faultline: 1
 name: hunt-healing
-description: Crashes, cuts, loss, load and leaks in a mesh that heals itself, one after another.
+description: Crashes, partitions, packet loss, CPU load and memory leaks, one at a time, in a self-healing mesh.
 seed: 1
 duration: 200s
 cluster:
@@ -34,6 +34,7 @@ expect:
   - recovers: {within: 10s}
   - {measure: incidents_open, at_most: 0}
   - {measure: lessons_missing, at_most: 0}
-  # The same node may be struck again within a minute, and is healed again then. A loop that repeats itself does so more often.
+  # A second fault may hit the same node within a minute and need the same action. A thrashing loop repeats actions
+  # more often.
   - {measure: thrash, at_most: 12}
   - {measure: availability, at_least: 50%}

@@ -1,6 +1,6 @@
 faultline: 1
 name: hunt-lasting
-description: One fault at a time that lasts for minutes, which is longer than any remedy does. The mesh must heal it and stay healed.
+description: One fault at a time, each lasting minutes, which is longer than any remediation action. The mesh must recover and stay healthy.
 seed: 1
 duration: 800s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: hunt-clocks
-description: Clocks that drift, jump and stand still, processes that pause and slow down, and links that hold messages back, while leases answer reads.
+description: Lease reads under clock drift, jumps and freezes, paused and slow processes, and delayed messages.
 seed: 1
 duration: 60s
 cluster:

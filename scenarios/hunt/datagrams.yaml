@@ -1,11 +1,11 @@
 faultline: 1
 name: hunt-datagrams
-description: Datagrams that are lost, doubled and late by an election, partitions of every shape, crashes and pauses, without pre-votes and with settings that each seed draws.
+description: Datagrams that are lost, duplicated or delayed past an election, plus partitions of every shape, crashes and pauses. Pre-vote is off, and settings are randomized per seed.
 seed: 1
 duration: 60s
 cluster:
   nodes: 5
-  raft: {randomise: true, pre_vote: false, heartbeat: 100ms}
+  raft: {randomize: true, pre_vote: false, heartbeat: 100ms}
 network:
   transport: datagram
   latency: {lognormal: {median: 3ms, p99: 50ms}}
@@ -17,7 +17,7 @@ disks:
   sync: {exponential: {min: 500us, mean: 2ms}}
 workload:
   clients: 5
-  # Some seeds draw one entry in flight: with more requests than that allows, writes never come back.
+  # Some seeds allow only one entry in flight. At a higher request rate, writes would never recover.
   rate: 20/s
   mix: {put: 40%, get: 35%, delete: 5%, cas: 20%}
   reads: {read_index: 40%, log: 10%, follower: 40%, session: 10%}

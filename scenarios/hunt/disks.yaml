@@ -1,17 +1,17 @@
 faultline: 1
 name: hunt-disks
-description: Slow disks that tear, rot, lie, stall, fill up and forget, under restarts of all and of few, crashes and partitions, on streams that take time to open and may not.
+description: Slow disks with torn writes, corruption, lost syncs, stalls, full disks and wipes, plus full and partial restarts, crashes and partitions. Connection setup is slow and can fail.
 seed: 1
 duration: 60s
 cluster:
   nodes: 5
   raft:
     heartbeat: 70ms
-    snapshots: {entries: 30, keep: 5, piece: 256B, in_flight: 1KiB}
+    snapshots: {entries: 30, keep: 5, chunk_size: 256B, in_flight: 1KiB}
   restart_after: 300ms
 network:
   latency: {lognormal: {median: 1ms, p99: 20ms}}
-  # A connection takes a round trip or more, and now and then there is none to be had.
+  # Connection setup takes at least one round trip, and occasionally fails.
   setup: {lognormal: {median: 3ms, p99: 40ms}}
   setup_failure: 2%
   reconnect: {initial: 50ms, max: 400ms}

@@ -1,11 +1,11 @@
 faultline: 1
 name: hunt-followers
-description: Only followers fail, so that one leader has to repair them all. In the other hunts, the next leader hides what this one has left undone.
+description: Only followers fail, so a single leader must repair them all. In the other hunts, a leader change can mask an incomplete repair.
 seed: 1
 duration: 60s
 cluster:
   nodes: 5
-  raft: {snapshots: {entries: 200, keep: 50, piece: 256B, in_flight: 1KiB}}
+  raft: {snapshots: {entries: 200, keep: 50, chunk_size: 256B, in_flight: 1KiB}}
 network:
   latency: {lognormal: {median: 1ms, p99: 10ms}}
 disks:

@@ -1,6 +1,6 @@
 faultline: 1
 name: hunt-handover
-description: Nothing fails. Leaders hand over and leave, and servers join and leave, a little more often than that takes, and clients hardly notice.
+description: No failures, only leadership transfers and membership changes, requested slightly faster than they complete. Clients should be almost unaffected.
 seed: 1
 duration: 60s
 cluster:

@@ -1,11 +1,11 @@
 faultline: 1
 name: hunt-members
-description: Servers come and go while others crash, are cut off and hear late; leaders hand over in the midst of it.
+description: Membership changes and leadership transfers during crashes, partitions and message delays.
 seed: 1
 duration: 60s
 cluster:
   nodes: 6
-  raft: {voters: [n1, n2, n3], randomise: true}
+  raft: {voters: [n1, n2, n3], randomize: true}
 network:
   transport: datagram
   latency: {lognormal: {median: 1ms, p99: 15ms}}

@@ -1,11 +1,11 @@
 faultline: 1
 name: hunt-partial
-description: Whatever befalls these three servers, one after another, leaves two of them that hear one another, and they owe progress all the time.
+description: Three servers get one fault at a time. Two of them always stay connected and must keep making progress.
 seed: 1
 duration: 60s
 cluster:
   nodes: 3
-  raft: {snapshots: {entries: 30, keep: 5, piece: 256B, in_flight: 1KiB}}
+  raft: {snapshots: {entries: 30, keep: 5, chunk_size: 256B, in_flight: 1KiB}}
 network:
   latency: {lognormal: {median: 1ms, p99: 10ms}}
 disks:

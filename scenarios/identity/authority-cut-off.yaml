@@ -1,6 +1,6 @@
 faultline: 1
 name: authority-cut-off
-description: The servers are cut off for longer than a lifetime. All SVIDs expire, and the agents attest again afterwards.
+description: The identity servers are partitioned for longer than the SVID lifetime. All SVIDs expire, and the agents re-attest afterward.
 duration: 1h
 cluster:
   nodes: 3

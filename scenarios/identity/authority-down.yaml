@@ -1,6 +1,6 @@
 faultline: 1
 name: authority-down
-description: All servers are down for almost half of a lifetime, and the clocks are up to ten minutes apart. No node loses service.
+description: All identity servers are down for almost half the SVID lifetime, with up to ten minutes of clock skew. No node loses service.
 duration: 2h
 cluster:
   nodes: 3
@@ -11,7 +11,7 @@ clocks: {offset: 5m}
 identity:
   # A receiver whose clock is ten minutes behind the server's must accept a new SVID.
   backdate: 10m
-  # Of the 70 minutes, 30 are left for the outage, 10 for the clocks and 2 for the back-off.
+  # Of the 70 minutes, 30 are reserved for the outage, 10 for clock skew and 2 for backoff.
   renew_at: 40%
 faults:
   - {at: 20m, for: 1799s, crash: [spire1, spire2, spire3]}

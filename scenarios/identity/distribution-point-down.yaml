@@ -1,11 +1,11 @@
 faultline: 1
 name: distribution-point-down
-description: One of two distribution points is down, and then the other one. Revocation works, and nobody else is refused.
+description: Two CRL distribution points go down in turn. Revocation still works, and no valid peer is rejected.
 duration: 1h
 cluster:
   nodes: 6
   program: gossip
-  gossip: {interval: 5s, fanout: 2, rumours: 20}
+  gossip: {interval: 5s, fanout: 2, rumors: 20}
 identity:
   revocation: {mode: hard-fail, method: crl, responders: 2}
 faults:

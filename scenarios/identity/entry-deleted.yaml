@@ -1,11 +1,11 @@
 faultline: 1
 name: entry-deleted
-description: The entry of a workload is deleted and created again with a shorter lifetime. Its agent, which joined with a token, follows.
+description: A workload's registration entry is deleted and recreated with a shorter lifetime. Its agent, which used a join token, picks up the change.
 duration: 1h
 cluster:
   nodes: 6
   program: gossip
-  gossip: {interval: 5s, fanout: 2, rumours: 20}
+  gossip: {interval: 5s, fanout: 2, rumors: 20}
 identity: {attestation: join_token, cold_start: true}
 faults:
   - {at: 10m, entry: {nodes: n2, ttl: none}}

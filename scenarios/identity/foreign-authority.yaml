@@ -1,6 +1,6 @@
 faultline: 1
 name: foreign-authority
-description: An attacker in a mesh shows a certificate of a foreign authority with the same names. No message is accepted.
+description: An attacker in a mesh presents a certificate with the same names from an untrusted authority. None of its messages are accepted.
 duration: 4m
 cluster: {nodes: 8, program: mesh}
 identity: {svid_ttl: 2m, sync_interval: 5s, quarantine: 20s}

@@ -1,11 +1,11 @@
 faultline: 1
 name: renewal-storm
-description: Two hundred agents renew at once, which takes the leader longer than they wait. Back-off ends the storm, and no SVID expires.
+description: Two hundred agents renew simultaneously, and their requests time out at the leader. Backoff ends the storm, and no SVID expires.
 duration: 20m
 cluster:
   nodes: 200
   program: gossip
-  gossip: {interval: 1m, fanout: 2, rumours: 20}
+  gossip: {interval: 1m, fanout: 2, rumors: 20}
 identity: {issue_time: 5ms}
 faults:
   - {at: 4m, for: 10m, load: {nodes: [spire1, spire2, spire3], cpu: 90%}}

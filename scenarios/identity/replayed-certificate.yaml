@@ -1,11 +1,11 @@
 faultline: 1
 name: replayed-certificate
-description: An attacker replays the certificate of a node without its key. Peers quarantine it, and do not have the victim revoked.
+description: An attacker replays a node's certificate without its key. Peers quarantine the attacker and do not request revocation of the victim.
 duration: 40m
 cluster:
   nodes: 6
   program: gossip
-  gossip: {interval: 5s, fanout: 2, rumours: 20}
+  gossip: {interval: 5s, fanout: 2, rumors: 20}
 identity: {}
 faults:
   - {at: 10m, for: 10m, impersonate: {nodes: n2, with: certificate}}

@@ -1,11 +1,11 @@
 faultline: 1
 name: responder-down
-description: A node is revoked while the only responder is down. The sweep compares what soft-fail exposes with what hard-fail costs.
+description: A node is revoked while the only OCSP responder is down. The sweep compares the exposure of soft-fail with the cost of hard-fail.
 duration: 90m
 cluster:
   nodes: 6
   program: gossip
-  gossip: {interval: 5s, fanout: 2, rumours: 20}
+  gossip: {interval: 5s, fanout: 2, rumors: 20}
 identity:
   revocation: {mode: soft-fail, method: ocsp}
 faults:

@@ -1,6 +1,6 @@
 faultline: 1
 name: revoked-leader
-description: The leader is revoked and goes on talking. The others shut it out within half of the life of a CRL, and elect another one.
+description: The leader is revoked and keeps sending. The others reject it within half the CRL lifetime and elect a new leader.
 duration: 30m
 cluster:
   nodes: 5

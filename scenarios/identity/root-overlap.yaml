@@ -1,11 +1,11 @@
 faultline: 1
 name: root-overlap
-description: A new root signs only after a partition has ended, so that every node knows it in time.
+description: A new root starts signing only after a partition heals, so every node trusts it in time.
 duration: 2h
 cluster:
   nodes: 6
   program: gossip
-  gossip: {interval: 5s, fanout: 2, rumours: 20}
+  gossip: {interval: 5s, fanout: 2, rumors: 20}
 identity: {}
 faults:
   - {at: 5m, for: 20m, partition: {groups: [[n1, n2], [spire1, spire2, spire3]]}}

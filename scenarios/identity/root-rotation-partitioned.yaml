@@ -1,11 +1,11 @@
 faultline: 1
 name: root-rotation-partitioned
-description: A root is replaced while a node is cut off. The node no longer trusts the servers, until its control loop attests again.
+description: A root is rotated while a node is partitioned. The node does not trust the servers until its control loop re-attests.
 duration: 90m
 cluster:
   nodes: 6
   program: gossip
-  gossip: {interval: 5s, fanout: 2, rumours: 20}
+  gossip: {interval: 5s, fanout: 2, rumors: 20}
 identity: {svid_ttl: 20m, rebootstrap: true}
 faults:
   - {at: 5m, for: 25m, partition: {groups: [[n1], [spire1, spire2, spire3]]}}

@@ -1,6 +1,6 @@
 faultline: 1
 name: rotation
-description: SVIDs rotate every few minutes and the root every half hour, and no client notices.
+description: SVIDs rotate every few minutes and the root every half hour, without affecting clients.
 duration: 2h
 cluster:
   nodes: 3

@@ -1,11 +1,11 @@
 faultline: 1
 name: server-failover
-description: The servers crash, pause and are cut off in turn. The others go on issuing SVIDs.
+description: The identity servers crash, pause and are partitioned in turn. The remaining servers keep issuing SVIDs.
 duration: 1h
 cluster:
   nodes: 6
   program: gossip
-  gossip: {interval: 5s, fanout: 2, rumours: 20}
+  gossip: {interval: 5s, fanout: 2, rumors: 20}
 identity: {svid_ttl: 5m, root_ttl: 30m}
 faults:
   - every: 1m..3m

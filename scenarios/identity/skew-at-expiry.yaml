@@ -1,11 +1,11 @@
 faultline: 1
 name: skew-at-expiry
-description: The clock of one node is set back by 40 minutes. It refuses new SVIDs as not yet valid, and renews its own too late.
+description: One node's clock is set back by 40 minutes. The node rejects new SVIDs as not yet valid, and renews its own too late.
 duration: 3h
 cluster:
   nodes: 6
   program: gossip
-  gossip: {interval: 5s, fanout: 2, rumours: 20}
+  gossip: {interval: 5s, fanout: 2, rumors: 20}
 identity: {}
 faults:
   - {at: 10m, clock: {nodes: n2, step: -40m}}

@@ -1,11 +1,11 @@
 faultline: 1
 name: slow-issue
-description: Other work takes most of the processors of the servers, and an SVID takes seconds. Renewals are late, but in time.
+description: Background load uses most of the identity servers' CPU, so issuing an SVID takes seconds. Renewals are delayed but finish before expiry.
 duration: 1h
 cluster:
   nodes: 6
   program: gossip
-  gossip: {interval: 5s, fanout: 2, rumours: 20}
+  gossip: {interval: 5s, fanout: 2, rumors: 20}
 identity: {svid_ttl: 10m, issue_time: 100ms}
 faults:
   - {at: 10m, for: 30m, load: {nodes: [spire1, spire2, spire3], cpu: 95%}}

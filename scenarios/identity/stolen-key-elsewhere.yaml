@@ -1,11 +1,11 @@
 faultline: 1
 name: stolen-key-elsewhere
-description: The key of one node is used from another host. The control loops have it revoked, and its owner attests again.
+description: A node's key is used from another host. The control loops request its revocation, and its owner re-attests.
 duration: 40m
 cluster:
   nodes: 6
   program: gossip
-  gossip: {interval: 5s, fanout: 2, rumours: 20}
+  gossip: {interval: 5s, fanout: 2, rumors: 20}
 identity:
   revocation: {mode: soft-fail, method: crl}
 faults:

@@ -5,7 +5,7 @@ duration: 50m
 cluster:
   nodes: 6
   program: gossip
-  gossip: {interval: 5s, fanout: 2, rumours: 20}
+  gossip: {interval: 5s, fanout: 2, rumors: 20}
 identity:
   revocation: {mode: hard-fail, method: stapled}
 faults:

@@ -1,6 +1,6 @@
 faultline: 1
 name: kills
-description: The only node is killed again and again while clients write without a pause. No peer can hide what its log loses.
+description: A single node is killed repeatedly while clients write continuously. There are no peers to mask data lost from its log.
 duration: 120s
 cluster:
   nodes: 1

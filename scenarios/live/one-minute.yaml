@@ -1,6 +1,6 @@
 faultline: 1
 name: one-minute
-description: Kills, a stop, a cut, a lossy link and commands to the leader. The timeouts allow for a debug build on a busy machine.
+description: Kills, a pause, a partition, a lossy link and admin commands to the leader. The timeouts allow for a debug build on a busy machine.
 duration: 60s
 cluster:
   nodes: 4

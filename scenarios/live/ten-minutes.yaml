@@ -1,6 +1,6 @@
 faultline: 1
 name: ten-minutes
-description: Ten minutes of load with a kill, a stop or a cut every five seconds. n1 is never killed, so that a leak would show in it.
+description: Ten minutes of load with a kill, pause or partition every five seconds. n1 is never killed, so it would reveal a leak.
 duration: 600s
 cluster: {nodes: 3, program: raft-kv}
 workload: {clients: 8, rate: 300/s, mix: {put: 45%, get: 35%, cas: 15%, delete: 5%}, keys: {uniform: {count: 64}}, start: 1s, stop: 598s}

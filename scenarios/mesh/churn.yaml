@@ -1,6 +1,6 @@
 faultline: 1
 name: churn
-description: Every few seconds a node of a scale-free mesh leaves, and joins again later. Each hands over its keys before it is stopped.
+description: Every few seconds, a node leaves a scale-free mesh and rejoins later. Each node hands over its keys before it stops.
 duration: 110s
 cluster:
   nodes: 20

@@ -1,6 +1,6 @@
 faultline: 1
 name: mesh-crash
-description: Nodes of a mesh fall and come back; the others notice it by their probes, tell each other, and find ways around them.
+description: Mesh nodes crash and restart. The others detect this with probes, gossip the change, and route around them.
 seed: 3
 duration: 60s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: mesh-flapping-link
-description: One link of a ring goes up and down; traffic takes the long way meanwhile, and nobody is taken for dead.
+description: One link of a ring flaps. Traffic takes the longer route while it is down, and no node is declared dead.
 seed: 4
 duration: 60s
 cluster:

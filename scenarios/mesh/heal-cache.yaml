@@ -1,6 +1,6 @@
 faultline: 1
 name: heal-cache
-description: A leak and a cache together would fill a node's memory. Clearing the cache is enough, so that the node is not restarted.
+description: A leak and a cache together would exhaust a node's memory. Clearing the cache is enough, so the node is not restarted.
 duration: 80s
 cluster:
   nodes: 12

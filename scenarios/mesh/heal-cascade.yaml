@@ -1,6 +1,6 @@
 faultline: 1
 name: mesh-heal-cascade
-description: Two hosts of a busy mesh become slow, so that what waits there fills their memory; nodes that take less keep going, and what they cannot do does not drown the others.
+description: Two hosts in a busy mesh slow down, and queued requests fill their memory. Throttling keeps them running without overloading the other nodes.
 seed: 1
 duration: 120s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: heal-central
-description: One node runs the loops of all, over links that repeat and reorder messages. It crashes while it handles a runaway node, and the next member of the council takes over.
+description: One node runs all control loops, over links that duplicate and reorder messages. It crashes while handling a runaway node, and the next coordinator takes over.
 duration: 110s
 cluster:
   nodes: 12
@@ -12,7 +12,7 @@ cluster:
     timeout: 1s
     work: {exponential: {mean: 10ms}}
     memory: 1MiB
-    healing: {interval: 3s, arrangement: central, council: [n1, n3, n5, n9, n11]}
+    healing: {interval: 3s, arrangement: central, coordinators: [n1, n3, n5, n9, n11]}
 network:
   transport: datagram
   latency: {uniform: [1ms, 5ms]}

@@ -1,6 +1,6 @@
 faultline: 1
 name: mesh-heal-crash
-description: Nodes are down for a minute; others own their keys meanwhile, and they come back into service.
+description: Nodes are down for a minute. Their keys fail over to other nodes until they return to service.
 seed: 1
 duration: 120s
 cluster:

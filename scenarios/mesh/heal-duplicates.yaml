@@ -1,6 +1,6 @@
 faultline: 1
 name: mesh-heal-duplicates
-description: Every message arrives twice, some much later, while two nodes lose their keys and get them back; what is asked for twice may be served by two, one after the other, and is answered once.
+description: Every message is duplicated, some with a long delay, while the keys of two nodes fail over and back. A duplicated request may be served by two successive owners, but gets one response.
 seed: 1
 duration: 100s
 cluster:
@@ -13,7 +13,7 @@ cluster:
     timeout: 20s
     work: {exponential: {mean: 10ms}}
     queue: 400
-    healing: {interval: 1s, thresholds: {loss: 90%, latency: 900s}, remedies: [failover, release]}
+    healing: {interval: 1s, thresholds: {loss: 90%, latency: 900s}, remediations: [failover, release]}
 network: {transport: datagram, latency: {uniform: [1ms, 5ms]}, duplication: 100%, reordering: 30%, reorder_delay: 1s..4s}
 resources: {memory: 512MiB, idle: 128MiB}
 faults:

@@ -1,6 +1,6 @@
 faultline: 1
 name: mesh-heal-hang
-description: A node hangs; others take its keys, and it is started anew.
+description: A node hangs. Its keys fail over, and it is restarted.
 seed: 1
 duration: 120s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: mesh-heal-kill-a-quarter
-description: A quarter of the nodes is killed at once and stays down; the council gives their keys to the others, a few in each minute.
+description: A quarter of the nodes are killed simultaneously and stay down. The coordinators fail over their keys, a few nodes per minute.
 seed: 1
 duration: 150s
 heal_at: 149s
@@ -12,7 +12,7 @@ cluster:
     requests: 160/s
     work: {exponential: {mean: 20ms}}
     memory: 1MiB
-    healing: {interval: 3s, council: [n1, n8, n15, n23, n31]}
+    healing: {interval: 3s, coordinators: [n1, n8, n15, n23, n31]}
 network:
   transport: datagram
   latency: {uniform: [1ms, 5ms]}

@@ -1,6 +1,6 @@
 faultline: 1
 name: mesh-heal-leak
-description: A node leaks memory; it takes its leave and restarts in time, and is not killed with all that is asked of it.
+description: A node leaks memory. It drains and restarts before it would be killed with requests in flight.
 seed: 1
 duration: 120s
 cluster:

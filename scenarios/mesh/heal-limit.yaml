@@ -1,6 +1,6 @@
 faultline: 1
 name: heal-limit
-description: A node leaks again after each restart. After two restarts its loop tells an operator, and restarts it no more.
+description: A node leaks memory after every restart. After two restarts, its control loop escalates to an operator and stops restarting it.
 duration: 170s
 cluster:
   nodes: 7
@@ -12,7 +12,7 @@ cluster:
     timeout: 1s
     work: {exponential: {mean: 10ms}}
     memory: 1MiB
-    healing: {interval: 1s, council: [n1, n3, n5], limit: {remedies: 2, per: 6h}}
+    healing: {interval: 1s, coordinators: [n1, n3, n5], limit: {remediations: 2, per: 6h}}
 network:
   transport: datagram
   latency: {uniform: [1ms, 5ms]}

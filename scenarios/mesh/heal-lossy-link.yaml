@@ -1,6 +1,6 @@
 faultline: 1
 name: mesh-heal-lossy-link
-description: A link loses a third of what goes over it, one way; both of its ends find another way.
+description: A link drops a third of its messages in one direction. Both endpoints route around it.
 seed: 1
 duration: 120s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: mesh-heal-lossy-node
-description: All that a node sends is lost one time in three; it owns nothing meanwhile, and no way leads through it.
+description: A node loses a third of its outgoing messages. During the fault it owns no keys, and routes avoid it.
 seed: 1
 duration: 120s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: heal-name-service
-description: The name service is cut off for longer than its answers are valid. The owners of keys go on with the expired addresses.
+description: The name service is partitioned for longer than its TTL. Key owners keep using the expired addresses.
 duration: 130s
 cluster:
   nodes: 12

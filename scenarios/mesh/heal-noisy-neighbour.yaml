@@ -1,6 +1,6 @@
 faultline: 1
 name: mesh-heal-noisy-neighbour
-description: Something else on a node's host takes most of its processor; a restart does not help, so others own its keys until it is gone.
+description: A noisy neighbor uses most of a host's CPU. A restart does not help, so the node's keys fail over until the load ends.
 seed: 1
 duration: 120s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: mesh-heal-partition
-description: A corner of the mesh is cut off for a minute; the rest takes its keys, and both sides' lessons come together again.
+description: A corner of the mesh is partitioned for a minute. Its keys fail over, and both sides merge their experience afterward.
 seed: 1
 duration: 120s
 cluster:

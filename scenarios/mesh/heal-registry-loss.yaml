@@ -1,6 +1,6 @@
 faultline: 1
 name: mesh-heal-registry-loss
-description: Three of the five nodes of the council are down, and nobody can decide anything; when they are back, what waited is decided.
+description: Three of the five coordinators are down, so no decision can commit. Pending decisions commit once they recover.
 seed: 1
 duration: 120s
 cluster:
@@ -12,7 +12,7 @@ cluster:
     requests: 120/s
     work: {exponential: {mean: 20ms}}
     memory: 1MiB
-    healing: {interval: 3s, council: [n1, n4, n6, n9, n12]}
+    healing: {interval: 3s, coordinators: [n1, n4, n6, n9, n12]}
 network:
   transport: datagram
   latency: {uniform: [1ms, 5ms]}

@@ -1,6 +1,6 @@
 faultline: 1
 name: mesh-heal-runaway
-description: A runaway thread takes most of a node's processor; the node takes its leave and restarts, and is rid of it.
+description: A runaway thread uses most of a node's CPU. The node drains and restarts, which ends the thread.
 seed: 1
 duration: 120s
 cluster:

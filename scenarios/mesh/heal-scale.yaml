@@ -1,6 +1,6 @@
 faultline: 1
 name: heal-scale
-description: Something takes a third of each processor of a busy mesh. Spare nodes enter service, and leave it when the load is gone.
+description: Background load uses a third of every CPU in a busy mesh. Spare nodes enter service, and leave when the load ends.
 duration: 160s
 cluster:
   nodes: 9
@@ -12,7 +12,7 @@ cluster:
     timeout: 2s
     work: {exponential: {mean: 40ms}}
     memory: 1MiB
-    healing: {policy: rules, interval: 3s, council: 3, spares: [n6, n8, n9]}
+    healing: {policy: rules, interval: 3s, coordinators: 3, spares: [n6, n8, n9]}
 network:
   transport: datagram
   latency: {uniform: [1ms, 5ms]}

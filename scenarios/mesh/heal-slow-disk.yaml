@@ -1,6 +1,6 @@
 faultline: 1
 name: heal-slow-disk
-description: A node's syncs take longer than it waits for them. It answers without waiting until its disk is fast again.
+description: A node's syncs time out. It responds without waiting for them until its disk recovers.
 duration: 130s
 cluster:
   nodes: 12

@@ -1,6 +1,6 @@
 faultline: 1
 name: mesh-heal-slow-links
-description: The links of a node are slow; it owns nothing meanwhile, and no way leads through it.
+description: A node's links have high latency. During the fault it owns no keys, and routes avoid it.
 seed: 1
 duration: 120s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: mesh-heal-stalled-disk
-description: The disk of a member of the council stalls, and a node falls; what the member has to write down waits for its disk, and nothing else does.
+description: A coordinator's disk stalls, and a node crashes. Only work that the coordinator must persist blocks on the disk.
 seed: 1
 duration: 130s
 cluster:
@@ -11,7 +11,7 @@ cluster:
     topology: full
     requests: 50/s
     work: {exponential: {mean: 5ms}}
-    healing: {interval: 3s, council: [n1, n2, n3]}
+    healing: {interval: 3s, coordinators: [n1, n2, n3]}
 network: {transport: datagram, latency: {uniform: [1ms, 5ms]}}
 resources: {memory: 512MiB, idle: 128MiB}
 faults:

@@ -1,6 +1,6 @@
 faultline: 1
 name: heal-storm
-description: Six nodes lose power for a minute. The leader of the council takes that for one cause, and tells an operator instead of moving all their keys.
+description: Six nodes lose power for a minute. The lead coordinator infers a common cause, and escalates to an operator instead of moving all their keys.
 duration: 110s
 cluster:
   nodes: 20
@@ -12,7 +12,7 @@ cluster:
     timeout: 1s
     work: {exponential: {mean: 10ms}}
     memory: 1MiB
-    healing: {interval: 3s, arrangement: hierarchy, council: [n1, n5, n9, n13, n17], storm: {nodes: 3, within: 10s}}
+    healing: {interval: 3s, arrangement: hierarchy, coordinators: [n1, n5, n9, n13, n17], storm: {nodes: 3, within: 10s}}
 network:
   transport: datagram
   latency: {uniform: [1ms, 5ms]}

@@ -1,6 +1,6 @@
 faultline: 1
 name: heal-upstream
-description: One of two upstream nodes is down, and later both are. The owners of keys first call the other one, and then answer without the data.
+description: One of two upstream nodes goes down, then both. Key owners first switch to the remaining one, then return degraded responses.
 duration: 130s
 cluster:
   nodes: 12

@@ -1,6 +1,6 @@
 faultline: 1
 name: heal-what-if
-description: Something else takes most of a host's processor. The first node of its region simulates the remedies, and chooses one that moves its keys.
+description: Background load uses most of a host's CPU. The first node in its region simulates the remediation actions and chooses one that moves the host's keys.
 duration: 90s
 cluster:
   nodes: 12

@@ -1,6 +1,6 @@
 faultline: 1
 name: mesh-kill-a-quarter
-description: A quarter of the nodes is killed at once and stays down; the rest notices and goes on among itself.
+description: A quarter of the nodes are killed simultaneously and stay down. The survivors detect this and keep running.
 seed: 9
 duration: 60s
 heal_at: 59s

@@ -1,6 +1,6 @@
 faultline: 1
 name: lifeguard
-description: The messages of one node are held for 16 s again and again, while its timers run, and another node crashes. Lifeguard detects the crash, and seldom declares a healthy node dead.
+description: One node's messages are repeatedly held for 16 s while its timers run, and another node crashes. Lifeguard detects the crash and rarely declares a healthy node dead.
 duration: 140s
 cluster:
   nodes: 16

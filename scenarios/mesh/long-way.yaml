@@ -1,6 +1,6 @@
 faultline: 1
 name: mesh-long-way
-description: A ring of 560 nodes, whose ways are up to 280 links long; what goes so far must not be taken for going in circles.
+description: A ring of 560 nodes has routes of up to 280 hops. Long routes must not be mistaken for routing loops.
 seed: 1
 duration: 16s
 cluster:

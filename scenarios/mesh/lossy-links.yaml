@@ -1,6 +1,6 @@
 faultline: 1
 name: mesh-lossy-links
-description: All links lose a tenth of what goes over them, some a third; suspicions are refuted, and most requests still come through.
+description: All links drop 10 % of their messages, and some drop a third. Suspicions are refuted, and most requests still succeed.
 seed: 5
 duration: 60s
 cluster:

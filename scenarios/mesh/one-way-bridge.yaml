@@ -1,6 +1,6 @@
 faultline: 1
 name: mesh-one-way-bridge
-description: Two parts of a mesh hang together by one link, which works in one direction only for a while; who sends into the hole is told, and its requests to the other side fail at once.
+description: The only link between two parts of a mesh temporarily works in one direction. The sender learns of the failure, and its requests to the other side fail fast.
 seed: 1
 duration: 60s
 cluster:

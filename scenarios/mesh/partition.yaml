@@ -1,6 +1,6 @@
 faultline: 1
 name: mesh-partition
-description: A mesh is split in halves until each holds the other dead; after it is whole again all hold all alive.
+description: A mesh is partitioned in halves until each declares the other dead. After the partition heals, all nodes see each other as alive.
 seed: 2
 duration: 100s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: mesh-slow-links
-description: Links take a tenth of a second to half a second for a while, longer than a probe is waited for; others are asked, and nobody is taken for dead for good.
+description: Link latency temporarily rises to between 100 and 500 ms, above the probe timeout. Nodes use indirect probes, and no node is permanently declared dead.
 seed: 6
 duration: 70s
 cluster:

@@ -1,11 +1,11 @@
 faultline: 1
 name: chained
-description: Three servers in a chain, with the leader at one end. Whoever leads at one end is not heard at the other. A leader is owed that stays.
+description: Three servers form a chain with the leader at one end, and the two ends cannot reach each other. The cluster must have a stable leader.
 duration: 18s
 heal_at: 16s
 cluster:
   nodes: 3
-  raft: {election_timeout: 150ms..300ms, heartbeat: 50ms, pre_vote: true, check_quorum: true, replicate: false, begin: {leader: n1}}
+  raft: {election_timeout: 150ms..300ms, heartbeat: 50ms, pre_vote: true, check_quorum: true, replicate: false, initial_state: {leader: n1}}
 network:
   latency: {uniform: [1ms, 5ms]}
 faults:

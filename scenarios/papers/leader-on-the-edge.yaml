@@ -1,11 +1,11 @@
 faultline: 1
 name: leader-on-the-edge
-description: Three of five are fully connected, the fifth is down, and the leader hears one of the three alone. Progress is owed within twenty of the longest time-outs.
+description: Three of five servers are fully connected, one is down, and the leader reaches only one of the three. The cluster must make progress within 20 maximum election timeouts.
 duration: 18s
 heal_at: 16s
 cluster:
   nodes: 5
-  raft: {election_timeout: 150ms..300ms, heartbeat: 50ms, pre_vote: true, check_quorum: true, begin: {leader: n4}}
+  raft: {election_timeout: 150ms..300ms, heartbeat: 50ms, pre_vote: true, check_quorum: true, initial_state: {leader: n4}}
 network:
   latency: {uniform: [1ms, 5ms]}
 workload: {clients: 2, rate: 100/s, mix: {put: 100%}, timeout: 1s, start: 1s, stop: 17s}

@@ -1,8 +1,8 @@
 faultline: 1
 name: lifeguard-intervals
 description: >-
-  The interval experiment of the Lifeguard paper: 16 of 128 members can neither send nor receive for 16,384 ms, again and
-  again, while their timers run. The detector is plain SWIM, whose suspicion lasts 8 s.
+  The interval experiment from the Lifeguard paper: 16 of 128 members are repeatedly unable to send or receive for
+  16,384 ms while their timers run. The failure detector is plain SWIM with an 8 s suspicion timeout.
 duration: 140s
 cluster:
   nodes: 128

@@ -1,6 +1,6 @@
 faultline: 1
 name: refloated-election
-description: The election of "Raft Refloated". The leader of five crashes between two heartbeats, everybody else can win, and a round trip takes 7 ms.
+description: The election from "Raft Refloated". The leader of five servers crashes between heartbeats, any other server can win, and a round trip takes 7 ms.
 duration: 120s
 heal_at: 119s
 cluster:
@@ -12,12 +12,12 @@ cluster:
     check_quorum: false
     replicate: false
     snapshots: off
-    begin: {leader: n1}
+    initial_state: {leader: n1}
 network:
   latency: {constant: 3500us}
 disks: {write: {constant: 0ms}, sync: {constant: 0ms}}
 faults:
-  # Once, anywhere between two heartbeats.
+  # One crash, at a random time between two heartbeats.
   - {every: {uniform: [1s, 1075ms]}, between: [0s, 1900ms], one_of: [{crash: n1, for: 110s}]}
 measures:
   election: {from: loss}

@@ -1,6 +1,6 @@
 faultline: 1
 name: split-vote
-description: The first election of servers whose timers all begin together, as the dissertation's chapter 9 reckons with it. One of five is down.
+description: The first election among servers whose timers start simultaneously, as modeled in chapter 9 of the Raft dissertation. One of five servers is down.
 duration: 60s
 cluster:
   nodes: 5
@@ -12,7 +12,7 @@ cluster:
     replicate: false
     snapshots: off
 network:
-  # A tenth of the width of the time-outs' range.
+  # 10 % of the width of the election timeout range.
   latency: {constant: 100ms}
 disks: {write: {constant: 0ms}, sync: {constant: 0ms}}
 faults:

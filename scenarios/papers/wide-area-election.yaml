@@ -1,6 +1,6 @@
 faultline: 1
 name: wide-area-election
-description: AvailSim's election over a wide area. Logs differ, and an election counts once its leader has outlived 16 heartbeats.
+description: The wide-area election from AvailSim. Logs differ, and an election counts once its leader lasts for 16 heartbeats.
 duration: 60s
 cluster:
   nodes: 5
@@ -8,12 +8,12 @@ cluster:
     election_timeout: 300ms..600ms
     heartbeat: 150ms
     pre_vote: false
-    # A leader without a majority's answers steps down; who hears a leader may still vote for another.
+    # A leader steps down without responses from a majority. A server may vote despite recent leader contact.
     check_quorum: true
     leader_stickiness: false
     replicate: false
     snapshots: off
-    begin: {log: shuffled}
+    initial_state: {log: shuffled}
 network:
   latency: {uniform: [30ms, 40ms]}
 disks: {write: {constant: 0ms}, sync: {constant: 0ms}}

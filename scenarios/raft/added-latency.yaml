@@ -1,8 +1,8 @@
-# Two servers are further away from the others for a while. A majority is still near, so the leader commits as fast as before, unless it is
-# one of the two.
+# Two servers temporarily have higher latency. A majority is unaffected, so commit latency is unchanged unless the
+# leader is one of the two.
 faultline: 1
 name: added-latency
-description: For ten seconds, what two random servers send takes 40 ms longer than the links' own latency.
+description: Messages from two random servers have 40 ms of extra latency for ten seconds.
 seed: 5
 duration: 25s
 cluster: {nodes: 5, program: raft-kv}

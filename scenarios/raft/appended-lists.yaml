@@ -1,6 +1,6 @@
 faultline: 1
 name: appended-lists
-description: Clients append to lists while servers crash and are cut off; no element is lost, repeated or out of order.
+description: Clients append to lists during crashes and partitions. No element is lost, duplicated or reordered.
 seed: 23
 duration: 30s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: bridge
-description: Two halves of the cluster see each other through one node alone, and the leader crashes meanwhile.
+description: The leader crashes while two halves of the cluster are connected only through a bridge node.
 seed: 12
 duration: 30s
 cluster:

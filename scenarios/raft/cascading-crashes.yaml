@@ -1,6 +1,6 @@
 faultline: 1
 name: cascading-crashes
-description: One node after another goes down until only a majority is left; each comes back later.
+description: Nodes crash one at a time until a bare majority is left. Each restarts later.
 seed: 11
 duration: 30s
 cluster:

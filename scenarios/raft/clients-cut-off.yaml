@@ -1,6 +1,6 @@
 faultline: 1
 name: clients-cut-off
-description: The cluster is well and nobody reaches it. All clients are cut off, then half of them from the leader alone, then two of them hear nothing of what they asked.
+description: The cluster is healthy but unreachable. All clients are partitioned, then half of them from the leader only, and then two clients lose all responses.
 seed: 4
 duration: 30s
 cluster:

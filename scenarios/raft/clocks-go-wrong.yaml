@@ -1,6 +1,6 @@
 faultline: 1
 name: clocks-go-wrong
-description: Clocks jump, run away and stand still, one after another, while reads are served from leases.
+description: Clocks jump, run fast and freeze in turn while the leader serves lease reads.
 seed: 5
 duration: 40s
 cluster:

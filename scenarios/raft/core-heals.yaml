@@ -1,6 +1,6 @@
 faultline: 1
 name: core-heals
-description: Crashes, pauses, cuts, lost disks and bad links, some of which never end. A majority heals and owes progress; the others stay as they failed.
+description: Crashes, pauses, partitions, lost disks and bad links, some of them permanent. A majority heals and must make progress while the other nodes stay faulty.
 seed: 17
 duration: 30s
 heal_at: 20s

@@ -1,6 +1,6 @@
 faultline: 1
 name: damaged-disks
-description: Disks tear, rot, lie, fill up and write in the wrong place under a cluster that crashes again and again.
+description: Torn writes, corruption, lost syncs, full disks and misdirected writes in a cluster that crashes repeatedly.
 seed: 1
 duration: 40s
 cluster:

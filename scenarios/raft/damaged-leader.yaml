@@ -1,6 +1,6 @@
 faultline: 1
 name: damaged-leader
-description: The leader's log rots and all five lose their power; the damaged one keeps silent until the others have repaired it.
+description: The leader's log is corrupted, and all five servers lose power. The damaged server abstains until the others repair it.
 seed: 3
 duration: 20s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: deaf-follower
-description: Nothing is written, and one follower cannot hear the leader; its log is as good as any, and yet the others keep the leader they hear.
+description: In an idle cluster, one follower cannot receive from the leader. Its log is up to date, but the others keep the current leader.
 seed: 34
 duration: 30s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: dialling-again
-description: A leader is cut off for twelve seconds, while the pauses between dials grow; when the partition heals it takes seconds more until somebody dials again.
+description: The leader is partitioned for twelve seconds while the reconnect backoff grows. After the partition heals, reconnecting takes several more seconds.
 seed: 5
 duration: 40s
 cluster:
@@ -10,7 +10,7 @@ network:
   latency: {uniform: [1ms, 5ms]}
   setup: {lognormal: {median: 5ms, p99: 40ms}}
   setup_timeout: 500ms
-  # gRPC's pauses: a second at first, then longer by 1.6 each time.
+  # gRPC's backoff: one second initially, multiplied by 1.6 after each attempt.
   reconnect: {initial: 1s, factor: 1.6, max: 2m, jitter: 20%}
 workload:
   clients: 4

@@ -1,6 +1,6 @@
 faultline: 1
 name: everything-restarts
-description: All nodes crash at once in the middle of writing, twice; what was acknowledged is still there.
+description: All nodes crash simultaneously during writes, twice. No acknowledged write is lost.
 seed: 5
 duration: 20s
 cluster:

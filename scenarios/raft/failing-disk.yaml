@@ -1,6 +1,6 @@
 faultline: 1
 name: failing-disk
-description: One sync in five hundred fails and ends its server, while messages travel as bytes over thin links.
+description: One sync in 500 fails and terminates its server, while messages are serialized over low-bandwidth links.
 seed: 17
 duration: 30s
 cluster:

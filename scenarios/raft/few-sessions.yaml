@@ -1,6 +1,6 @@
 faultline: 1
 name: few-sessions
-description: The store keeps fewer sessions than there are clients, and answers get lost; what may have been applied in a session that is over is not asked again in the next one.
+description: The store keeps fewer sessions than there are clients, and responses are lost. A request that may have been applied in an expired session is not retried in the next one.
 seed: 3
 duration: 30s
 cluster:

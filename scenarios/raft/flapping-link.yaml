@@ -1,6 +1,6 @@
 faultline: 1
 name: flapping-link
-description: The link between the leader and the others is cut and healed again and again, in one direction or both.
+description: The links between the leader and the other nodes repeatedly fail and recover, in one or both directions.
 seed: 13
 duration: 30s
 cluster:

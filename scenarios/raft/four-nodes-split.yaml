@@ -1,6 +1,6 @@
 faultline: 1
 name: four-nodes-split
-description: Four nodes split two and two have no majority on either side; nothing may be acknowledged until they meet again.
+description: Four nodes are partitioned into two pairs, so neither side has a majority. Nothing may be acknowledged until the partition heals.
 seed: 2
 duration: 25s
 cluster:

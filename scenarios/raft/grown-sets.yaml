@@ -1,6 +1,6 @@
 faultline: 1
 name: grown-sets
-description: Clients add to sets and read them from followers while servers crash and are cut off; no acknowledged element is missing.
+description: Clients add to sets and read them from followers during crashes and partitions. No acknowledged element is lost.
 seed: 29
 duration: 30s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: lease-reads-under-drift
-description: Clocks run fast or slow by up to two per cent, and leaders answer from leases that allow for it.
+description: Clocks drift by up to 2 %, and leaders serve reads from leases that allow for this drift.
 seed: 31
 duration: 30s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: links-flap
-description: Links come and go with a duty cycle. The leader's, then those of one follower, which holds what it is sent, then halves; nobody is lost for good.
+description: Links flap with a duty cycle. First the leader's links flap, then one follower's with messages held, then those between two halves. Every node recovers.
 seed: 21
 duration: 32s
 cluster:

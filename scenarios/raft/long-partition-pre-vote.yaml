@@ -1,6 +1,6 @@
 faultline: 1
 name: long-partition-pre-vote
-description: A node is cut off for fifteen seconds. It only asks around meanwhile, and its return disturbs nobody.
+description: A node is partitioned for fifteen seconds. It only requests pre-votes, so it rejoins without disrupting the cluster.
 seed: 18
 duration: 30s
 cluster:

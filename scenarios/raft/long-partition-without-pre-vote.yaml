@@ -1,6 +1,6 @@
 faultline: 1
 name: long-partition-without-pre-vote
-description: The same without pre-votes. The node campaigns alone, and its high term deposes the leader when it returns.
+description: A node is partitioned for a long time with pre-vote off. It keeps campaigning, and its higher term deposes the leader when it rejoins.
 seed: 18
 duration: 30s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: majority-minority
-description: Two nodes, the leader perhaps among them, are cut off from three for six seconds; only the three may go on.
+description: Two nodes, possibly including the leader, are partitioned from the other three for six seconds. Only the majority may make progress.
 seed: 3
 duration: 25s
 cluster:

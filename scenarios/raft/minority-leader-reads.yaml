@@ -1,6 +1,6 @@
 faultline: 1
 name: minority-leader-reads
-description: Leaders that nobody deposes are cut off alone or with one follower; neither one word nor late ones are enough for a read.
+description: Leaders that do not step down are partitioned alone or with one follower. Neither a single acknowledgment nor stale ones may confirm a read.
 seed: 33
 duration: 30s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: mixed-versions
-description: Two of five servers stay with the older wire version, on links that lose, double and delay messages; partitions leave no majority of one kind, and one server is rolled back while its peers still believe it new.
+description: Two of five servers keep the older wire version, on links that drop, duplicate and delay messages. Partitions leave no single-version majority, and one server is rolled back while its peers still assume the new version.
 seed: 13
 duration: 32s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: nemesis
-description: Twenty seconds of random crashes, pauses, partitions and slow links on datagrams that get lost, doubled and overtaken.
+description: Twenty seconds of random crashes, pauses, partitions and slow links, with datagrams that are lost, duplicated and reordered.
 seed: 13
 duration: 40s
 cluster:

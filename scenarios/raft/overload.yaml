@@ -1,6 +1,6 @@
 faultline: 1
 name: overload
-description: Clients ask for more than the leader may queue; what is too much is refused and nothing grows.
+description: Clients send more requests than the leader may queue. Excess requests are rejected, and queues stay bounded.
 seed: 16
 duration: 8s
 cluster:

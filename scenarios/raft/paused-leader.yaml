@@ -1,6 +1,6 @@
 faultline: 1
 name: paused-leader
-description: The leader stands still for three seconds; on waking it must not answer reads from what it knew before.
+description: The leader is paused for three seconds. It must not serve stale reads when it resumes.
 seed: 15
 duration: 30s
 cluster:

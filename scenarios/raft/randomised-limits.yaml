@@ -1,12 +1,12 @@
 faultline: 1
 name: randomised-limits
-description: Each seed draws time-outs and limits of its own, some of them absurdly small, under the nemesis.
+description: Random faults, with timeouts and limits that are randomized per seed and sometimes extremely small.
 seed: 22
 duration: 30s
 cluster:
   nodes: 5
   program: raft-kv
-  raft: {randomise: true}
+  raft: {randomize: true}
 network:
   latency: {uniform: [1ms, 5ms]}
 workload:

@@ -1,6 +1,6 @@
 faultline: 1
 name: reads-of-every-kind
-description: Every way to read at once, under crashes and partitions, each held to what it promises.
+description: All read modes run concurrently under crashes and partitions. Each is checked against its own consistency guarantee.
 seed: 21
 duration: 30s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: replace-a-node
-description: A node is lost for good; a spare takes its place by joint consensus, under load, and then the leader hands over and leaves too.
+description: A node fails permanently, and a spare replaces it under load using joint consensus. The leader then transfers leadership and leaves too.
 seed: 7
 duration: 20s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: retrying-clients
-description: Answers are lost on the way back; clients try again, and no request is applied twice.
+description: Responses are lost and clients retry. No request is applied twice.
 seed: 17
 duration: 30s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: rolling-restart
-description: A careful operator restarts every node in turn and waits for each to stand; then the followers again, while their clocks are off and a link is slow.
+description: A rolling restart of all nodes that waits for each to come up, then a second one of the followers with clock skew and a slow link.
 seed: 8
 duration: 30s
 cluster:

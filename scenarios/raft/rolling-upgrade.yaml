@@ -1,6 +1,6 @@
 faultline: 1
 name: rolling-upgrade
-description: Five servers of the older wire version are upgraded one after another under load; a link is slow, one node is cut off and another crashes on the way.
+description: A rolling upgrade of five servers from the older wire version under load, with a slow link, a partitioned node and a crash.
 seed: 12
 duration: 32s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: settings-change
-description: An operator tries faster elections on one node, rolls them out to all, finds the cluster nervous and rolls back; meanwhile nodes of both kinds vote for each other.
+description: An operator tries shorter election timeouts on one node, rolls them out to all, and rolls back when the cluster is unstable. Nodes with different settings vote for each other.
 seed: 6
 duration: 36s
 cluster:

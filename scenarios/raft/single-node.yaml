@@ -1,6 +1,6 @@
 faultline: 1
 name: single-node
-description: One node is its own majority. It crashes, and comes back with everything it has acknowledged.
+description: A single-node cluster crashes and recovers every acknowledged write.
 seed: 20
 duration: 30s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: slow-disk-on-the-leader
-description: The leader's disk takes a second for every sync; what a majority has stored without it is committed all the same.
+description: Each sync on the leader's disk takes one second. Entries still commit once enough followers to form a majority have persisted them.
 seed: 32
 duration: 30s
 cluster:

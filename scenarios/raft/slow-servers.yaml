@@ -1,6 +1,6 @@
 faultline: 1
 name: slow-servers
-description: Servers take their time over every message; a leader as slow as that falls behind and is replaced, or waited for.
+description: Servers process every message slowly. A slow leader falls behind, and the cluster either replaces it or waits.
 seed: 2
 duration: 30s
 cluster:

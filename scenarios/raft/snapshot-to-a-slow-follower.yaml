@@ -1,13 +1,13 @@
 faultline: 1
 name: snapshot-to-a-slow-follower
-description: A server is down while the others go on and forget what it lacks; it comes back, is sent a snapshot, and the leader crashes while it does.
+description: A server is down while the others compact the entries it lacks. It restarts, and the leader crashes while sending it a snapshot.
 seed: 1
 duration: 20s
 cluster:
   nodes: 3
   program: raft-kv
   raft:
-    snapshots: {entries: 100, keep: 20, piece: 512B, in_flight: 2KiB}
+    snapshots: {entries: 100, keep: 20, chunk_size: 512B, in_flight: 2KiB}
 network:
   latency: {uniform: [1ms, 5ms]}
 disks: {sync: 1ms}

@@ -1,6 +1,6 @@
 faultline: 1
 name: steady-state
-description: Nothing breaks; five nodes serve four clients and keep one leader.
+description: Five nodes serve four clients with no faults and a stable leader.
 duration: 20s
 cluster:
   nodes: 5

@@ -1,6 +1,6 @@
 faultline: 1
 name: two-nodes
-description: Two nodes, and the link between them cut; neither may go on alone.
+description: The two nodes of a cluster are partitioned. Neither may make progress alone.
 seed: 19
 duration: 30s
 cluster:

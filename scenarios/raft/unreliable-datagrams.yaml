@@ -1,6 +1,6 @@
 faultline: 1
 name: unreliable-datagrams
-description: Messages are lost, doubled and overtaken on every link, all the time.
+description: Messages are continuously lost, duplicated and reordered on every link.
 seed: 14
 duration: 30s
 cluster:

@@ -1,6 +1,6 @@
 faultline: 1
 name: without-sessions
-description: Clients that keep no sessions try again what certainly was not applied, and nothing else; what they never hear of stays unknown.
+description: Clients without sessions retry only requests that were definitely not applied. A request without a response has an unknown outcome.
 seed: 9
 duration: 30s
 cluster:
@@ -8,7 +8,7 @@ cluster:
   program: raft-kv
 network:
   latency: {uniform: [1ms, 5ms]}
-  # A refused connection is certain, an ended one is not.
+  # A refused connection is a definite failure; a closed connection leaves the outcome unknown.
   setup: 2ms..10ms
   setup_failure: 5%
   reconnect: {initial: 50ms, max: 1s}
@@ -31,5 +31,5 @@ faults:
 expect:
   - safety
   - linearizable
-  # Most seeds come to 1,480 of 1,620; with the worst luck ten strikes leave nobody to answer for ten seconds.
+  # Most seeds complete 1,480 of 1,620 operations. In the worst case, ten faults cause a ten-second outage.
   - {measure: operations_ok, at_least: 1200}

@@ -1,6 +1,6 @@
 faultline: 1
 name: zone-loses-power
-description: Three zones. The leader's loses power, then one is cut off, then all are from each other, then the lights go out everywhere; nothing that was acknowledged is lost.
+description: In a three-zone cluster, the leader's zone loses power, then one zone is partitioned, then all are, and then all lose power. No acknowledged write is lost.
 seed: 3
 duration: 32s
 cluster:

@@ -1,11 +1,11 @@
-# D01: A vote is answered before term and vote are on disk, so that a restart forgets it.
+# D01: A vote is sent before the term and vote are durable, so a restart can lose it.
 #
 # hunt-partial failed: promise-before-durable violated at 0.192 s on n1: n1 sent its vote for n2 in term 1 before that vote was durable: its disk held term 0 with no vote
 #
 # From 0 faults, 0 operations, 3 nodes and 1 min 00 s of hunt-partial with seed 3790805993000001
 # to 0 faults, 0 operations, 2 nodes and 200 ms, in 189 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D01, and passes on the core.
+# This scenario fails with any seed on mutant D01, and passes on the unmodified code.
 faultline: 1
 name: d01-promise-before-durable-1
 seed: 3790805993000001

@@ -1,11 +1,11 @@
-# D05: A repeated vote request of the candidate that has this term's vote is refused.
+# D05: A repeated vote request is rejected even though the candidate already has this term's vote.
 #
 # hunt-datagrams failed: vote-is-repeated violated at 21.906 s on n4: n4 rejected the vote request of n1 in term 31, although it had already voted for n1 in that term
 #
 # From 23 faults, 1,157 operations, 5 nodes and 1 min 00 s of hunt-datagrams with seed 3259230132000001
 # to 0 faults, 0 operations, 5 nodes and 200 ms, in 364 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D05, and passes on the core.
+# This scenario fails with any seed on mutant D05, and passes on the unmodified code.
 faultline: 1
 name: d05-vote-is-repeated-1
 seed: 6

@@ -1,11 +1,11 @@
-# D06: Who has entered a term for an election still tests the messages of leaders against the term before it, so that a stale leader is obeyed.
+# D06: A server that advanced its term for an election still accepts entries from the previous term's leader.
 #
 # hunt-disks failed: state-machine-safety violated at 42.058 s on n1: n1 truncated its log to 1710 entries, although it had committed 1717 (and 1 more)
 #
 # From 43 faults, 2,269 operations, 5 nodes and 1 min 00 s of hunt-disks with seed 3042596970000015
 # to 2 faults, 3 operations, 3 nodes and 1.70 s, in 1131 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D06, and passes on the core.
+# This scenario fails with any seed on mutant D06, and passes on the unmodified code.
 faultline: 1
 name: d06-state-machine-safety-1
 seed: 8

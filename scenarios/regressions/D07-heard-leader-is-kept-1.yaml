@@ -1,11 +1,11 @@
-# D07: A pre-vote is granted while a live leader is heard.
+# D07: A pre-vote is granted despite recent contact with a live leader.
 #
 # hunt-disks failed: heard-leader-is-kept violated at 19.009 s on n5: n5 granted n1 a pre-vote for term 22, only 0 ns after it had heard from its leader; it should grant none within the minimum election timeout of 150 ms
 #
 # From 19 faults, 1,033 operations, 5 nodes and 1 min 00 s of hunt-disks with seed 1289056392000013
 # to 1 fault, 0 operations, 2 nodes and 1.70 s, in 396 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D07, and passes on the core.
+# This scenario fails with any seed on mutant D07, and passes on the unmodified code.
 faultline: 1
 name: d07-heard-leader-is-kept-1
 seed: 3

@@ -1,11 +1,11 @@
-# D07: A pre-vote is granted while a live leader is heard.
+# D07: A pre-vote is granted despite recent contact with a live leader.
 #
 # hunt-clocks failed: heard-leader-is-kept violated at 29.177 s on n4: n4 granted n3 a pre-vote for term 22, only 0 ns after it had heard from its leader; it should grant none within the minimum election timeout of 150 ms
 #
 # From 31 faults, 2,564 operations, 5 nodes and 1 min 00 s of hunt-clocks with seed 2993976408000007
 # to 1 fault, 0 operations, 2 nodes and 1.70 s, in 397 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D07, and passes on the core.
+# This scenario fails with any seed on mutant D07, and passes on the unmodified code.
 faultline: 1
 name: d07-heard-leader-is-kept-2
 seed: 3

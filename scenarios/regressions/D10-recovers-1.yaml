@@ -1,11 +1,11 @@
-# D10: The vanished leader's name is kept, and pre-votes are refused because a leader seems to exist.
+# D10: A failed leader's ID is never cleared, so pre-votes are rejected as if the leader were alive.
 #
 # hunt-clocks failed: recovers violated: no operation succeeded in the 10.6 s after the last heal: there is no leader; n1 asks for pre-votes for term 2, with a log up to entry 105 of term 1: n2 rejects it as a follower of n4, n3 would vote for it, n4 rejects it because its own log ends at entry 116 of term 1, n5 rejects it as a follower of n4; n2 asks for pre-votes for term 2, with a log up to entry 105 of term 1: n1 rejects it as a follower of n4, n3 would vote for it, n4 rejects it because its own log ends at entry 116 of term 1, n5 rejects it as a follower of n4 (and 1 more)
 #
 # From 25 faults, 5,212 operations, 5 nodes and 1 min 00 s of hunt-clocks with seed 3057205157000001
 # to 1 fault, 1 operation, 4 nodes and 4.00 s, in 614 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D10, and passes on the core.
+# This scenario fails with any seed on mutant D10, and passes on the unmodified code.
 faultline: 1
 name: d10-recovers-1
 seed: 23

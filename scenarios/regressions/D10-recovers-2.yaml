@@ -1,11 +1,11 @@
-# D10: The vanished leader's name is kept, and pre-votes are refused because a leader seems to exist.
+# D10: A failed leader's ID is never cleared, so pre-votes are rejected as if the leader were alive.
 #
 # hunt-partial failed: recovers violated: no operation succeeded in the 9.77 s after the last heal: there is no leader; n1 asks for pre-votes for term 3, with a log up to entry 239 of term 2: n2 rejects it as a follower of n3, n3 rejects it because its own log ends at entry 240 of term 2; n2 asks for pre-votes for term 3, with a log up to entry 239 of term 2: n1 rejects it as a follower of n3, n3 rejects it because its own log ends at entry 240 of term 2 (and 1 more)
 #
 # From 6 faults, 3,161 operations, 3 nodes and 1 min 00 s of hunt-partial with seed 3772142585000002
 # to 1 fault, 2 operations, 2 nodes and 2.70 s, in 1043 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D10, and passes on the core.
+# This scenario fails with any seed on mutant D10, and passes on the unmodified code.
 faultline: 1
 name: d10-recovers-2
 seed: 7

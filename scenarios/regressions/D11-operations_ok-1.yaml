@@ -1,11 +1,11 @@
-# D11: To grant a pre-vote counts as hearing from a leader.
+# D11: Granting a pre-vote counts as contact with a leader.
 #
 # hunt-disks failed: operations_ok violated: 214, expected at least 300
 #
 # From 37 faults, 3,296 operations, 5 nodes and 1 min 00 s of hunt-disks with seed 2899951579000001
 # to 0 faults, 588 operations, 2 nodes and 11.3 s, in 151 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D11, and passes on the core.
+# This scenario fails with any seed on mutant D11, and passes on the unmodified code.
 faultline: 1
 name: d11-operations-ok-1
 seed: 2899951579000001

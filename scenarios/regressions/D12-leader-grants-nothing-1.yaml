@@ -1,11 +1,11 @@
-# D12: A sitting leader grants a pre-vote.
+# D12: The current leader grants a pre-vote.
 #
 # hunt-partial failed: leader-grants-nothing violated at 32.961 s on n1: n1 granted n2 a pre-vote for term 7 while it led term 6; a leader should grant no votes
 #
 # From 18 faults, 1,839 operations, 3 nodes and 1 min 00 s of hunt-partial with seed 818161691000062
 # to 1 fault, 0 operations, 2 nodes and 4.90 s, in 991 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D12, and passes on the core.
+# This scenario fails with any seed on mutant D12, and passes on the unmodified code.
 faultline: 1
 name: d12-leader-grants-nothing-1
 duration: 4900ms

@@ -1,11 +1,11 @@
-# D13: The commit index is taken from a message as it is, so that a late message lowers it.
+# D13: A follower adopts the commit index of every message, so a delayed message lowers it.
 #
 # hunt-datagrams failed: commit-monotonicity violated at 0.579 s on n2: n2's commit index decreased from 3 to 1 (and 1 more)
 #
 # From 0 faults, 3 operations, 5 nodes and 1 min 00 s of hunt-datagrams with seed 3671405907000001
 # to 0 faults, 1 operation, 3 nodes and 600 ms, in 429 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D13, and passes on the core.
+# This scenario fails with any seed on mutant D13, and passes on the unmodified code.
 faultline: 1
 name: d13-commit-monotonicity-1
 seed: 2

@@ -1,11 +1,11 @@
-# D13: The commit index is taken from a message as it is, so that a late message lowers it.
+# D13: A follower adopts the commit index of every message, so a delayed message lowers it.
 #
 # hunt-partial failed: commit-monotonicity violated at 3.703 s on n1: n1's commit index decreased from 123 to 105 (and 1 more)
 #
 # From 2 faults, 183 operations, 3 nodes and 1 min 00 s of hunt-partial with seed 3123260270000001
 # to 1 fault, 1 operation, 3 nodes and 1.20 s, in 544 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D13, and passes on the core.
+# This scenario fails with any seed on mutant D13, and passes on the unmodified code.
 faultline: 1
 name: d13-commit-monotonicity-2
 seed: 31

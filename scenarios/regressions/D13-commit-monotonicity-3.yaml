@@ -1,11 +1,11 @@
-# D13: The commit index is taken from a message as it is, so that a late message lowers it.
+# D13: A follower adopts the commit index of every message, so a delayed message lowers it.
 #
 # hunt-disks failed: commit-monotonicity violated at 3.411 s on n1: n1's commit index decreased from 97 to 95 (and 1 more)
 #
 # From 1 fault, 146 operations, 5 nodes and 1 min 00 s of hunt-disks with seed 2803737387000002
 # to 1 fault, 1 operation, 5 nodes and 3.40 s, in 1095 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D13, and passes on the core.
+# This scenario fails with any seed on mutant D13, and passes on the unmodified code.
 faultline: 1
 name: d13-commit-monotonicity-3
 seed: 20

@@ -5,7 +5,7 @@
 # From 0 faults, 4 operations, 5 nodes and 1 min 00 s of hunt-datagrams with seed 2516338434000001
 # to 0 faults, 1 operation, 4 nodes and 600 ms, in 1062 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D14, and passes on the core.
+# This scenario fails with any seed on mutant D14, and passes on the unmodified code.
 faultline: 1
 name: d14-acknowledged-is-not-sent-again-1
 seed: 2

@@ -1,11 +1,11 @@
-# D15: A follower acknowledges its own last entry in place of the last one that it was sent.
+# D15: A follower acknowledges its own last entry instead of the last one that it was sent.
 #
 # hunt-partial failed: acknowledged-is-not-sent-again violated at 50.301 s on n1: n1 sent n2 an AppendEntries with prevLogIndex 1736, although n2 had already acknowledged entry 1905
 #
 # From 28 faults, 2,823 operations, 3 nodes and 1 min 00 s of hunt-partial with seed 1371909756000085
 # to 3 faults, 2 operations, 3 nodes and 3.90 s, in 2730 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D15, and passes on the core.
+# This scenario fails with any seed on mutant D15, and passes on the unmodified code.
 faultline: 1
 name: d15-acknowledged-is-not-sent-again-1
 seed: 17

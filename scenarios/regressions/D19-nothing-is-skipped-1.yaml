@@ -5,7 +5,7 @@
 # From 0 faults, 0 operations, 3 nodes and 1 min 00 s of hunt-partial with seed 225712202000001
 # to 0 faults, 0 operations, 2 nodes and 200 ms, in 150 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D19, and passes on the core.
+# This scenario fails with any seed on mutant D19, and passes on the unmodified code.
 faultline: 1
 name: d19-nothing-is-skipped-1
 duration: 10200ms

@@ -1,11 +1,11 @@
-# D20: The commit index of a message is bounded by the end of the log and not by what is known to match.
+# D20: A follower caps the leader's commit index at the end of its log instead of at the last matching entry.
 #
 # hunt-clocks failed: state-machine-safety violated at 7.883 s on n3: n3 committed its log up to entry 263, but its entry 259 differs from the one that was committed before (and 1 more)
 #
 # From 10 faults, 611 operations, 5 nodes and 1 min 00 s of hunt-clocks with seed 2983643394000001
 # to 1 fault, 1 operation, 3 nodes and 1.30 s, in 1091 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D20, and passes on the core.
+# This scenario fails with any seed on mutant D20, and passes on the unmodified code.
 faultline: 1
 name: d20-state-machine-safety-1
 seed: 4

@@ -1,11 +1,11 @@
-# D20: The commit index of a message is bounded by the end of the log and not by what is known to match.
+# D20: A follower caps the leader's commit index at the end of its log instead of at the last matching entry.
 #
 # hunt-datagrams failed: state-machine-safety violated at 10.148 s on n1: n1 committed its log up to entry 464, but its entry 448 differs from the one that was committed before (and 1 more)
 #
 # From 10 faults, 558 operations, 5 nodes and 1 min 00 s of hunt-datagrams with seed 47744395000002
 # to 2 faults, 1 operation, 5 nodes and 1.60 s, in 1941 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D20, and passes on the core.
+# This scenario fails with any seed on mutant D20, and passes on the unmodified code.
 faultline: 1
 name: d20-state-machine-safety-2
 seed: 25

@@ -5,7 +5,7 @@
 # From 0 faults, 0 operations, 5 nodes and 1 min 00 s of hunt-disks with seed 3999202798000001
 # to 0 faults, 0 operations, 2 nodes and 200 ms, in 159 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D22, and passes on the core.
+# This scenario fails with any seed on mutant D22, and passes on the unmodified code.
 faultline: 1
 name: d22-promise-before-durable-2
 duration: 10200ms

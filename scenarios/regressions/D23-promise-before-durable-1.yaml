@@ -1,11 +1,11 @@
-# D23: The answer to an empty AppendEntries does not wait for the entries that are still being written.
+# D23: The response to an empty AppendEntries does not wait for pending writes.
 #
 # hunt-partial failed: promise-before-durable violated at 0.52 s on n2: n2 acknowledged entry 2 in term 1 before both were durable: its disk held term 1 and the log up to entry 1
 #
 # From 0 faults, 1 operation, 3 nodes and 1 min 00 s of hunt-partial with seed 3065110937000001
 # to 0 faults, 1 operation, 3 nodes and 600 ms, in 341 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D23, and passes on the core.
+# This scenario fails with any seed on mutant D23, and passes on the unmodified code.
 faultline: 1
 name: d23-promise-before-durable-1
 seed: 3065110937000001

@@ -5,7 +5,7 @@
 # From 0 faults, 13 operations, 5 nodes and 1 min 00 s of hunt-datagrams with seed 1139886718000002
 # to 0 faults, 0 operations, 2 nodes and 800 ms, in 295 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D25, and passes on the core.
+# This scenario fails with any seed on mutant D25, and passes on the unmodified code.
 faultline: 1
 name: d25-committed-is-durable-2
 duration: 800ms

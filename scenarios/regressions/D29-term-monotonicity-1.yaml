@@ -1,14 +1,14 @@
-# D29: To install a snapshot sets the current term to the snapshot's.
+# D29: Installing a snapshot sets the current term to the snapshot's term.
 faultline: 1
 name: d29-term-monotonicity-1
-description: A server comes back right after a change of leaders, and is sent a snapshot of the term before; that is no reason to go back to it.
+description: A server restarts right after a leader change and receives a snapshot from the previous term. Its term must not decrease.
 seed: 1
 duration: 12s
 cluster:
   nodes: 3
   program: raft-kv
   raft:
-    snapshots: {entries: 100, keep: 20, piece: 512B, in_flight: 2KiB}
+    snapshots: {entries: 100, keep: 20, chunk_size: 512B, in_flight: 2KiB}
 network:
   latency: {uniform: [1ms, 5ms]}
 disks: {sync: 1ms}

@@ -5,7 +5,7 @@
 # From 0 faults, 157 operations, 5 nodes and 1 min 00 s of hunt-datagrams with seed 66
 # to 0 faults, 3 operations, 5 nodes and 2.60 s, in 2323 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D34, and passes on the core.
+# This scenario fails with any seed on mutant D34, and passes on the unmodified code.
 faultline: 1
 name: d34-commit-monotonicity-1
 seed: 13
@@ -25,7 +25,7 @@ cluster:
     queue_size: 1904B
     reads: 1279
     segment: 32
-    snapshots: {entries: 4, size: 64MiB, keep: 0, piece: 2707B, in_flight: 86B, compression: 1}
+    snapshots: {entries: 4, size: 64MiB, keep: 0, chunk_size: 2707B, in_flight: 86B, compression: 1}
 network:
   transport: datagram
   reorder_delay: {exponential: {mean: 60ms, min: 1ms}}

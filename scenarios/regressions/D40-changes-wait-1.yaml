@@ -5,7 +5,7 @@
 # From 1 fault, 68 operations, 6 nodes and 1 min 00 s of hunt-members with seed 3320173444000001
 # to 1 fault, 0 operations, 2 nodes and 2.10 s, in 272 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D40, and passes on the core.
+# This scenario fails with any seed on mutant D40, and passes on the unmodified code.
 faultline: 1
 name: d40-changes-wait-1
 seed: 3320173444000001

@@ -1,11 +1,11 @@
-# D42: A learner becomes a voter by a snapshot.
+# D42: Installing a snapshot turns learners into voters.
 #
 # hunt-members failed: state-machine-safety violated at 12.105 s on n6: n6 stored a snapshot up to entry 375 whose configuration differs from the committed one at that entry
 #
 # From 25 faults, 558 operations, 6 nodes and 1 min 00 s of hunt-members with seed 1324621833000001
 # to 1 fault, 3 operations, 5 nodes and 1.30 s, in 813 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D42, and passes on the core.
+# This scenario fails with any seed on mutant D42, and passes on the unmodified code.
 faultline: 1
 name: d42-state-machine-safety-1
 duration: 1300ms
@@ -23,7 +23,7 @@ cluster:
     queue_size: 49013992B
     reads: 9
     segment: 3
-    snapshots: {entries: 4, size: 64MiB, keep: 0, piece: 81B, in_flight: 73B, compression: 1}
+    snapshots: {entries: 4, size: 64MiB, keep: 0, chunk_size: 81B, in_flight: 73B, compression: 1}
     voters: [n1, n2, n3]
 network:
   transport: datagram

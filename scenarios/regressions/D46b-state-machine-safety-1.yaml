@@ -1,11 +1,11 @@
-# D46b: The results of clients' requests are left out of the snapshot.
+# D46b: Cached results of client requests are omitted from the snapshot.
 #
 # hunt-disks failed: state-machine-safety violated at 4.14 s on n3: n3's store after entry 151 differs from another server's store after that entry
 #
 # From 1 fault, 204 operations, 5 nodes and 1 min 00 s of hunt-disks with seed 3
 # to 1 fault, 23 operations, 3 nodes and 4.10 s, in 6099 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant D46b, and passes on the core.
+# This scenario fails with any seed on mutant D46b, and passes on the unmodified code.
 faultline: 1
 name: d46b-state-machine-safety-1
 seed: 10
@@ -15,7 +15,7 @@ cluster:
   nodes: 3
   raft:
     heartbeat: 70ms
-    snapshots: {entries: 30, size: 64MiB, keep: 5, piece: 256B, in_flight: 1KiB, compression: 1}
+    snapshots: {entries: 30, size: 64MiB, keep: 5, chunk_size: 256B, in_flight: 1KiB, compression: 1}
 workload:
   retry: {initial: 25ms, factor: 1, max: 25ms, jitter: 80%}
   clients: 5

@@ -1,7 +1,7 @@
-# F01: A client whose session server is dead asks the same one again until it comes back.
+# F01: A client keeps requesting a session from the same dead server until it recovers.
 faultline: 1
 name: f01-availability-1
-description: A client without a session asks a server that is down first, and must not wait for it to come back.
+description: A client without a session first contacts a server that is down. It must not wait for that server to recover.
 seed: 1
 duration: 10s
 cluster: {nodes: 3, program: raft-kv}

@@ -1,7 +1,7 @@
-# F02: A disk counts as new for one start only, so that a server which falls before it has stored its loss has forgotten that it forgot.
+# F02: A wiped disk is reported as new only on the first start, so a server that crashes before recording the data loss never learns of it.
 faultline: 1
 name: f02-impaired-abstains-1
-description: A server starts on an empty disk that stalls, and falls before it could store that it has forgotten; in its next life it must be told so again, and vote for nobody.
+description: A server starts on an empty, stalled disk and crashes before it persists that it lost data. After restarting, it must detect the loss again and not vote.
 seed: 1
 duration: 16s
 cluster:

@@ -1,7 +1,7 @@
-# F03: A write that completes while its process stands still lets the messages go that waited for it, before the process has heard of it.
+# F03: A write that completes while its process is paused releases dependent messages before the process sees the completion.
 faultline: 1
 name: f03-committed-is-durable-1
-description: Followers stand still while a write of theirs completes; what waited for it must not leave before they go on.
+description: Followers are paused while their writes complete. Messages that wait for those writes must not be sent before the followers resume.
 seed: 17
 duration: 6s
 cluster:

@@ -1,7 +1,7 @@
-# F04: A client follows the hint of a cut-off follower to the silent leader that it has just given up, and so goes round between the two.
+# F04: A client follows a partitioned follower's hint to the unresponsive leader that it just abandoned, and loops between the two.
 faultline: 1
 name: f04-unavailability-1
-description: The leader is cut off with one follower and goes on as one; a client must not go round between the two while the majority serves.
+description: The leader is partitioned with one follower and does not step down. A client must not loop between the two while the majority is serving.
 seed: 4
 duration: 15s
 cluster:

@@ -1,13 +1,13 @@
-# F05: What a link lets through while it is taken for dead makes up for what it lost before, so that one that loses half looks whole.
+# F05: Hellos received while a link is marked down offset its earlier losses, so a link with 50 % loss looks healthy.
 faultline: 1
 name: f05-thrash-1
-description: A link loses most of what it sends and is taken for dead again and again; the way around it must not be given up as long as it loses.
+description: A link drops most messages and is repeatedly declared dead. Traffic must stay rerouted while the loss continues.
 seed: 1
 duration: 10m
 cluster:
   nodes: 4
   program: mesh
-  mesh: {topology: ring, requests: 20/s, hello: 50ms, healing: {policy: rules, interval: 3s, council: [n1, n2, n3], remedies: [reroute]}}
+  mesh: {topology: ring, requests: 20/s, hello: 50ms, healing: {policy: rules, interval: 3s, coordinators: [n1, n2, n3], remediations: [reroute]}}
 network:
   transport: datagram
   latency: {constant: 2ms}

@@ -1,7 +1,7 @@
-# F06: A server that votes no more by a configuration that is not committed does not stand, though the others need its vote and its log is longer.
+# F06: A server removed from the voters by an uncommitted configuration does not campaign, although the others need its vote and its log is longer.
 faultline: 1
 name: f06-recovers-1
-description: A leader that is removed loses touch right after it has appended the configuration without it. The other needs its vote and cannot have it, so it has to stand itself.
+description: A leader is partitioned right after appending the configuration that removes it. The other server needs its vote but cannot get it, so the removed leader must campaign.
 seed: 1
 duration: 16s
 cluster:

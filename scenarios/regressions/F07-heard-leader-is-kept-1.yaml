@@ -1,11 +1,11 @@
-# F07: A server that has come to a term without a word of who campaigns in it votes there though it hears a leader, whose lease rests on that it does not.
+# F07: A server that reached a term without hearing from its candidate votes despite recent leader contact, which invalidates the leader's lease.
 #
 # hunt-datagrams failed: heard-leader-is-kept violated at 3.228 s on n4: n4 granted n3 a vote for term 2, only 4.39 ms after it had heard from its leader; it should grant none within the minimum election timeout of 196 ms
 #
 # From 1 fault, 145 operations, 5 nodes and 1 min 00 s of hunt-datagrams with seed 7
 # to 1 fault, 28 operations, 3 nodes and 3.10 s, in 12091 runs.
 # No single fault, operation or node can be removed.
-# It fails with any seed on the mutant F07, and passes on the core.
+# This scenario fails with any seed on mutant F07, and passes on the unmodified code.
 faultline: 1
 name: f07-heard-leader-is-kept-1
 seed: 7

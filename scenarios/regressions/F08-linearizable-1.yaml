@@ -1,6 +1,6 @@
-# F08: What may have been applied in a session that is over is asked again in the next one, and so applied twice.
+# F08: An operation that may have been applied in an expired session is retried in a new session, and is applied twice.
 #
-# By hand: with fewer sessions than clients and answers that get lost it takes seconds until it happens, with any seed.
+# Handwritten. With fewer sessions than clients and lost responses, any seed triggers the bug within seconds.
 faultline: 1
 name: f08-linearizable-1
 seed: 3

@@ -1,11 +1,11 @@
-# F09: A successor does not tell whom it has not heard yet that the leader has asked for its election, and is refused.
+# F09: A transfer target omits the transfer flag for peers that it has not heard from, so they reject its vote request.
 #
-# By hand: in a young group followers have heard nobody but the leader, and three of five voters heard it just now.
+# Handwritten. In a new group, followers have heard only from the leader, and three of five voters did so recently.
 faultline: 1
 name: f09-unavailability-1
 seed: 1
 duration: 8s
-cluster: {nodes: 5, raft: {begin: {leader: n1}}}
+cluster: {nodes: 5, raft: {initial_state: {leader: n1}}}
 network: {latency: {uniform: [1ms, 3ms]}}
 workload: {clients: 4, rate: 200/s, start: 1s}
 faults:

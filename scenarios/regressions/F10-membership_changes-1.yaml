@@ -1,7 +1,7 @@
-# F10: A leader that is itself to join waits for its own answer, and the change never ends.
+# F10: A leader that is one of the joining servers waits for its own response, so the membership change never completes.
 #
-# By hand: n1 alone votes, n2 and n3 are to join, and n3 is down. While n1 stands still, n2 campaigns, and it wins as soon as n1 can
-# answer. n3 comes back long after that.
+# Handwritten. n1 is the only voter, n2 and n3 are joining, and n3 is down. n2 campaigns while n1 is paused, and
+# wins as soon as n1 responds. n3 restarts much later.
 faultline: 1
 name: f10-membership-changes-1
 seed: 1

@@ -1,11 +1,12 @@
-# F11: A leader whose own disk hangs counts itself as reached, goes on leading, and no write is stored.
+# F11: A leader with a stalled disk counts itself toward the quorum and remains leader, so no write is stored.
 #
-# n1 leads, its disk hangs, and it cannot reach n3. Only n2 and n3 together can store writes, and n1 stands in their way.
+# n1 is the leader, its disk hangs, and it cannot reach n3. Only n2 and n3 together can persist writes, so n1 must
+# step down.
 faultline: 1
 name: f11-unavailability-1
 seed: 1
 duration: 16s
-cluster: {nodes: 3, program: raft-kv, raft: {begin: {leader: n1}}}
+cluster: {nodes: 3, program: raft-kv, raft: {initial_state: {leader: n1}}}
 network: {latency: {uniform: [1ms, 3ms]}}
 workload: {clients: 4, rate: 100/s, mix: {put: 60%, get: 40%}, start: 1s, stop: 15s}
 faults:

@@ -1,7 +1,7 @@
-# F12: The record of a restart is stored in the file of the council's snapshot, and a node that has restarted itself counts as damaged.
+# F12: The restart record is stored in the coordinator group's snapshot file, so a node that restarted itself appears damaged.
 #
-# n1 decides alone for all. It restarts itself because its process is busy with something else; then a node's host becomes busy, and its
-# keys can be moved only if n1 still decides.
+# n1 is the only coordinator, and restarts itself because of runaway CPU use. Another host then becomes overloaded,
+# and its keys can fail over only if n1 is still coordinating.
 faultline: 1
 name: f12-heals-1
 seed: 1
@@ -9,7 +9,7 @@ duration: 3m
 cluster:
   nodes: 5
   program: mesh
-  mesh: {topology: full, requests: 60/s, work: 20ms, healing: {policy: rules, interval: 3s, council: [n1]}}
+  mesh: {topology: full, requests: 60/s, work: 20ms, healing: {policy: rules, interval: 3s, coordinators: [n1]}}
 network:
   transport: datagram
   latency: 2ms

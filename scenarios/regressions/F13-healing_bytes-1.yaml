@@ -1,7 +1,7 @@
-# F13: A node passes on the whole parcel of lessons that it has received, including those that it already knew.
+# F13: A node forwards all the shared experience that it receives, including updates that it already had.
 #
-# Each node has an incident when the name service fails. The lessons reach a node on several paths, so that its parcels grow to the size of
-# the whole state. With 1,000 nodes, the parcels that the nodes kept took more than 4 GiB.
+# Each node has an incident when the name service fails. Experience updates reach a node over several paths, so the
+# deltas it forwards grow to the size of the full state. With 1,000 nodes, the buffered deltas used more than 4 GiB.
 faultline: 1
 name: f13-healing-bytes-1
 seed: 1
@@ -15,7 +15,7 @@ cluster:
     requests: 80/s
     work: 5ms
     dependencies: {upstream: [n2, n9], name_service: n4}
-    healing: {policy: rules, interval: 1s, council: [n1]}
+    healing: {policy: rules, interval: 1s, coordinators: [n1]}
 network:
   transport: datagram
   latency: 2ms

@@ -1,7 +1,7 @@
-# F14: A supervisor believes a restarted node that does not know yet that it is out of service.
+# F14: A supervisor trusts the status of a restarted node that does not yet know that it is out of service.
 #
-# The node crashes while it is quarantined. The supervisor quarantined it a second time. The node crashes twice, because its second status
-# sometimes overtakes the first one, which hides the defect.
+# The node crashes while quarantined. With the bug, the supervisor quarantines it again. The node crashes twice
+# because its second status message sometimes overtakes the first, which masks the bug.
 faultline: 1
 name: f14-thrash-1
 seed: 1

@@ -1,6 +1,7 @@
-# F15: A supervisor counts only the restarts that it has ordered itself.
+# F15: A supervisor counts only the restarts that it requested itself.
 #
-# A node restarts twice while its supervisor is cut off. The supervisor restarted it twice more, although the limit is two.
+# A node restarts twice while its supervisor is partitioned. With the bug, the supervisor restarts it twice more,
+# although the limit is two.
 faultline: 1
 name: f15-repeated-remedies-1
 seed: 1
@@ -15,7 +16,7 @@ cluster:
     timeout: 1s
     work: {exponential: {mean: 10ms}}
     memory: 1MiB
-    healing: {policy: rules, arrangement: central, interval: 1s, council: [n1, n3, n5], limit: {remedies: 2, per: 6h}}
+    healing: {policy: rules, arrangement: central, interval: 1s, coordinators: [n1, n3, n5], limit: {remediations: 2, per: 6h}}
 network:
   transport: datagram
   latency: {uniform: [1ms, 5ms]}

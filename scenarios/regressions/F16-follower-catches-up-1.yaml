@@ -1,11 +1,11 @@
 # F16: A leader relies on what a follower acknowledged before it restarted, although the follower's disk has lost the entries.
 faultline: 1
 name: f16-follower-catches-up-1
-description: The disk of n2 loses the last entries without a trace. The leader sends them again, so that n1 and n2 serve after n3 has crashed.
+description: The disk of n2 silently loses its last entries. The leader resends them, so n1 and n2 can serve after n3 crashes.
 seed: 1
 duration: 20s
 heal_at: 19s
-cluster: {nodes: 3, program: raft-kv, raft: {begin: {leader: n1}}}
+cluster: {nodes: 3, program: raft-kv, raft: {initial_state: {leader: n1}}}
 disks: {unsynced: lost}
 workload: {clients: 2, rate: 20/s, mix: {put: 80%, get: 20%}, start: 1s, stop: 18s}
 faults:

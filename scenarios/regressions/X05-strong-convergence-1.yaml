@@ -1,7 +1,7 @@
 # X05: A register that was never written wins over a written one when the two merge.
 faultline: 1
 name: x05-strong-convergence-1
-description: Two replicas change registers and maps while n1 does not hear n2, and some of these nobody has written; then the link heals.
+description: Two replicas update registers and maps, leaving some unwritten, while n1 cannot receive from n2. Then the link heals.
 seed: 10
 duration: 10s
 cluster:

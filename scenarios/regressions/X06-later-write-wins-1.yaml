@@ -1,7 +1,7 @@
-# X06: A write is stamped with the time of day alone, so that on a slow clock it vanishes behind the writes that its replica has read.
+# X06: Writes are timestamped with the wall clock only, so on a slow clock a write loses to writes that its replica already observed.
 faultline: 1
 name: x06-later-write-wins-1
-description: One replica's clock is minutes ahead of the other's, and both write what they have just read of each other.
+description: One replica's clock is minutes ahead of the other's, and each overwrites values that it just read from the other.
 seed: 1
 duration: 20s
 cluster:

@@ -1,14 +1,14 @@
-# X10: Of several symptoms the first one in a fixed order is taken for the whole of what is wrong.
+# X10: Of several simultaneous symptoms, only the first in a fixed order is diagnosed.
 faultline: 1
 name: x10-heals-1
-description: A node's processor is taken by something else while a link of its loses half of what it sends; both are named, and both are dealt with.
+description: Background load uses a node's CPU while one of its links drops half of its messages. Both faults must be diagnosed and remediated.
 seed: 1
 duration: 90s
 cluster:
   nodes: 6
   program: mesh
   restart_after: 3s
-  mesh: {topology: ring, requests: 90/s, work: {constant: 20ms}, healing: {policy: rules, interval: 3s, council: [n1, n5, n6], remedies: [reroute, throttle, failover]}}
+  mesh: {topology: ring, requests: 90/s, work: {constant: 20ms}, healing: {policy: rules, interval: 3s, coordinators: [n1, n5, n6], remediations: [reroute, throttle, failover]}}
 network:
   transport: datagram
   latency: {constant: 2ms}

@@ -1,13 +1,13 @@
-# X11: Each success raises a threshold, until what is wrong stays below it.
+# X11: Each success raises a threshold, until faults stay below it.
 faultline: 1
 name: x11-heals-1
-description: A host is busy again and again, and each time others take the node's keys; the last time it is noticed as the first.
+description: A host is repeatedly overloaded, and its keys fail over each time. The last overload must be detected like the first.
 seed: 1
 duration: 32m
 cluster:
   nodes: 4
   program: mesh
-  mesh: {topology: full, hello: 500ms, requests: 8/s, timeout: 150ms, work: {constant: 5ms}, healing: {policy: rules, interval: 3s, council: [n1], thresholds: {latency: 10s}, remedies: [failover, release], well_for: 3s}}
+  mesh: {topology: full, hello: 500ms, requests: 8/s, timeout: 150ms, work: {constant: 5ms}, healing: {policy: rules, interval: 3s, coordinators: [n1], thresholds: {latency: 10s}, remediations: [failover, release], healthy_period: 3s}}
 network:
   transport: datagram
   latency: {constant: 2ms}

@@ -1,13 +1,13 @@
-# X12: A cool-down has no clock: what failed once is not tried again until the fault goes away by itself.
+# X12: Cooldowns never expire, so a failed remediation is not retried for as long as the fault lasts.
 faultline: 1
 name: x12-heals-1
-description: Most of the council is down when a node's host becomes busy, so that its keys cannot be given away; when the council is back, that is tried again.
+description: Most coordinators are down when a host becomes overloaded, so its keys cannot fail over. The failover is retried when the coordinators recover.
 seed: 1
 duration: 4m
 cluster:
   nodes: 5
   program: mesh
-  mesh: {topology: full, requests: 60/s, work: {constant: 20ms}, healing: {policy: rules, interval: 3s, council: [n1, n2, n3], remedies: [failover, release]}}
+  mesh: {topology: full, requests: 60/s, work: {constant: 20ms}, healing: {policy: rules, interval: 3s, coordinators: [n1, n2, n3], remediations: [failover, release]}}
 network:
   transport: datagram
   latency: {constant: 2ms}

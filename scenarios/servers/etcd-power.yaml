@@ -2,6 +2,6 @@ faultline: 1
 name: etcd-power
 extends: etcd-steady.yaml
 description: >-
-  All members of etcd lose power, and with it writes that they have not synced.
+  All etcd members lose power, which discards their unsynced writes.
 faults: [{at: 4s, for: 2s, power: all}]
 expect: [safety, linearizable, recovers: {within: 6s}]

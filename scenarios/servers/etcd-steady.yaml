@@ -1,6 +1,7 @@
 faultline: 1
 name: etcd-steady
-description: Three members of etcd, used with etcdctl, without faults.
+description: Three etcd members, accessed with etcdctl, without faults.
+requires: {apt: [etcd-server, etcd-client]}
 duration: 16s
 cluster:
   nodes: 3

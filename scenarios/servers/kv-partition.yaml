@@ -2,6 +2,6 @@ faultline: 1
 name: kv-partition
 extends: kv-steady.yaml
 description: >-
-  The primary is cut off from its backup, and refuses writes meanwhile.
+  The primary is partitioned from its backup, and rejects writes until the partition heals.
 faults: [{at: 2s, for: 2s, partition: {isolate: leader}}]
 expect: [safety, linearizable, recovers: {within: 3s}]

@@ -1,6 +1,7 @@
 faultline: 1
 name: kv-steady
-description: A small key-value store in Go with a primary and a backup, used with curl, without faults.
+description: A small key-value store in Go with a primary and a backup, accessed with curl, without faults.
+requires: {apt: [golang-go, curl]}
 # Build the server first: go build -trimpath -o scenarios/servers/kv/kv scenarios/servers/kv/main.go
 duration: 9s
 cluster:

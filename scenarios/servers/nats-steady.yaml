@@ -1,6 +1,7 @@
 faultline: 1
 name: nats-steady
 description: Three NATS servers with a replicated JetStream stream, used as a key-value store, without faults.
+requires: {apt: [nats-server, python3]}
 duration: 50s
 cluster:
   nodes: 3

@@ -1,6 +1,7 @@
 faultline: 1
 name: postgres-steady
-description: PostgreSQL with a synchronous replica, used with psql, without faults.
+description: PostgreSQL with a synchronous replica, accessed with psql, without faults.
+requires: {apt: [postgresql]}
 duration: 15s
 cluster:
   roles:

@@ -1,6 +1,7 @@
 faultline: 1
 name: redis-steady
 description: A Redis master with two replicas and three sentinels, without faults.
+requires: {apt: [redis-server, redis-sentinel]}
 duration: 16s
 cluster:
   roles:

@@ -1,6 +1,6 @@
 faultline: 1
 name: counter
-description: Clients add to a counter in raft-kv while the answers of its leader are lost.
+description: Clients add to a counter in raft-kv while the leader's responses are lost.
 duration: 12s
 cluster:
   nodes: 3

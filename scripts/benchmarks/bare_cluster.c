@@ -1,8 +1,9 @@
-// The upper bound of a live cluster's throughput: the system calls of three nodes and a client, without any other work.
+// The upper bound of a live cluster's throughput: the system calls of three nodes and a client, without any other
+// work.
 //
-// The client sends 64 records. The leader forwards them to two followers, all three append and sync them, and the leader answers
-// when it and one follower have done so. The program prints the rate of these rounds in % of the rate of one file's syncs.
-// It writes to the current folder.
+// The client sends 64 records. The leader forwards them to two followers, all three append and sync them, and the
+// leader responds when it and one follower have done so. The program prints the rate of these rounds in % of the
+// rate of one file's syncs. It writes to the current directory.
 #include <arpa/inet.h>
 #include <err.h>
 #include <fcntl.h>

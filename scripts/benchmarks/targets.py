@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""Prints the table of targets in results/benchmarks.md. Each figure is a ratio to a peer that is measured in the same run.
+"""Prints the table of performance targets in results/benchmarks.md.
 
-The peers are the fixture of canonical/raft, the bare log, and this repository at an older commit. FOLDER gets a clone of that
-commit and one of HEAD. Both are built and run at the same time, so that other work on the machine slows them equally.
-Figures are kept in FOLDER: a second call measures only what is missing.
+Figures are ratios to a baseline that is measured in the same run: the test fixture of canonical/raft, the bare log,
+or an older commit of this repository. That commit and HEAD are cloned into DIRECTORY, and are built and run
+concurrently, so that background load affects both equally. Results are cached in DIRECTORY, and a second invocation
+measures only what is missing.
 """
 
 import argparse
@@ -30,43 +31,53 @@ network: {transport: datagram, latency: {uniform: [1ms, 5ms]}}
 expect: [safety, {measure: operations_ok, at_least: 25000}]
 """
 
-# For each row: its part, its description, and the least or the greatest figure that meets its target.
+# Maps each row to its group, its description and its target.
 ROWS = {
-    "simulation/idle": ("simulation", "idle, times the fixture", "at least", 4),
-    "commits/one-in-flight": ("simulation", "one command in flight, times the fixture", "at least", 2),
-    "commits/64-in-flight": ("simulation", "64 in flight, times the fixture", "at least", 20),
-    "hunt": ("scenarios", f"`scenarios/hunt`, times {OLD}", "at least", 2),
-    "mesh/event-10000": ("simulation", "the cost of an event in a healing mesh of 10,000 nodes, times that in one of 100", "at most", 2),
-    "mesh": ("scenarios", f"a healing mesh of 1,000 nodes, times {OLD}", "at least", 2),
-    "crdt": ("scenarios", f"`scenarios/crdt`, times {OLD}", "at least", 2.5),
+    "simulation/idle": ("simulation", "idle: speedup over the fixture", "at least", 4),
+    "commits/one-in-flight": ("simulation", "one command in flight: speedup over the fixture", "at least", 2),
+    "commits/64-in-flight": ("simulation", "64 in flight: speedup over the fixture", "at least", 20),
+    "hunt": ("scenarios", f"`scenarios/hunt`: speedup over {OLD}", "at least", 2),
+    "mesh/event-10000": (
+        "simulation",
+        "cost per event in a healing mesh: 10,000 nodes relative to 100",
+        "at most",
+        2,
+    ),
+    "mesh": ("scenarios", f"a healing mesh of 1,000 nodes: speedup over {OLD}", "at least", 2),
+    "crdt": ("scenarios", f"`scenarios/crdt`: speedup over {OLD}", "at least", 2.5),
     "scenarios/grid": ("simulation", "CPU seconds for reading 900 faults at 1,000 points", "at most", 1),
-    "build": ("build", f"the first release build, times as fast as {OLD}", "at least", 2),
-    "tests": ("build", f"`./faultline test` after that, times as fast as {OLD}", "at least", 2),
-    "shared client": ("live", "a live cluster with a shared client, in % of the bare log", "at least", 35),
-    "bare cluster": ("live", "its upper bound, the system calls alone", None, None),
+    "build": ("build", f"the first release build: speedup over {OLD}", "at least", 2),
+    "tests": ("build", f"`./faultline test` after that: speedup over {OLD}", "at least", 2),
+    "shared client": (
+        "live",
+        "a live cluster with a shared client, in % of the raw log's throughput",
+        "at least",
+        35,
+    ),
+    "bare cluster": ("live", "upper bound for that cluster (system calls only)", None, None),
     "elections": ("live", "elections while a live cluster takes and sends a snapshot of 1 GiB", "at most", 0),
-    "p99": ("live", "the p99 latency meanwhile, times that without a snapshot", "at most", 2),
+    "p99": ("live", "p99 latency during that snapshot, relative to no snapshot", "at most", 2),
 }
 PARTS = ["build", "simulation", "scenarios", "live"]
 
 
-def output(*command, folder):
-    return subprocess.run(command, cwd=folder, check=True, stdout=subprocess.PIPE, text=True).stdout
+def output(*command, directory):
+    return subprocess.run(command, cwd=directory, check=True, stdout=subprocess.PIPE, text=True).stdout
 
 
-def cpu_seconds(command, folder):
-    """The CPU time of a command and of the children that it has waited for. Its output is in FOLDER.log."""
-    with open(f"{folder}.log", "a") as log:
-        process = subprocess.Popen(command, cwd=folder, stdout=log, stderr=log)
+def cpu_seconds(command, directory):
+    """Returns the CPU time of a command and its children. Appends the output to DIRECTORY.log."""
+    with open(f"{directory}.log", "a") as log:
+        process = subprocess.Popen(command, cwd=directory, stdout=log, stderr=log)
     _, status, usage = os.wait4(process.pid, 0)
-    # A test of the old commit may fail with today's servers. It has taken its time all the same.
-    if status != 0 and not (folder.name == "old" and "test" in command):
-        sys.exit(f"{' '.join(command)} has failed; its output is in {folder}.log")
+    # Tests of the old commit may fail with newer servers, but their CPU time is still valid.
+    if status != 0 and not (directory.name == "old" and "test" in command):
+        sys.exit(f"{' '.join(command)} failed; its output is in {directory}.log")
     return usage.ru_utime + usage.ru_stime
 
 
 def against_old(out, *command):
-    """How many times as fast a command is in the clone of HEAD."""
+    """Returns the speedup of a command at HEAD over the old commit."""
     with concurrent.futures.ThreadPoolExecutor() as pool:
         old, new = pool.map(lambda name: cpu_seconds(command, out / name), ["old", "new"])
     print(f"{' '.join(command)}: {old:.1f} CPU s at {OLD}, and {new:.1f} now", file=sys.stderr)
@@ -76,12 +87,14 @@ def against_old(out, *command):
 def clone(out):
     for name, commit in [("old", OLD), ("new", "HEAD")]:
         if not (out / name).exists():
-            output("git", "clone", "--quiet", "--no-checkout", ROOT, name, folder=out)
-            output("git", "checkout", "--quiet", "--detach", commit, folder=out / name)
-    # A commit that changes only documents, such as the one with these figures, does not make them stale.
+            output("git", "clone", "--quiet", "--no-checkout", ROOT, name, directory=out)
+            output("git", "checkout", "--quiet", "--detach", commit, directory=out / name)
+    # Commits that change only documentation do not invalidate the cached results.
     measured = [f"HEAD:{path}" for path in ["Package.swift", "Sources", "Tests", "scenarios", "faultline"]]
-    if output("git", "rev-parse", *measured, folder=out / "new") != output("git", "rev-parse", *measured, folder=ROOT):
-        sys.exit(f"{out} has the figures of other sources; expected a new folder")
+    if output("git", "rev-parse", *measured, directory=out / "new") != output(
+        "git", "rev-parse", *measured, directory=ROOT
+    ):
+        sys.exit(f"{out} contains results for different sources; expected a new directory")
 
 
 def build(out):
@@ -92,39 +105,66 @@ def build(out):
 
 def simulation(out):
     def bench(row):
-        # A run of the large mesh takes most of a minute. Short runs are many, because the speed of a shared machine varies.
+        # One run of the large mesh takes almost a minute. Short benchmarks are repeated to reduce noise.
         runs = 1 if row.startswith("mesh") else 9
-        return json.loads(output("./faultline-lab", "bench", "--format=json", f"--runs={runs}", f"--only={row}", folder=out / "new"))
+        return json.loads(
+            output(
+                "./faultline-lab",
+                "bench",
+                "--format=json",
+                f"--runs={runs}",
+                f"--only={row}",
+                directory=out / "new",
+            )
+        )
 
     found = {row: bench(row) for row, (part, *_) in ROWS.items() if part == "simulation"}
     if found["simulation/idle"]["ratio"] is None:
         sys.exit("the fixture could not be built; expected Debian's libraft-dev")
     figures = {name: row["ratio"] for name, row in found.items()}
-    return figures | {"mesh/event-10000": 1 / figures["mesh/event-10000"], "scenarios/grid": found["scenarios/grid"]["value"]}
+    return figures | {
+        "mesh/event-10000": 1 / figures["mesh/event-10000"],
+        "scenarios/grid": found["scenarios/grid"]["value"],
+    }
 
 
 def scenarios(out):
     (out / "mesh.yaml").write_text(MESH)
     for name in ["old", "new"]:
-        output("./faultline", "--version", folder=out / name)
+        output("./faultline", "--version", directory=out / name)
     core = str(max(os.sched_getaffinity(0)))
-    run = ["taskset", "-c", core, ".build/release/faultline", "run", "--quiet", "--jobs=1", "--artifacts=none", "--no-trace", "--no-metrics"]
-    figures = {name: against_old(out, *run, f"../old/scenarios/{name}", "--seeds=1..8") for name in ["hunt", "crdt"]}
+    run = [
+        "taskset",
+        "-c",
+        core,
+        ".build/release/faultline",
+        "run",
+        "--quiet",
+        "--jobs=1",
+        "--artifacts=none",
+        "--no-trace",
+        "--no-metrics",
+    ]
+    figures = {
+        name: against_old(out, *run, f"../old/scenarios/{name}", "--seeds=1..8") for name in ["hunt", "crdt"]
+    }
     return figures | {"mesh": against_old(out, *run, "../mesh.yaml")}
 
 
 def live(out):
     def table(*options):
         program = os.environ.get("FAULTLINE_LIVE", "./faultline-live")
-        lines = output(program, "bench", "--data", out, *options, folder=out / "new").splitlines()
+        lines = output(program, "bench", "--data", out, *options, directory=out / "new").splitlines()
         return [re.split(r"\s*\|\s*", line)[1:-1] for line in lines[2:]]
 
     _, shared = table("--only", "gRPC, one shared client", "--duration", "3s")
     phases = table("--snapshot", "1024", "--rounds", "1")
-    output("clang", "-O2", "-pthread", ROOT / "scripts/benchmarks/bare_cluster.c", "-o", "bare_cluster", folder=out)
+    output(
+        "clang", "-O2", "-pthread", ROOT / "scripts/benchmarks/bare_cluster.c", "-o", "bare_cluster", directory=out
+    )
     return {
         "shared client": float(shared[2].split()[0]),
-        "bare cluster": float(output("./bare_cluster", folder=out)),
+        "bare cluster": float(output("./bare_cluster", directory=out)),
         "elections": sum(int(phase[3]) for phase in phases),
         "p99": max(float(phase[7]) for phase in phases[1:]),
     }
@@ -147,15 +187,15 @@ def print_table(figures):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("folder", type=pathlib.Path, metavar="FOLDER")
+    parser.add_argument("directory", type=pathlib.Path, metavar="DIRECTORY")
     parser.add_argument("--only", action="append", choices=PARTS, help="measure this part; may be repeated")
     parser.add_argument("--times", type=int, default=3, help="the number of measurements of each row (default: 3)")
     options = parser.parse_args()
-    out = options.folder.resolve()
+    out = options.directory.resolve()
     out.mkdir(parents=True, exist_ok=True)
     clone(out)
-    kept = out / "figures.json"
-    figures = json.loads(kept.read_text()) if kept.exists() else {}
+    cache = out / "figures.json"
+    figures = json.loads(cache.read_text()) if cache.exists() else {}
     for measure in [build, simulation, scenarios, live]:
         if measure.__name__ not in (options.only or PARTS):
             continue
@@ -164,7 +204,7 @@ def main():
             print(f"{measure.__name__}: measurement {number + 1} of {options.times}", file=sys.stderr)
             for row, figure in measure(out).items():
                 figures.setdefault(row, []).append(figure)
-            kept.write_text(json.dumps(figures))
+            cache.write_text(json.dumps(figures))
     print_table(figures)
 
 
@@ -174,4 +214,4 @@ if __name__ == "__main__":
     except (OSError, subprocess.CalledProcessError) as error:
         sys.exit(f"error: {error}")
     except KeyboardInterrupt:
-        sys.exit("interrupted; the same command goes on with the measurements that are missing")
+        sys.exit("interrupted; run the same command again to resume")

@@ -1,7 +1,8 @@
-"""check_clients.py FAULTLINE [--all-workloads] CLIENT...: tests ready clients with their real servers.
+"""Tests the built-in clients against real servers. Usage: check_clients.py FAULTLINE [--all-workloads] CLIENT...
 
-Each client must pass its scenario in scenarios/servers/workloads, and tell "failed" from "unknown" while connections are reset and its
-server crashes. With --all-workloads, it must also pass every workload that it has.
+Each client must pass its scenario in scenarios/servers/workloads, and distinguish failed from unknown outcomes
+during connection resets and server crashes. With --all-workloads, it must also pass every workload that it
+supports.
 """
 
 import concurrent.futures
@@ -11,18 +12,40 @@ import subprocess
 import sys
 import tempfile
 
-FAULTLINE, FOLDER = sys.argv[1], pathlib.Path(__file__).parents[2] / "scenarios/servers/workloads"
-MODELS = {"list-append": "strict_serializable", "rw-register": "strict_serializable", "lin-kv": "linearizable", "counter": "linearizable"}
+FAULTLINE = sys.argv[1]
+SCENARIOS = pathlib.Path(__file__).resolve().parents[2] / "scenarios/servers/workloads"
+MODELS = {
+    "list-append": "strict_serializable",
+    "rw-register": "strict_serializable",
+    "lin-kv": "linearizable",
+    "counter": "linearizable",
+}
 WORKLOADS = [*MODELS, "long-fork", "bank", "set-full", "unique-ids", "queue", "kafka", "lock", "fenced-lock"]
 
 
 def run(client, **settings):
     """Returns the exit code, the summary and the history."""
     with tempfile.TemporaryDirectory() as out:
-        command = [FAULTLINE, "run", FOLDER / f"{client}.yaml", "--format", "json", "--out", out, "--no-report", "--no-gzip"]
-        done = subprocess.run(command + [f"--set={key}={value}" for key, value in settings.items()], capture_output=True, text=True)
+        command = [
+            FAULTLINE,
+            "run",
+            SCENARIOS / f"{client}.yaml",
+            "--format",
+            "json",
+            "--out",
+            out,
+            "--no-report",
+            "--no-gzip",
+        ]
+        done = subprocess.run(
+            command + [f"--set={key}={value}" for key, value in settings.items()], capture_output=True, text=True
+        )
         history = [json.loads(line) for path in pathlib.Path(out).glob("*/*/history.jsonl") for line in path.open()]
-    return done.returncode, json.loads(done.stdout) if done.stdout else {"expectations": [], "error": done.stderr}, history
+    return (
+        done.returncode,
+        json.loads(done.stdout) if done.stdout else {"expectations": [], "error": done.stderr},
+        history,
+    )
 
 
 def problems(status, summary):
@@ -35,23 +58,39 @@ def own_scenario(client):
 
 
 def outcomes(client):
-    """A write that is reported as failed, but has taken effect, makes the history not linearizable."""
-    faults = ["{at: 1s, for: 5s, link: {from: [n1, n2, n3], to: clients, loss: 10%}}", "{at: 7s, for: 1500ms, crash: [n1, n2, n3]}"]
-    if "nodes: 1" in (FOLDER / f"{client}.yaml").read_text():
+    """Checks reported outcomes: a write that is reported as failed but took effect violates linearizability."""
+    faults = [
+        "{at: 1s, for: 5s, link: {from: [n1, n2, n3], to: clients, loss: 10%}}",
+        "{at: 7s, for: 1500ms, crash: [n1, n2, n3]}",
+    ]
+    if "nodes: 1" in (SCENARIOS / f"{client}.yaml").read_text():
         faults = [fault.replace("[n1, n2, n3]", "n1") for fault in faults]
     workload = "{type: register, keys: 8, clients: 3, think: 20ms}"
-    status, summary, history = run(client, duration="20s", workload=workload, faults=f"[{', '.join(faults)}]", expect="[safety, linearizable]")
-    written = {event["operation"]: event["value"] for event in history if event["type"] == "invoke" and event["op"] == "put"}
+    status, summary, history = run(
+        client, duration="20s", workload=workload, faults=f"[{', '.join(faults)}]", expect="[safety, linearizable]"
+    )
+    written = {
+        event["operation"]: event["value"]
+        for event in history
+        if event["type"] == "invoke" and event["op"] == "put"
+    }
     read = {event["value"] for event in history if event["type"] == "ok" and event["op"] == "get"}
-    ends = [(event["type"], written[event["operation"]] in read) for event in history if event["operation"] in written]
+    ends = [
+        (event["type"], written[event["operation"]] in read) for event in history if event["operation"] in written
+    ]
     if ("info", True) not in ends or ("fail", False) not in ends:
-        return problems(status, summary) or "no write has failed, or none of unknown outcome has taken effect, so this shows nothing"
+        return (
+            problems(status, summary)
+            or "inconclusive: expected a failed write, and a write with an unknown outcome that took effect"
+        )
     return problems(status, summary)
 
 
 def workload(client, name):
     # MongoDB's transactions work on snapshots, which allow write skew.
-    model = MODELS.get(name, "safety").replace("strict_serializable", "snapshot_isolation" if client == "mongodb" else "strict_serializable")
+    model = MODELS.get(name, "safety").replace(
+        "strict_serializable", "snapshot_isolation" if client == "mongodb" else "strict_serializable"
+    )
     plan = f"{{type: {name}, clients: 3, rate: 60/s, timeout: 2s, stop: 3s}}"
     expect = "[safety]" if model == "safety" else f"[safety, {model}]"
     status, summary, _ = run(client, duration="20s", workload=plan, faults="[]", expect=expect)

@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
-# check_accusations.sh PROGRAM SECONDS FOLDER: hunts in correct programs for about this time on one core, and fails if there is a finding.
-# The same command goes on where the last one has ended. With another SEED and another folder, it makes other runs.
+# Fuzzes correct programs for about SECONDS on one core, and fails on any finding.
+# Usage: check_false_positives.sh PROGRAM SECONDS DIRECTORY
+# Running the command again resumes the hunts. For different runs, set SEED and use a new directory.
 set -euo pipefail
 program=$1 seconds=$2 out=$3 status=0
 root=$(dirname "$0")/../..
 servers=$root/scenarios/servers
 sh "$servers/crashes/build.sh"
 
-# hunt NAME THOUSANDTHS SCENARIO OPTION...
+# hunt NAME SHARE SCENARIO OPTION...: SHARE is in thousandths of the total time.
 hunt() {
   local code=0
   mkdir -p "$out/$1"
@@ -18,11 +19,11 @@ hunt() {
 
 variable=cluster.server.environment
 hunt raft 100 "$root/Tests/Mutants/hunt.yaml"
-# Short hunts with many settings have shown more false accusations than long ones with few.
+# Many short hunts with different settings expose more false positives than a few long ones.
 for path in "$root"/scenarios/{raft,gossip,crdt,mesh,hunt,hunt-mesh,hunt-identity,identity,field,regressions}/*.yaml; do
   name=${path#"$root"/scenarios/}
   name=${name%.yaml}
-  # Tombstones that are collected by their age are known to be unsafe in a long partition.
+  # Age-based tombstone collection is known to be unsafe during a long partition.
   [ "$name" = crdt/collection-by-age ] || hunt "${name/\//-}" 2 "$path"
 done
 for number in {1..100}; do

@@ -1,7 +1,6 @@
 #!/bin/sh
-# Hands a run's metrics.om to Prometheus, which must turn it into blocks: `check_metrics.sh DIR...`.
-# Exit 0: accepted. 1: refused, with promtool's words. 2: nothing was named. Where promtool is not
-# installed, the exit code is 69.
+# Checks that Prometheus can import the metrics.om of each run. Usage: check_metrics.sh DIR...
+# Exit codes: 0 accepted, 1 rejected, 2 no arguments, 69 promtool is not installed.
 set -u
 
 if [ $# -eq 0 ]; then
@@ -17,24 +16,24 @@ scratch=$(mktemp -d) || exit 1
 trap 'rm -rf "$scratch"' EXIT INT TERM
 failed=0
 number=0
-for folder in "$@"; do
-  file=$folder/metrics.om
+for directory in "$@"; do
+  file=$directory/metrics.om
   number=$((number + 1))
   if ! [ -f "$file" ]; then
-    echo "fault: $file is missing"
+    echo "error: $file is missing"
     failed=1
     continue
   fi
-  # promtool 2.42 takes a file that goes on after its end.
+  # promtool 2.42 accepts data after the EOF marker.
   if [ "$(tail -n 1 "$file")" != "# EOF" ]; then
-    echo "fault: $file does not end with # EOF"
+    echo "error: $file does not end with # EOF"
     failed=1
     continue
   fi
   if promtool tsdb create-blocks-from openmetrics "$file" "$scratch/$number" >"$scratch/out" 2>&1; then
     echo "ok: $file: $(grep -vc '^#' "$file") samples"
   else
-    echo "fault: $file was refused:"
+    echo "error: $file was rejected:"
     sed 's/^/  /' "$scratch/out"
     failed=1
   fi

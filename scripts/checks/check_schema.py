@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Validates scenarios with the published JSON Schema, as an editor does.
+"""Validates scenarios against the JSON Schema, as an editor would.
 
     faultline schema > schema.json; check_schema.py schema.json FILE ...
 
-Exit 0: the schema is one, all its references lead somewhere, and every file is accepted. 1: something does not hold, with the
-file and the place. If a Python package is missing, the exit code is 69.
+Exit codes: 0 the schema and all files are valid, 1 validation failed, 69 a Python package is missing.
 """
+
 import json
 import sys
 
@@ -21,15 +21,15 @@ with open(sys.argv[1]) as file:
 Draft202012Validator.check_schema(schema)
 validator = Draft202012Validator(schema)
 reader = YAML(typ="safe")
-# In the older version `off` is no text but a truth value.
+# YAML 1.1 would parse `off` as a Boolean instead of a string.
 reader.version = (1, 2)
 
-refused = 0
+errors = 0
 for path in sys.argv[2:]:
     with open(path) as file:
         for error in validator.iter_errors(reader.load(file)):
-            refused += 1
-            place = ".".join(map(str, error.absolute_path)) or "the whole file"
-            print(f"{path}: {place}: {error.message[:300]}")
-print(f"{len(sys.argv) - 2} files, {refused} errors")
-sys.exit(1 if refused or len(sys.argv) < 3 else 0)
+            errors += 1
+            location = ".".join(map(str, error.absolute_path)) or "the whole file"
+            print(f"{path}: {location}: {error.message[:300]}")
+print(f"{len(sys.argv) - 2} files, {errors} errors")
+sys.exit(1 if errors or len(sys.argv) < 3 else 0)

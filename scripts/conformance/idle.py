@@ -1,7 +1,7 @@
-"""Runs the servers of scenarios without clients and faults, natively and hosted, and compares the warnings that they log.
+"""Runs servers without clients or faults, natively and in the simulator, and compares the warnings they log.
 
-The exit code is 1 if a hosted server ends, or logs a warning that it does not log natively and that is not in KNOWN. The native
-servers run in real time, all at once, in namespaces that only root can create.
+Exits with 1 if a simulated server exits, or logs a warning that is neither logged natively nor in KNOWN. The native
+servers run concurrently in real time, in namespaces that require root.
 """
 
 import argparse
@@ -18,19 +18,22 @@ import tempfile
 
 from ruamel.yaml import YAML
 
-# The levels of Redis, MongoDB, etcd and NATS are single characters or abbreviations.
-WARNING = re.compile(r'(?i:warn|error|fatal|critical|alert|panic|failed|cannot|timeout \(|unable)|\d # |"s":"[WEF]"| [WEC] \| |\[(WRN|ERR|FTL)\]')
-# MongoDB has words such as "failed" in lines of this level too.
+# Redis, MongoDB, etcd and NATS abbreviate their log levels.
+WARNING = re.compile(
+    r'(?i:warn|error|fatal|critical|alert|panic|failed|cannot|timeout \(|unable)|\d # |"s":"[WEF]"| [WEC] \| |\[(WRN|ERR|FTL)\]'
+)
+# MongoDB also uses words such as "failed" at the informational level.
 INFORMATION = re.compile(r'"s":"I"(?!.*startupWarnings)')
 # Patterns for warnings that only hosted servers log, with the reason.
 KNOWN = {
-    "io_uring_queue_init|create_uring": "a node refuses io_uring",
-    "(?i)ethtool": "eth0 does not answer ethtool",
+    "io_uring_queue_init|create_uring": "a node rejects io_uring",
+    "(?i)ethtool": "eth0 does not support ethtool",
     "XFS filesystem": "a node's disk is ext4, and the native one is tmpfs",
     r"QuorumCnxManager - (Interrupted while waiting|Connection broken)": "two servers connect to each other, and close one connection",
 }
 
-# A root with the files that a node has. The arguments are an empty folder with the node's files beside it, and the scenario's folder.
+# A script that builds a node's root file system and starts the node. Its arguments are an empty directory next to
+# the node's files, and the scenario directory.
 NODE = r"""
 cd "$1"; mount -t tmpfs -o mode=755 root .; cd "$1"
 mkdir -p usr opt etc dev sys proc scenario data run tmp var/log var/lib var/tmp
@@ -40,8 +43,8 @@ for name in hosts passwd group resolv.conf; do mount --bind "../$name" "etc/$nam
 ln -s /run var/run; mount -t proc proc proc; mount -t tmpfs shm dev/shm; mount --bind -o ro "$2" scenario
 cp -r ../data .; chown -R 1000:1000 data run tmp var; chmod 700 data
 hostname "$(basename "$(dirname "$1")")"
-rights=+net_admin,+net_raw,+net_bind_service
-exec chroot . setpriv --reuid 1000 --regid 1000 --clear-groups --inh-caps $rights --ambient-caps $rights sh -c "$(cat ../start)"
+capabilities=+net_admin,+net_raw,+net_bind_service
+exec chroot . setpriv --reuid 1000 --regid 1000 --clear-groups --inh-caps $capabilities --ambient-caps $capabilities sh -c "$(cat ../start)"
 """
 
 
@@ -54,13 +57,15 @@ def role_of(node):
 
 
 def servers_of(cluster):
-    """The settings of each node, by its name."""
+    """Returns the server settings of each node, keyed by node name."""
     own = {}
     for role, settings in cluster.get("roles", {}).items():
-        names = [f"{role}{place + 1}" for place in range(settings["count"])] if settings.get("count", 1) > 1 else [role]
+        names = (
+            [f"{role}{index + 1}" for index in range(settings["count"])] if settings.get("count", 1) > 1 else [role]
+        )
         own |= {name: settings.get("server", {}) for name in names}
     given = cluster.get("nodes", 0)
-    for node in given if isinstance(given, list) else [f"n{place + 1}" for place in range(given)]:
+    for node in given if isinstance(given, list) else [f"n{index + 1}" for index in range(given)]:
         own |= {node: {}} if isinstance(node, str) else {node["name"]: node.get("server", {})}
     common = {key: value for key, value in cluster["server"].items() if key != "init"}
     servers = {name: common | settings for name, settings in own.items()}
@@ -70,17 +75,29 @@ def servers_of(cluster):
 
 
 def start_time(server, servers):
-    """Nothing asks a native server whether it is ready, so each role gets 30 seconds."""
-    return max((30 + start_time(other, servers) for name, other in servers.items() if role_of(name) in server.get("after", [])), default=0)
+    """Returns a server's start delay. Native runs have no readiness probes, so each dependency gets 30 seconds."""
+    return max(
+        (
+            30 + start_time(other, servers)
+            for name, other in servers.items()
+            if role_of(name) in server.get("after", [])
+        ),
+        default=0,
+    )
 
 
-def prepare_node(folder, node, server, addresses):
+def prepare_node(directory, node, server, addresses):
     def listed(match):
         group, form, separator = match[1], match[2], match[3] or ","
         roles = {"peers": role_of(node), "others": role_of(node)}
         names = [name for name in addresses if group == "nodes" or role_of(name) == roles.get(group, group)]
-        entries = (form.replace("%name", name).replace("%ip", addresses[name]).replace("%number", str(list(addresses).index(name) + 1))
-                   for name in names if (group, name) != ("others", node))
+        entries = (
+            form.replace("%name", name)
+            .replace("%ip", addresses[name])
+            .replace("%number", str(list(addresses).index(name) + 1))
+            for name in names
+            if (group, name) != ("others", node)
+        )
         return separator.replace("\\n", "\n").join(entries)
 
     def expand(text):
@@ -89,9 +106,18 @@ def prepare_node(folder, node, server, addresses):
         values |= {f"{name}.ip": ip for name, ip in addresses.items()}
         return re.sub(r"\$\{([\w.]+)\}", lambda match: str(values.get(match[1], match[0])), text)
 
-    variables = {"PATH": "/usr/sbin:/usr/bin", "HOME": "/data", "USER": "faultline", "LANG": "C.UTF-8", "TZ": "UTC"} | server["environment"]
+    variables = {
+        "PATH": "/usr/sbin:/usr/bin",
+        "HOME": "/data",
+        "USER": "faultline",
+        "LANG": "C.UTF-8",
+        "TZ": "UTC",
+    } | server["environment"]
     environment = ["env", "-i", *(expand(f"{name}={value}") for name, value in variables.items()), "sh", "-c"]
-    line = lambda command: shlex.join([*environment, expand(command_line(command))])
+
+    def line(command):
+        return shlex.join([*environment, expand(command_line(command))])
+
     steps = [line(server["setup"])] if "setup" in server else []
     steps += [f"({line(command)} &)" for command in server.get("processes", {}).values()]
     steps += [f"((sleep 30; {line(server['init'])}) &)"] if "init" in server else []
@@ -104,52 +130,75 @@ def prepare_node(folder, node, server, addresses):
         "resolv.conf": "",
     }
     for name in "root", "data":
-        (folder / name).mkdir(parents=True)
-    for name, text in (files | {f"data/{name}": expand(text) for name, text in server.get("files", {}).items()}).items():
-        (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        (folder / name).write_text(text)
+        (directory / name).mkdir(parents=True)
+    for name, text in (
+        files | {f"data/{name}": expand(text) for name, text in server.get("files", {}).items()}
+    ).items():
+        (directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (directory / name).write_text(text)
 
 
 def run_natively(cluster, seconds):
     servers = servers_of(cluster)
     addresses = {name: f"10.0.0.{number}" for number, name in enumerate(servers, 1)}
     script = ["set -e; mount -t tmpfs run /run; ip link add switch up type bridge mcast_snooping 0"]
-    with tempfile.TemporaryDirectory() as folder:
+    with tempfile.TemporaryDirectory() as directory:
         for name, server in servers.items():
-            prepare_node(pathlib.Path(folder, name), name, server, addresses)
-            start = shlex.join(["unshare", "-muipf", "sh", "-ec", NODE, "node", f"{folder}/{name}/root", server["folder"]])
+            prepare_node(pathlib.Path(directory, name), name, server, addresses)
+            start = shlex.join(
+                ["unshare", "-muipf", "sh", "-ec", NODE, "node", f"{directory}/{name}/root", server["directory"]]
+            )
             script += [
                 f"ip netns add {name}; ip link add v{name} up master switch type veth peer eth0 netns {name}",
                 f"ip -n {name} address add {addresses[name]}/8 dev eth0; ip -n {name} link set eth0 up; ip -n {name} link set lo up",
                 f"(sleep {start_time(server, servers)}; ip netns exec {name} {start}) &",
             ]
-        # All processes end with the first one of their namespace.
-        words = ["unshare", "-nmpf", "--kill-child", "sh", "-c", "\n".join([*script, f"sleep {seconds}"])]
-        with open(f"{folder}/output", "a+", errors="replace") as output:
-            subprocess.run(words, stdin=subprocess.DEVNULL, stdout=output, stderr=output, check=True)
+        # All processes are killed when the init process of their PID namespace exits.
+        arguments = ["unshare", "-nmpf", "--kill-child", "sh", "-c", "\n".join([*script, f"sleep {seconds}"])]
+        with open(f"{directory}/output", "a+", errors="replace") as output:
+            subprocess.run(arguments, stdin=subprocess.DEVNULL, stdout=output, stderr=output, check=True)
             output.seek(0)
             return output.read().splitlines()
 
 
 def run_hosted(cluster, options):
     scenario = {
-        "faultline": 1, "name": "idle", "duration": f"{options.seconds}s", "clocks": {"start": str(datetime.date.today())},
-        "cluster": cluster, "expect": ["safety"],
+        "faultline": 1,
+        "name": "idle",
+        "duration": f"{options.seconds}s",
+        "clocks": {"start": str(datetime.date.today())},
+        "cluster": cluster,
+        "expect": ["safety"],
     }
-    with tempfile.TemporaryDirectory() as folder:
-        pathlib.Path(folder, "idle.yaml").write_text(json.dumps(scenario))
-        words = [options.program, "run", "idle.yaml", "--no-report", "--no-trace", "--no-metrics", "--out", "out"]
-        done = subprocess.run(words, cwd=folder, capture_output=True, text=True)
+    with tempfile.TemporaryDirectory() as directory:
+        pathlib.Path(directory, "idle.yaml").write_text(json.dumps(scenario))
+        arguments = [
+            options.program,
+            "run",
+            "idle.yaml",
+            "--no-report",
+            "--no-trace",
+            "--no-metrics",
+            "--out",
+            "out",
+        ]
+        done = subprocess.run(arguments, cwd=directory, capture_output=True, text=True)
         if done.returncode:
-            return [f"error: Faultline has ended with {done.returncode}: {done.stdout}"]
-        # A server that writes nothing has no such file.
-        lines = "".join(log.read_text(errors="replace") for log in pathlib.Path(folder).glob("out/*/*/output.log")).splitlines()
+            return [f"error: Faultline exited with {done.returncode}: {done.stdout}"]
+        # There is no output.log if the servers print nothing.
+        lines = "".join(
+            log.read_text(errors="replace") for log in pathlib.Path(directory).glob("out/*/*/output.log")
+        ).splitlines()
         return [re.sub(r"^\S+ \S+ . ?", "", line) for line in lines]
 
 
 def warnings(lines):
-    """One line for each kind. Words with digits or without small letters make no difference."""
-    return {" ".join(re.findall(r"\b[A-Z]?[a-z]{4,}\b", line)): line for line in lines if WARNING.search(line) and not INFORMATION.search(line)}
+    """Returns one line per kind of warning. Grouping ignores words with digits or without lowercase letters."""
+    return {
+        " ".join(re.findall(r"\b[A-Z]?[a-z]{4,}\b", line)): line
+        for line in lines
+        if WARNING.search(line) and not INFORMATION.search(line)
+    }
 
 
 def main():
@@ -158,8 +207,11 @@ def main():
     parser.add_argument("scenarios", nargs="+")
     parser.add_argument("--seconds", type=int, default=600)
     options = parser.parse_args()
-    shown = lambda path: subprocess.check_output([options.program, "validate", "--show", path], text=True)
-    clusters = {path: YAML(typ="safe").load(shown(path))["cluster"] for path in options.scenarios}
+
+    def resolved(path):
+        return subprocess.check_output([options.program, "validate", "--show", path], text=True)
+
+    clusters = {path: YAML(typ="safe").load(resolved(path))["cluster"] for path in options.scenarios}
     with concurrent.futures.ThreadPoolExecutor(len(clusters)) as pool:
         native = {path: pool.submit(run_natively, cluster, options.seconds) for path, cluster in clusters.items()}
         hosted = {path: warnings(run_hosted(cluster, options)) for path, cluster in clusters.items()}

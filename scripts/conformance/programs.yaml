@@ -1,12 +1,12 @@
 faultline: 1
 name: programs
-description: The programs whose output the tests compare with Linux, and the tools that look at a node.
+description: Runs the Linux conformance programs, and common tools that inspect a node.
 duration: 60s
 cluster:
   nodes: 1
   program: server
   server:
-    folder: ../Tools/CommandTests/Programs
+    directory: ../../Tests/Tools/CommandTests/Programs
     command: |
       set -e
       for name in sockets processes system; do python3 /scenario/$name.py; done

@@ -1,7 +1,7 @@
-"""runner.py SUITE SKIP STEP: runs every STEP-th test of a suite after the first SKIP of them, each in a process of its own.
+"""Runs each test of a suite in its own process, natively or on a node. Usage: runner.py SUITE SKIP STEP
 
-A suite is a module of CPython's tests, or the path of a test program of Go. The output has `@@ NAME` before each test, and
-`@@ NAME OUTCOME` after it. The same file runs natively and on a node.
+Selects every STEP-th test, and skips the first SKIP of those. SUITE is a CPython test module or the path of a Go
+test binary. Prints `@@ NAME` before each test, and `@@ NAME OUTCOME` after it.
 """
 
 import importlib
@@ -33,7 +33,7 @@ def python_tests(module):
 
     from test import support
 
-    # No test may use the network outside of the machine.
+    # Disable tests that need an external network.
     support.use_resources, support.verbose = [], 0
     tests = leaves(unittest.defaultTestLoader.loadTestsFromModule(importlib.import_module(f"test.{module}")))
     return {test.id().removeprefix("test."): lambda test=test: run(test) for test in tests}
@@ -43,24 +43,31 @@ def go_tests(program):
     package = os.path.basename(program).replace("-", "/")
 
     def run(name):
-        # The tests read files of their package, and some write beside them.
+        # The tests read files in their package directory, and some write there.
         os.chdir(copy)
-        done = subprocess.run([program, "-test.short", "-test.v", f"-test.run=^{name}$"], capture_output=True, text=True, errors="replace")
+        done = subprocess.run(
+            [program, "-test.short", "-test.v", f"-test.run=^{name}$"],
+            capture_output=True,
+            text=True,
+            errors="replace",
+        )
         if done.returncode:
             print(done.stdout[-2000:], done.stderr[:2000])
         return 1 if done.returncode else 77 if f"\n--- SKIP: {name} " in done.stdout else 0
 
     copy = shutil.copytree(f"{os.environ['GOROOT']}/src/{package}", os.path.abspath(f"src/{package}"))
-    names = subprocess.run([program, "-test.list=^Test"], cwd=copy, capture_output=True, text=True, check=True).stdout.split()
+    names = subprocess.run(
+        [program, "-test.list=^Test"], cwd=copy, capture_output=True, text=True, check=True
+    ).stdout.split()
     return {f"{package}.{name}": lambda name=name: run(name) for name in names if name.startswith("Test")}
 
 
 def outcome(test):
-    folder = tempfile.mkdtemp(dir=os.getcwd())
+    directory = tempfile.mkdtemp(dir=os.getcwd())
     if not (child := os.fork()):
         try:
             os.setsid()
-            os.chdir(folder)
+            os.chdir(directory)
             signal.signal(signal.SIGALRM, signal.SIG_DFL)
             code = test()
             sys.stdout.flush()
@@ -74,7 +81,7 @@ def outcome(test):
     signal.alarm(0)
     os.killpg(child, signal.SIGKILL)
     code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
-    shutil.rmtree(folder, ignore_errors=True)
+    shutil.rmtree(directory, ignore_errors=True)
     return OUTCOMES.get(code, "wrong")
 
 

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Compares `faultline hunt` with the scenarios in scenarios/hunt, on the planted defects of Raft.
+"""Compares `faultline hunt` with the handwritten scenarios in scenarios/hunt on the Raft mutants.
 
-`combine FOLDER` puts all defects into a copy of the package, so that one build is enough. The variable DEFECT then selects one.
-`measure PROGRAM` prints after how many runs a hunt and the written scenarios first find each defect.
+`combine DIRECTORY` applies all mutants to one copy of the package, so that one build is enough. The environment
+variable DEFECT then selects a mutant.
+`measure PROGRAM` prints how many runs each approach needs to find each mutant.
 """
 
 import argparse
@@ -18,22 +19,27 @@ import statistics
 import subprocess
 import tempfile
 
-HERE = pathlib.Path(__file__).resolve().parent
-ROOT = HERE.parents[1]
-PATCHES = sorted(HERE.glob("D*.patch"))
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+MUTANTS = ROOT / "Tests/Mutants"
+# For each mutant, [detections, seeds] per handwritten scenario, as measured by `faultline-lab mutants --seeds 300`.
+DETECTIONS = json.loads((ROOT / "scripts/mutants/detections.json").read_text())
+PATCHES = sorted(MUTANTS.glob("D*.patch"))
 WRITTEN = [ROOT / f"scenarios/hunt/{name}.yaml" for name in ("clocks", "datagrams", "disks", "members", "partial")]
-# The signature and the body of a function, an initializer or a computed property of a top-level type, as swift-format lays them out.
-MEMBER = re.compile(r"^(  (?:[@\w()]+ )*(?:func |init\b|var \w+: (?=[^\n=]*\{))[^{]*\{)((?: [^\n]*)|(?:\n.*?\n  ))\}$", re.M | re.S)
+# Matches the signature and body of a function, initializer or computed property of a top-level type, in
+# swift-format's layout.
+MEMBER = re.compile(
+    r"^(  (?:[@\w()]+ )*(?:func |init\b|var \w+: (?=[^\n=]*\{))[^{]*\{)((?: [^\n]*)|(?:\n.*?\n  ))\}$", re.M | re.S
+)
 SELECTOR = 'import Glibc\n\npublic let plantedDefect = getenv("DEFECT").flatMap { Int(String(cString: $0), radix: 36) } ?? 0\n'
 
 
 def patched_files(patch):
-    """Returns the new text of each file that the patch changes."""
+    """Returns the patched contents of each file that the patch changes."""
     paths = re.findall(r"^\+\+\+ b/(\S+)", patch.read_text(), re.M)
-    with tempfile.TemporaryDirectory() as folder:
-        subprocess.run(["cp", "--parents", *paths, folder], cwd=ROOT, check=True)
-        subprocess.run(["git", "apply", patch], cwd=folder, check=True)
-        return {path: pathlib.Path(folder, path).read_text() for path in paths}
+    with tempfile.TemporaryDirectory() as directory:
+        subprocess.run(["cp", "--parents", *paths, directory], cwd=ROOT, check=True)
+        subprocess.run(["git", "apply", patch], cwd=directory, check=True)
+        return {path: pathlib.Path(directory, path).read_text() for path in paths}
 
 
 def with_return(signature, body):
@@ -42,7 +48,10 @@ def with_return(signature, body):
 
 
 def combined(text, variants):
-    """Returns the text in which each member has the bodies of all variants. A line that one adds outside of members is always there."""
+    """Merges variants of a file, so that each member selects its body at run time.
+
+    Lines that a variant adds outside of members are included unconditionally.
+    """
     members = [MEMBER.findall(each) for each in [text, *variants.values()]]
     assert len(set(map(len, members))) == 1, f"one of {', '.join(variants)} adds or removes a member"
     versions = iter(zip(*members))
@@ -50,7 +59,10 @@ def combined(text, variants):
     def merge(_):
         (signature, body), *others = next(versions)
         changed = {defect: other for defect, (_, other) in zip(variants, others) if other != body}
-        branches = "".join(f"if plantedDefect == {int(defect, 36)} {{{with_return(signature, other)}}} else " for defect, other in changed.items())
+        branches = "".join(
+            f"if plantedDefect == {int(defect, 36)} {{{with_return(signature, other)}}} else "
+            for defect, other in changed.items()
+        )
         return f"{signature} {branches}{{{with_return(signature, body)}}} }}" if changed else f"{signature}{body}}}"
 
     result = MEMBER.sub(merge, text)
@@ -65,37 +77,47 @@ def combined(text, variants):
     return result
 
 
-def combine(folder):
-    folder.mkdir(parents=True, exist_ok=True)
-    subprocess.run(["cp", "-a", "Package.swift", "Sources", "Tests", "faultline", folder], cwd=ROOT, check=True)
+def combine(directory):
+    directory.mkdir(parents=True, exist_ok=True)
+    subprocess.run(["cp", "-a", "Package.swift", "Sources", "Tests", "faultline", directory], cwd=ROOT, check=True)
     variants = collections.defaultdict(dict)
     for patch in PATCHES:
         for path, text in patched_files(patch).items():
             variants[path][patch.stem] = text
     for path, texts in variants.items():
-        (folder / path).write_text("import FaultlineRaft\n" * ("/Raft/" not in path) + combined((ROOT / path).read_text(), texts))
-    (folder / "Sources/Protocols/Raft/PlantedDefect.swift").write_text(SELECTOR)
+        (directory / path).write_text(
+            "import FaultlineRaft\n" * ("/Raft/" not in path) + combined((ROOT / path).read_text(), texts)
+        )
+    (directory / "Sources/Protocols/Raft/PlantedDefect.swift").write_text(SELECTOR)
 
 
 def hunt(defect, seed, runs):
-    """Returns the number of runs up to the first failure. A defect may also make the program trap."""
-    with tempfile.TemporaryDirectory() as folder:
-        options = f"--seed {seed} --runs {runs} --jobs 1 --fail-fast --no-report --out {folder}".split()
-        done = subprocess.run([arguments.path, "hunt", HERE / "hunt.yaml", *options], env={**os.environ, "DEFECT": defect}, capture_output=True)
+    """Returns the number of runs until the first violation or trap, or infinity."""
+    with tempfile.TemporaryDirectory() as directory:
+        options = f"--seed {seed} --runs {runs} --jobs 1 --fail-fast --no-report --out {directory}".split()
+        done = subprocess.run(
+            [arguments.path, "hunt", MUTANTS / "hunt.yaml", *options],
+            env={**os.environ, "DEFECT": defect},
+            capture_output=True,
+        )
         assert done.returncode <= 0, done.stderr
-        verdicts = [json.loads(line)["verdict"] for log in pathlib.Path(folder).glob("trials-*") for line in log.open() if not line.startswith('{"inputs"')]
+        verdicts = [
+            json.loads(line)["verdict"]
+            for log in pathlib.Path(directory).glob("trials-*")
+            for line in log.open()
+            if not line.startswith('{"inputs"')
+        ]
     has_trapped = done.returncode < 0
     return len(verdicts) + has_trapped if has_trapped or "violation" in verdicts else math.inf
 
 
 def written_runs(defect):
-    """The median number of runs if the written scenarios take turns, by their rates in results/mutants.md."""
-    row = re.findall(rf"^\| {defect} \|.*", (ROOT / "results/mutants.md").read_text(), re.M)[-1]
-    rate = statistics.mean(int(found) / int(seeds) for found, seeds in re.findall(r"(\d+) in (\d+)", row))
+    """Returns the median number of runs that the handwritten scenarios need in round-robin order."""
+    rate = statistics.mean(found / seeds for found, seeds in DETECTIONS[defect])
     return math.inf if rate == 0 else 1 if rate >= 0.5 else math.ceil(math.log(0.5) / math.log(1 - rate))
 
 
-def processor_seconds(work):
+def cpu_seconds(work):
     before = sum(os.times()[2:4])
     work()
     return sum(os.times()[2:4]) - before
@@ -108,9 +130,23 @@ def measure(defects):
     def text(runs):
         return f"{runs:g}" if runs < math.inf else "not found"
 
-    written = [arguments.path, "run", *WRITTEN, "--seeds=1..8", "--jobs=1", "--quiet", "--artifacts=none", "--no-trace", "--no-metrics"]
-    cost = processor_seconds(lambda: hunt("", 1, 100)) / 100 / (processor_seconds(lambda: subprocess.run(written)) / (8 * len(WRITTEN)))
-    print(f"A run of the hunt takes {cost:.2f} times the CPU time of a written one.")
+    written = [
+        arguments.path,
+        "run",
+        *WRITTEN,
+        "--seeds=1..8",
+        "--jobs=1",
+        "--quiet",
+        "--artifacts=none",
+        "--no-trace",
+        "--no-metrics",
+    ]
+    cost = (
+        cpu_seconds(lambda: hunt("", 1, 100))
+        / 100
+        / (cpu_seconds(lambda: subprocess.run(written)) / (8 * len(WRITTEN)))
+    )
+    print(f"A run of the hunt takes {cost:.2f} times the CPU time of a handwritten scenario.")
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
         for defect, runs in zip(defects, pool.map(median, defects)):
             remark = " later" if runs * cost > written_runs(defect) else ""
@@ -121,8 +157,11 @@ parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.R
 parser.add_argument("step", choices=["combine", "measure"])
 parser.add_argument("path", type=pathlib.Path)
 parser.add_argument("defects", nargs="*", default=[patch.stem for patch in PATCHES])
-parser.add_argument("--runs", type=int, default=300, help="the most runs of one hunt")
-parser.add_argument("--hunts", type=int, default=5, help="the number of hunts, of which the median counts")
+parser.add_argument("--runs", type=int, default=300, help="maximum number of runs per hunt")
+parser.add_argument("--hunts", type=int, default=5, help="number of hunts per mutant; the median is reported")
 parser.add_argument("--jobs", type=int, default=os.cpu_count())
 arguments = parser.parse_intermixed_args()
-combine(arguments.path) if arguments.step == "combine" else measure(arguments.defects)
+if arguments.step == "combine":
+    combine(arguments.path)
+else:
+    measure(arguments.defects)

@@ -1,10 +1,15 @@
 #!/usr/bin/env bash
-# tested.sh [ID...]: applies each patch in `tested` to a copy of the package, and runs the tests that its `oracle` names. They must
-# pass without the patch, and fail with it. The copy is built in debug mode, and is kept in `.build/tested`.
+# Checks that unit tests catch the mutants in Tests/Mutants/tested. Usage: tested.sh [ID...]
+# The tests named by a patch's `oracle` field must pass without the patch and fail with it. Patches are applied to a
+# copy of the package in .build/tested, which is built in debug mode.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 patches=$PWD/Tests/Mutants/tested
-[ $# != 0 ] || set -- $(basename -s .patch "$patches"/*.patch)
+if [ $# = 0 ]; then
+  mapfile -t ids < <(basename -s .patch "$patches"/*.patch)
+  set -- "${ids[@]}"
+fi
+export FAULTLINE_TESTS=all
 mkdir -p .build/tested
 rsync --recursive --links --checksum --delete Package.swift Sources Tests .build/tested
 cd .build/tested
@@ -15,7 +20,11 @@ run() { NO_COLOR=1 timeout 900 .build/debug/faultlinePackageTests.xctest --testi
 
 build
 for oracle in $(for id in "$@"; do field oracle "$id"; done | sort -u); do
-  run "$oracle" && grep -q '^✔ Test run with [1-9]' test.log || { cat test.log; echo "$oracle does not pass without a defect"; exit 1; }
+  if ! run "$oracle" || ! grep -q '^✔ Test run with [1-9]' test.log; then
+    cat test.log
+    echo "$oracle does not pass on the unmodified sources"
+    exit 1
+  fi
 done
 
 missed=0

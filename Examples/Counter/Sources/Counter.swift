@@ -1,13 +1,13 @@
 import Faultline
 
-/// A counter that every node can increase. Each node counts its own increments, and keeps the highest count that it has
-/// heard of every other one (a G-counter; Shapiro et al., "A comprehensive study of convergent and commutative replicated
-/// data types", 2011, section 3.1.1).
+/// A counter that every node can increment. Each node counts its own increments and keeps the highest count it has
+/// received for every other node (a G-counter; Shapiro et al., "A comprehensive study of convergent and commutative
+/// replicated data types", 2011, section 3.1.1).
 public struct Counter: Node {
   public enum Message: Codable, Sendable {
     /// A client's request.
     case increment
-    /// The increments of each node that the sender knows.
+    /// The per-node increment counts known to the sender.
     case counts([Int])
   }
 
@@ -17,7 +17,7 @@ public struct Counter: Node {
   public init(nodes: Int) { counts = Array(repeating: 0, count: nodes) }
 
   public mutating func start(_ context: inout Context<Self>) {
-    // Only the increments of this node have to survive: the others are in other nodes too.
+    // Only this node's count must be persisted; the other counts are recovered from peers.
     counts[context.id.number] = context.saved ?? 0
     context.setTimer("gossip", within: .milliseconds(80)..<(.milliseconds(120)))
   }

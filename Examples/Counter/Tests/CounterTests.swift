@@ -2,7 +2,7 @@ import Counter
 import FaultlineTesting
 import Testing
 
-@Test("All nodes count every increment, whatever fails", .simulated(seeds: 1...50))
+@Test("All nodes count every increment despite crashes, partitions and pauses", .simulated(seeds: 1...50))
 func countsEverything() async throws {
   let cluster = Cluster(nodes: 5) { _ in Counter(nodes: 5) }
   cluster.messages(every: .milliseconds(50), until: .seconds(20)) { _ in .increment }

@@ -1,22 +1,22 @@
 import Faultline
 
-/// A lock that its holder has for a while. Node 0 grants it, and the others take turns. The holder lets go when its own
-/// clock says that the lease is over, so both clocks must agree, or the holder must allow for their difference (Gray and
-/// Cheriton, "Leases: an efficient fault-tolerant mechanism for distributed file cache consistency", 1989, section 5).
+/// A lease-based lock. Node 0 grants the lock, and the other nodes compete for it. The holder releases the lock
+/// when the lease expires on its own clock, so it must allow a margin for clock drift (Gray and Cheriton, "Leases:
+/// an efficient fault-tolerant mechanism for distributed file cache consistency", 1989, section 5).
 public struct LeaseLock: ScenarioNode {
   public enum Message: Codable, Sendable { case acquire, granted }
 
   private static let lease = Duration.seconds(1)
 
-  public static let settings = [Setting<LeaseLock>("margin", \.margin, "How much earlier the holder lets go.")]
+  public static let settings = [Setting<LeaseLock>("margin", \.margin, "How early the holder releases the lock.")]
   public static let rules: [Rule<LeaseLock>] = [.always("one node has the lock") { $0.count { $0.holds } <= 1 }]
 
   public var margin = Duration.milliseconds(200)
-  /// Whether this node has the lock.
+  /// Whether this node holds the lock.
   public private(set) var holds = false
   /// Whether a grant that arrives now is still valid.
-  private var isAsking = false
-  /// When the last lease ends, on the clock of node 0.
+  private var isRequesting = false
+  /// The expiry time of the latest lease, on node 0's clock.
   private var grantedUntil = Duration.zero
 
   public init() {}
@@ -34,14 +34,14 @@ public struct LeaseLock: ScenarioNode {
     if timer == "ask" {
       if !holds {
         context.send(.acquire, to: .node(0))
-        isAsking = true
-        // The lease counts from the request on, because nobody knows how long the answer takes.
+        isRequesting = true
+        // The lease is timed from the request, because the response latency is unknown.
         context.setTimer("let go", after: Self.lease - margin)
       }
       context.setTimer("ask", within: .milliseconds(1_100)..<(.milliseconds(1_500)))
     } else {
       holds = false
-      isAsking = false
+      isRequesting = false
     }
   }
 
@@ -51,7 +51,7 @@ public struct LeaseLock: ScenarioNode {
       guard context.now >= grantedUntil else { return }
       grantedUntil = context.now + Self.lease
       context.send(.granted, to: peer)
-    case .granted: holds = isAsking
+    case .granted: holds = isRequesting
     }
   }
 }

@@ -2,7 +2,7 @@ import FaultlineTesting
 import LeaseLock
 import Testing
 
-/// Four nodes want the lock, and one clock runs fast.
+/// Runs four nodes that compete for the lock while one clock runs fast.
 private func lock(margin: Duration) async throws {
   let cluster = Cluster(nodes: 5) { _ in
     var node = LeaseLock()
@@ -14,10 +14,10 @@ private func lock(margin: Duration) async throws {
   try await cluster.run(for: .seconds(60))
 }
 
-@Test("A margin of a fifth is enough for a clock that is a tenth fast", .simulated(seeds: 1...50))
+@Test("A 20 % margin tolerates a clock that runs 10 % fast", .simulated(seeds: 1...50))
 func oneHolder() async throws { try await lock(margin: .milliseconds(200)) }
 
-@Test("Without a margin, two nodes have the lock at once")
+@Test("Without a margin, two nodes hold the lock at the same time")
 func noMargin() async throws {
   var found: [String] = []
   for seed: UInt64 in 1...50 {

@@ -17,13 +17,16 @@ public struct Rumors: FastProgram {
   private static let pause = Purpose(1001, "pause")
 
   public var fanout = 2
-  /// In ascending order.
+  /// The rumors that this node knows, in ascending order.
   public private(set) var known: [UInt64] = []
   private let id: NodeID
   private let nodes: Int
   private var writes: UInt64 = 0
 
-  public init(id: NodeID, nodes: Int) { (self.id, self.nodes) = (id, nodes) }
+  public init(id: NodeID, nodes: Int) {
+    self.id = id
+    self.nodes = nodes
+  }
 
   public mutating func step(_ input: Input<Self>, context: inout StepContext, effects: inout Effects<Self>) {
     switch input {
@@ -43,8 +46,8 @@ public struct Rumors: FastProgram {
   private mutating func learn(_ rumors: [UInt64], _ effects: inout Effects<Self>) {
     let before = known.count
     for rumor in rumors {
-      let place = known.firstIndex { $0 >= rumor } ?? known.count
-      if place == known.count || known[place] != rumor { known.insert(rumor, at: place) }
+      let index = known.firstIndex { $0 >= rumor } ?? known.count
+      if index == known.count || known[index] != rumor { known.insert(rumor, at: index) }
     }
     guard known.count > before else { return }
     writes += 1
@@ -63,7 +66,7 @@ public struct Rumors: FastProgram {
   }
 }
 
-/// All rumors that a node knows, in a message or on its disk.
+/// The rumors that a node knows. Used both as a message and as a disk record.
 public struct Known: WireMessage, StoredRecord {
   let rumors: [UInt64]
 
@@ -83,7 +86,7 @@ public struct Known: WireMessage, StoredRecord {
   }
 }
 
-/// The requests of clients, each of which starts one of ten rumors.
+/// Generates client requests, each of which starts one of ten rumors.
 public struct NewRumors: RequestSource {
   public typealias Response = Taken
 

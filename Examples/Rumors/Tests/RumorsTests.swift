@@ -12,7 +12,7 @@ private func run(_ cluster: Cluster<Rumors>) async throws {
 @Test("A node that was down learns all rumors", .simulated(seeds: 1...20))
 func catchesUp() async throws { try await run(Cluster(nodes: 5)) }
 
-@Test("Nodes that send nothing break the rule")
+@Test("Nodes that send no messages violate the rule")
 func silentNodes() async {
   let cluster = Cluster(nodes: 5) { number in
     var node = Rumors(id: .init(UInt32(number)), nodes: 5)

@@ -9,7 +9,7 @@ public struct Participant: Node {
     case prepare(Int)
     case vote(Int, isYes: Bool)
     case decision(Int, commits: Bool)
-    /// A participant that has voted yes asks for the decision.
+    /// A request for the decision, from a participant that voted yes.
     case ask(Int)
   }
 
@@ -18,13 +18,13 @@ public struct Participant: Node {
     case decided(Int, commits: Bool)
   }
 
-  /// Whether the coordinator stores a commit before it tells anyone. Without this, the protocol has a bug.
+  /// Whether the coordinator persists a commit before announcing it. If false, the protocol has a bug.
   let storesCommits: Bool
-  /// What this node knows of the transactions: whether they were committed.
+  /// The decisions known to this node, by transaction: true for commit, false for abort.
   public private(set) var decisions: [Int: Bool] = [:]
-  /// The transactions for which this node has voted yes, and does not know the decision.
+  /// The in-doubt transactions: this node voted yes and does not know the decision yet.
   private var prepared: [Int] = []
-  /// The votes that the coordinator has received.
+  /// The number of votes that the coordinator received for each undecided transaction.
   private var votes: [Int: Int] = [:]
 
   public init(storesCommits: Bool) { self.storesCommits = storesCommits }
@@ -62,7 +62,7 @@ public struct Participant: Node {
       learn(transaction, commits)
       context.append(.decided(transaction, commits: commits))
     case .ask(let transaction):
-      // A transaction of which the coordinator knows nothing was aborted.
+      // A transaction unknown to the coordinator is presumed aborted.
       guard votes[transaction] == nil else { return }
       context.send(.decision(transaction, commits: decisions[transaction] ?? false), to: peer)
     }

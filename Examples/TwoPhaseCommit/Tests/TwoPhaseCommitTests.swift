@@ -26,7 +26,7 @@ private func commit(storesCommits: Bool) async throws {
 @Test("All nodes decide alike", .simulated(seeds: 1...50))
 func decidesAlike() async throws { try await commit(storesCommits: true) }
 
-@Test("A coordinator that does not store its commits is found out")
+@Test("The simulation detects a coordinator that does not persist its commits")
 func findsTheBug() async throws {
   var found: [String] = []
   for seed: UInt64 in 1...50 {

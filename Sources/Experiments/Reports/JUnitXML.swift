@@ -18,10 +18,10 @@ package struct JUnitXML {
     package var attachment: String?
 
     package init(
-      seed: Int64, verdict: Verdict, fingerprint: String, sentence: String, replay: String, wallNS: Int64,
+      seed: UInt64, verdict: Verdict, fingerprint: String, sentence: String, replay: String, wallNS: Int64,
       attachment: String? = nil
     ) {
-      self.seed = UInt64(clamping: seed)
+      self.seed = seed
       self.verdict = verdict
       self.fingerprint = fingerprint
       self.sentence = sentence

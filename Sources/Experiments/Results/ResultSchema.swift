@@ -1,7 +1,7 @@
 import FaultlineOutcomes
 import FaultlineSQL
 
-/// The tables of a result set. `docs/how-to/sweeps.md` describes them.
+/// The tables of a result set. `docs/reference/sweep-results.md` describes them.
 enum ResultSchema {
   /// The SQLite application ID (`FLTR`), which distinguishes result sets from other databases.
   static let applicationID = 0x464C_5452

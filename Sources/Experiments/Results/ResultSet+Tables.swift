@@ -18,7 +18,7 @@ extension ResultSet {
           return try runs.select("seed, verdict, fingerprint, sentence, wall_ns, digest", "ORDER BY seed") { row in
             let (seed, verdict): (Int64, Verdict) = (row[0], try row.verdict(1))
             return JUnitXML.Case(
-              seed: seed, verdict: verdict, fingerprint: row[2], sentence: row[3],
+              seed: UInt64(clamping: seed), verdict: verdict, fingerprint: row[2], sentence: row[3],
               replay: "\(point.command) --seed \(seed)", wallNS: row[4],
               attachment: verdict == .pass ? nil : attachment(set.scenario, seed, row[5]))
           }

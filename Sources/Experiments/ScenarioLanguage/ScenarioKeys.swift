@@ -34,7 +34,7 @@ extension Scenario {
     Key(
       "choices", ["type": "array", "items": ScenarioSchema.choice],
       "Random choices that get a fixed value. All others still depend on the seed."
-    ).page("how-to/debugging.md#one-choice-changed")
+    ).page("how-to/debugging.md#pin-a-random-choice")
     Key(
       "measures", ScenarioSchema.map("The definitions of measures.", programs.flatMap { $0.measureProperties }),
       "Defines the start and end of an election for measures such as `election_time`: `{election: {from: loss, until: heard}}`."
@@ -55,6 +55,7 @@ extension Scenario {
       .listing(TelemetrySettings.keys).written { $0.telemetry != TelemetrySettings() }
     Key("sweep", ScenarioSchema.sweep, "The seeds and settings that a sweep runs; a single run ignores them.")
     Key("hunt", HuntPlan.keys)
+    MetadataKeys.keys
   } check: { scenario, fields throws(ScenarioError) in
     guard let healAt = fields.optional("heal_at") else {
       // 80 % of the duration. Divide before multiplying, so that long durations cannot overflow.
@@ -223,11 +224,11 @@ extension DiskChange {
     Key(
       "budget", ["enum": .words(DiskBudget.allCases.map(\.rawValue)), "default": "recoverable"],
       "With `recoverable`, disk faults destroy no more than a correct program can recover from. With `unlimited`, there is no such limit."
-    ).otherwise("`recoverable`").page("reference/world.md#the-budget")
+    ).otherwise("`recoverable`").page("reference/world.md#the-disk-budget")
     Key(
       "filesystem", ["enum": .words(FileSystemRules.allCases.map(\.rawValue)), "default": "ext4"],
       "For real programs: the crash semantics that determine which file changes survive a power loss: `ext4`, `xfs`, or the weakest that `posix` allows."
-    ).otherwise("`ext4`").page("how-to/crashes.md#the-rules")
+    ).otherwise("`ext4`").page("how-to/crashes.md#choose-a-file-system")
     Key(
       "hosts", ScenarioSchema.hostOverrides(keys),
       "Per-host disk overrides: `- {nodes: [n2], sync: 20ms}`.")

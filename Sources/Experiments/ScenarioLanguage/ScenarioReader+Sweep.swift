@@ -25,7 +25,7 @@ extension ScenarioReader {
       })
   }
 
-  private static func seedRange(_ field: Field) throws(ScenarioError) -> ClosedRange<UInt64> {
+  static func seedRange(_ field: Field) throws(ScenarioError) -> ClosedRange<UInt64> {
     let expected = "seeds such as 1..1000, both ends included, at most 100,000,000 of them and none above 2⁶³ − 1"
     let text = try field.text(expected)
     let ends = text.split(separator: ".", omittingEmptySubsequences: false)
@@ -43,7 +43,7 @@ extension ScenarioReader {
   }
 
   private static func variations(_ field: Field) throws(ScenarioError) -> [Variation] {
-    guard case .map(let entries) = field.value.content, !entries.isEmpty else {
+    guard case .map(let entries) = try field.value.renamingKeys().content, !entries.isEmpty else {
       throw field.mismatch(expected: "a map of keys and lists, such as {cluster.nodes: [3, 5, 7]}")
     }
     var variations: [Variation] = []
@@ -62,7 +62,9 @@ extension ScenarioReader {
           "\(field.name): found \(quoted(entry.key)); expected a key that grants no privileges and has no '='")
       }
       let alternatives = Field(name: "\(field.name).\(entry.key)", keyLocation: entry.location, value: entry.value)
-      let trees = try alternatives.oneOrMore("at least one alternative").map(\.value)
+      let trees = try alternatives.oneOrMore("at least one alternative").map { field throws(ScenarioError) in
+        try Tree.Entry(key: entry.key, location: entry.location, value: field.value).renamingKeys().value
+      }
       guard case .list = entry.value.content else {
         throw alternatives.mismatch(expected: "a list of alternatives, such as [3, 5, 7]")
       }

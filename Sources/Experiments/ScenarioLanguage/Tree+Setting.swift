@@ -16,7 +16,8 @@ extension Tree {
     let tree =
       try YAMLTree.read(text: text, file: file, indent: width)
       ?? Tree(location: location, content: .text("", plain: true))
-    try set(path, at: FileLocation(file: file), to: tree)
+    let entry = try Entry(key: path, location: FileLocation(file: file), value: tree).renamingKeys()
+    try set(entry.key, at: entry.location, to: entry.value)
   }
 
   /// - Parameters:

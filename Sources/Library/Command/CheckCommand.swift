@@ -53,7 +53,7 @@ struct CheckCommand: ParsableCommand {
   var allowNegativeBalances = false
 
   @Option(help: "Maximum number of search steps; beyond it, the result is inconclusive.")
-  var budget = Linearizability.defaultBudget
+  var maxSteps = Linearizability.defaultBudget
 
   @Option(help: ArgumentHelp("Write an HTML report of the violations.", valueName: "file"))
   var report: String?
@@ -69,7 +69,7 @@ struct CheckCommand: ParsableCommand {
   }
 
   func validate() throws {
-    guard budget >= 1 else { throw ValidationError("--budget must be at least 1; found \(budget)") }
+    guard maxSteps >= 1 else { throw ValidationError("--max-steps must be at least 1; found \(maxSteps)") }
     if let model, HistorySubject(named: model) == nil {
       throw ValidationError("--model must be \(alternatives(HistorySubject.names)); found '\(model)'")
     }
@@ -135,7 +135,7 @@ struct CheckCommand: ParsableCommand {
       throw ValidationError("\(option) applies to a bank, not to \(subject.description)")
     }
     subject.adjust(total: total, allowsNegativeBalances: allowNegativeBalances, isLinearizable: !guarantees.isEmpty)
-    let check = HistoryCheck(reader: reader, budget: budget) { line.show("checking \(name): \($0) %") }
+    let check = HistoryCheck(reader: reader, budget: maxSteps) { line.show("checking \(name): \($0) %") }
     return try check.results(subject, guarantees, initial: initial.flatMap(Value.init(typed:)) ?? .null)
   }
 

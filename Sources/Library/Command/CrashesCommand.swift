@@ -69,7 +69,7 @@ struct CrashesCommand: AsyncParsableCommand {
   var count = false
 
   @Flag(help: "Rerun trials that already have a result in the output directory.")
-  var again = false
+  var fresh = false
 
   func validate() throws {
     guard (0...1_000).contains(states ?? 0) else { throw ValidationError("--states must be from 0 to 1000") }
@@ -109,11 +109,11 @@ struct CrashesCommand: AsyncParsableCommand {
     }
     if count { return }
     let identity = TrialLog.identity(of: first, at: path, options: Units.text(down.time))
-    let log = try TrialLog(in: directory, shard, identity: identity, of: system, isFresh: again)
+    let log = try TrialLog(in: directory, shard, identity: identity, of: system, isFresh: fresh)
     let shardTrials = all.trials.enumerated().filter { $0.offset % shard.count == shard.number - 1 }.map(\.element)
     let open = shardTrials.filter { log.rows[$0.name] == nil }
     if open.count < shardTrials.count {
-      Terminal.log("\(shardTrials.count - open.count) trials have a result in \(directory); --again reruns them.\n")
+      Terminal.log("\(shardTrials.count - open.count) trials have a result in \(directory); --fresh reruns them.\n")
     }
     try await perform(open, log)
     try report(all.trials, log, in: directory)

@@ -206,7 +206,7 @@ struct HistoryCheck {
       let object = key == 0 ? "" : " at key \(history.text(key))"
       return found(
         .inconclusive,
-        "the linearizability check exhausted its budget of \(budget) steps\(object); increase --budget")
+        "the linearizability check exhausted its budget of \(budget) steps\(object); increase --max-steps")
     }
   }
 

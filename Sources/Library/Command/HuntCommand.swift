@@ -70,12 +70,12 @@ struct HuntCommand: AsyncParsableCommand {
   var independent = false
 
   @Flag(help: "Discard the results in the output directory and start over.")
-  var again = false
+  var fresh = false
 
   func validate() throws {
     guard runs ?? 0 >= 0 else { throw ValidationError("--runs must not be negative") }
-    try engine.check(local: [("--shard", shard != nil), ("--fail-fast", failFast), ("--again", again)])
-    if engine.isSlurm, engine.parts == nil { throw ValidationError("--engine slurm needs --parts") }
+    try engine.check(local: [("--shard", shard != nil), ("--fail-fast", failFast), ("--fresh", fresh)])
+    if engine.isSlurm, engine.shards == nil { throw ValidationError("--engine slurm needs --shards") }
   }
 
   func run() async throws {
@@ -95,10 +95,10 @@ struct HuntCommand: AsyncParsableCommand {
     let identity = TrialLog.identity(of: baseline, at: path, options: options)
     let failsBeforeFaults = corpus.failsBeforeFaults(after: baseline)
     if failsBeforeFaults { Terminal.log("A process exits before the fault window, so the search is skipped.\n") }
-    if let parts = engine.parts, !failsBeforeFaults {
-      try searchWithSlurm(in: directory, parts: parts, identity: identity, system)
+    if let shards = engine.shards, !failsBeforeFaults {
+      try searchWithSlurm(in: directory, shards: shards, identity: identity, system)
     }
-    let log = try TrialLog(in: directory, shard, identity: identity, of: system, isFresh: again)
+    let log = try TrialLog(in: directory, shard, identity: identity, of: system, isFresh: fresh)
     let hunt = HuntState(corpus, baseline: baseline, log: log, shard: shard)
     if !engine.isSlurm, !failsBeforeFaults { try await search(hunt) }
     if noReport { throw Interruption.isRequested ? ExitCode.interrupted : .success }
@@ -188,7 +188,7 @@ struct HuntCommand: AsyncParsableCommand {
 
   /// Runs the shards as a Slurm job array that writes to `directory`. Blocks until all finish or Ctrl-C cancels
   /// them.
-  private func searchWithSlurm(in directory: String, parts: Int, identity: String, _ system: SystemUnderTest?)
+  private func searchWithSlurm(in directory: String, shards: Int, identity: String, _ system: SystemUnderTest?)
     throws
   {
     let slurm = Slurm(jobDirectory: URL(fileURLWithPath: "\(directory)/slurm").path, options: engine.sbatch)
@@ -198,24 +198,24 @@ struct HuntCommand: AsyncParsableCommand {
     if let seed { arguments += ["--seed", "\(seed)"] }
     if independent { arguments.append("--independent") }
     if let time { arguments += ["--for", time.defaultValueDescription] }
-    let share = runs.map { " --runs $(((\($0) + \(parts) - SLURM_ARRAY_TASK_ID) / \(parts)))" } ?? ""
-    let script = "#!/bin/sh\nexec \(Invocation.shell(arguments)) --shard $SLURM_ARRAY_TASK_ID/\(parts)\(share)\n"
+    let share = runs.map { " --runs $(((\($0) + \(shards) - SLURM_ARRAY_TASK_ID) / \(shards)))" } ?? ""
+    let script = "#!/bin/sh\nexec \(Invocation.shell(arguments)) --shard $SLURM_ARRAY_TASK_ID/\(shards)\(share)\n"
     let count = { (part: Int) in
-      TrialLog.count(in: directory, part: part, of: parts, identity: identity, system: system)
+      TrialLog.count(in: directory, part: part, of: shards, identity: identity, system: system)
     }
-    let before = (1...parts).map(count)
-    let job = try slurm.submit("array", script, ["--array=1-\(parts)"])
+    let before = (1...shards).map(count)
+    let job = try slurm.submit("array", script, ["--array=1-\(shards)"])
     let start = ContinuousClock.now
     let line = StatusLine(isOn: true, logs: true)
     while slurm.isInQueue(job), !Interruption.isRequested {
-      let runs = HumanFormat.count(UInt64((1...parts).map(count).reduce(0, +)), "run")
+      let runs = HumanFormat.count(UInt64((1...shards).map(count).reduce(0, +)), "run")
       line.show("\(HumanFormat.duration(start.elapsed.count)): \(runs) in job \(job)")
       for _ in 0..<30 where !Interruption.isRequested { usleep(100_000) }
     }
     line.clear()
     guard !Interruption.isRequested else { return slurm.cancel([job]) }
     // A host with different software has a different identity, so its runs cannot be reproduced here.
-    for part in 1...parts where part <= runs ?? parts && count(part) <= before[part - 1] {
+    for part in 1...shards where part <= runs ?? shards && count(part) <= before[part - 1] {
       Terminal.log(
         "warning: shard \(part) added no run that this host can use; see \(slurm.jobDirectory)/\(part).log\n")
     }

@@ -154,7 +154,7 @@ struct HuntReport {
       inconclusiveReasons.append("Failures of an earlier version have not been rerun yet: \(hunt.openFailures).")
     }
     if verdicts[.violation] != nil, shrinkCandidates.isEmpty {
-      inconclusiveReasons.append("The faults of the failed runs are missing; use --again.")
+      inconclusiveReasons.append("The faults of the failed runs are missing; use --fresh.")
     }
     let unsettled = rows.filter { $0.row.feedback?.mayHideFailure == true }
     if let (number, row) = unsettled.first {
@@ -290,7 +290,7 @@ struct HuntReport {
     let command = try write(scenario, as: "unrepeated-\(number)", comment: sentence) + " --twice"
     try Terminal.print("\n✗ \(sentence)\n  \(command)\n")
     return JUnitXML.Case(
-      seed: Int64(scenario.seed), verdict: .nondeterminism, fingerprint: "nondeterminism", sentence: sentence,
+      seed: scenario.seed, verdict: .nondeterminism, fingerprint: "nondeterminism", sentence: sentence,
       replay: command, wallNS: 0)
   }
 }

@@ -28,7 +28,7 @@ extension InitCommand {
         # Image overrides, keyed by service name or image name:
         # images: {app: ./app.tar}
         \(Self.checks)
-        # client: {ready: http, servers: [app], options: {port: 8000, path: /keys/}}
+        # client: {builtin: http, servers: [app], options: {port: 8000, path: /keys/}}
         \(Self.rest)
         """
     }
@@ -48,8 +48,8 @@ extension InitCommand {
           # Each node has its own disk, and can read the directory of this file as /scenario.
           \(try programKeys().joined(separator: "\n    "))
           # The run begins when each node listens on a port.
-          ready: {any_port_or: 20s}
-          # client: {ready: \(client)}
+          ready: {any_port_timeout: 20s}
+          # client: {builtin: \(client)}
       # Add `linearizable` for the workload `register`.
       expect: [safety]
       \(Self.rest)

@@ -41,19 +41,22 @@ struct RootCommand: AsyncParsableCommand {
     ])
 
   static func main() async {
+    let arguments = Deprecations.currentArguments()
     var command: any ParsableCommand
     do {
-      let resolvedArguments = CommandLine.arguments.dropFirst().map {
+      let resolvedArguments = arguments.map {
         ScenarioFiles.isScenario($0) ? ScenarioFiles.included($0) : $0
       }
       command = try await asyncParseAsRoot(resolvedArguments)
     } catch {
-      if let advice = advice(on: fullMessage(for: error), arguments: CommandLine.arguments.dropFirst()) {
+      if let advice = advice(on: fullMessage(for: error), arguments: arguments) {
         Terminal.logError(advice)
         exit(withError: ExitCode.validationFailure)
       }
       exit(withError: error)
     }
+    // The parent of a twin process has already printed the warnings.
+    if !(command is TwinCommand) { Deprecations.warnAboutKeys() }
     do {
       if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
     } catch {
@@ -63,13 +66,13 @@ struct RootCommand: AsyncParsableCommand {
 
   /// A better error message for an unknown command, or for an option that belongs to another command; nil if the
   /// message of the argument parser is sufficient.
-  private static func advice(on message: String, arguments: ArraySlice<String>) -> String? {
+  private static func advice(on message: String, arguments: [String]) -> String? {
     let commands = configuration.subcommands.filter { $0.configuration.shouldDisplay }
     let names = commands.compactMap { $0.configuration.commandName } + ["help"]
     if let word = arguments.first, !word.hasPrefix("-"), !names.contains(word),
       !configuration.subcommands.contains(where: { $0.configuration.commandName == word })
     {
-      if ["digests", "mutants", "yardsticks", "raft-script", "bench"].contains(word) {
+      if ["digests", "mutants", "reference-experiments", "raft-script", "bench"].contains(word) {
         return "'\(word)' is a command of `faultline-lab`, the program for maintainers"
       }
       if ["test", "archive", "release", "lab", "live"].contains(word) {

@@ -158,12 +158,12 @@ struct ScoreCommand: ParsableCommand {
     )
   }
 
-  /// The path of the default suite: in the working directory, or else in the checkout that built this executable.
+  /// The path of the default suite: in the working directory, the installation, or this executable's checkout.
   private static var includedSuite: String {
     let directories = sequence(first: Invocation.executable.resolvingSymlinksInPath()) {
       $0.pathComponents.count > 1 ? $0.deletingLastPathComponent() : nil
     }
-    return ([suite] + directories.map { "\($0.path)/\(suite)" }).first {
+    return ([ScenarioFiles.included(suite)] + directories.map { "\($0.path)/\(suite)" }).first {
       FileManager.default.fileExists(atPath: $0)
     }
       ?? suite

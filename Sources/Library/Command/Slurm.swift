@@ -11,7 +11,7 @@ struct EngineOptions: ParsableArguments {
   private var engine = Engine.local
 
   @Option(help: ArgumentHelp("With Slurm: the number of shards, each of which uses one core.", valueName: "n"))
-  var parts: Int?
+  var shards: Int?
 
   @Option(
     parsing: .unconditionalSingleValue,
@@ -25,14 +25,14 @@ struct EngineOptions: ParsableArguments {
   /// given.
   func check(local: [(name: String, isGiven: Bool)]) throws {
     guard isSlurm else {
-      if parts != nil || !sbatch.isEmpty { throw ValidationError("--parts and --sbatch require --engine slurm") }
+      if shards != nil || !sbatch.isEmpty { throw ValidationError("--shards and --sbatch require --engine slurm") }
       return
     }
     if let option = local.first(where: \.isGiven) {
       throw ValidationError("\(option.name) and --engine slurm are mutually exclusive")
     }
-    if let parts, !(1...Slurm.maxShards).contains(parts) {
-      throw ValidationError("--parts must be from 1 to \(Slurm.maxShards)")
+    if let shards, !(1...Slurm.maxShards).contains(shards) {
+      throw ValidationError("--shards must be from 1 to \(Slurm.maxShards)")
     }
   }
 }

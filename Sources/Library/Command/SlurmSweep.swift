@@ -34,7 +34,7 @@ struct SlurmSweep {
     defer { withExtendedLifetime(lock) {} }
     let everything = SweepJobs(grid.points.map { .init(seeds: $0.seeds, finished: []) })
     let runs = everything.reduce(0) { count, _ in count + 1 }
-    let count = command.engine.parts ?? min(max(runs / Self.minRunsPerShard, 1), Slurm.maxShards)
+    let count = command.engine.shards ?? min(max(runs / Self.minRunsPerShard, 1), Slurm.maxShards)
     try keepPlan(count)
     for number in 1...count where isFinished(number, of: count, runs) {
       _ = try versions.resume(ResultSet.open(part(number), readOnly: false))

@@ -19,7 +19,7 @@ struct SweepCommand: ParsableCommand {
       sweep continues.
 
       The exit code is that of the worst seed: 0 all passed · 1 a violation · 2 inconclusive · 70 a seed crashed, \
-      hung or ran out of memory. docs/how-to/sweeps.md explains the tables.
+      hung or ran out of memory. docs/reference/sweep-results.md explains the tables.
       """)
 
   @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))

@@ -74,7 +74,7 @@ final class TrialLog {
       change = change ?? part.change
       if part.damaged > 0 {
         let count = HumanFormat.count(UInt64(part.damaged), "damaged row")
-        Terminal.log("warning: \(path): dropping \(count), which may have had failures; --again starts over\n")
+        Terminal.log("warning: \(path): dropping \(count), which may have had failures; --fresh starts over\n")
       }
       return part.rows
     }

@@ -4,7 +4,6 @@ import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSystem
 import Foundation
-import Synchronization
 
 /// A scenario and the path from which it was read.
 package struct ScenarioFile: Sendable {
@@ -18,15 +17,10 @@ package struct ScenarioFile: Sendable {
 }
 
 extension Scenario {
-  /// The warnings already printed, to avoid repeating them for every point of a sweep.
-  private static let printedWarnings = Mutex<Set<String>>([])
-
   package func printWarnings(_ path: String) { Self.warn(cluster.program.processes?.notes ?? [], path) }
 
   private static func warn(_ notes: [String], _ path: String) {
-    for note in notes.map({ "warning: \(path): \($0.singleLine)\n" }) {
-      if Self.printedWarnings.withLock({ $0.insert(note).inserted }) { Terminal.log(note) }
-    }
+    for note in notes { Terminal.warnOnce("\(path): \(note)") }
   }
 
   /// Prints the scenario's warnings, and throws `CommandError` (exit code 69) if the host lacks a prerequisite.

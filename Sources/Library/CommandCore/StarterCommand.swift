@@ -15,6 +15,7 @@ package struct StarterCommand: AsyncParsableCommand {
     guard var command = try? parseAsRoot() as? any AsyncParsableCommand, supports(command) else {
       returnToLauncher()
     }
+    if command is RunCommand { Deprecations.warnAboutKeys() }
     do {
       try await command.run()
     } catch {

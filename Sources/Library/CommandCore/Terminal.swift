@@ -2,6 +2,7 @@ import ArgumentParser
 import FaultlineReports
 import FaultlineSystem
 import Foundation
+import Synchronization
 
 /// Standard output and standard error, and the properties of the terminals behind them.
 package enum Terminal {
@@ -43,6 +44,13 @@ package enum Terminal {
   /// Writes to standard error, with the same requirements as `print(styled:)`.
   package static func log(styled text: String) {
     try? FileHandle.standardError.write(contentsOf: Data(WorkflowCommands.escaped(inText: text).utf8))
+  }
+
+  private static let printedWarnings = Mutex<Set<String>>([])
+
+  /// Prints a warning unless it was already printed, for example for another point of a sweep.
+  static func warnOnce(_ message: String) {
+    if printedWarnings.withLock({ $0.insert(message).inserted }) { log("warning: \(message.singleLine)\n") }
   }
 
   /// Prints an error message.

@@ -79,7 +79,7 @@ public final class Cluster<N: Sendable> {
     guard requests == nil else {
       return problem = "found two sources of requests; expected one, which can generate different requests"
     }
-    guard pause > .zero, start >= .zero, start < stop else {
+    guard pause >= .nanoseconds(1), start >= .zero, start < stop else {
       return problem = "invalid request schedule: from \(start) until \(stop), every \(pause)"
     }
     requests = .init(

@@ -12,7 +12,7 @@
 /// The API of a live node. Over HTTP, the same messages are JSON (see openapi.yaml).
 ///
 /// An error has the trailer `faultline-error` with one of the codes in openapi.yaml, and `faultline-leader` if another
-/// node should be asked.
+/// node should receive the request.
 
 #if canImport(FoundationEssentials)
 import FoundationEssentials
@@ -34,19 +34,19 @@ fileprivate nonisolated struct _GeneratedWithProtocGenSwiftVersion: SwiftProtobu
 package nonisolated enum Consistency: SwiftProtobuf.Enum, Swift.CaseIterable {
   package typealias RawValue = Int
 
-  /// The leader confirms with a majority that it still leads.
+  /// The leader confirms its leadership with a majority before responding.
   case linearizable  // = 0
 
-  /// The leader answers at once. This is linearizable if clocks err by no more than `raft.clock_error`.
+  /// The leader responds immediately. Linearizable if clock drift is at most `raft.clock_error`.
   case lease  // = 1
 
-  /// Any node answers after it has asked the leader. This is linearizable.
+  /// Any node responds after getting a read index from the leader. Linearizable.
   case follower  // = 2
 
-  /// Any node answers once it has applied `min_index`.
+  /// Any node responds once it has applied `min_index`.
   case session  // = 3
 
-  /// Any node answers at once with what it has applied.
+  /// Any node responds immediately from its applied state, which may be stale.
   case stale  // = 4
   case UNRECOGNIZED(Int)
 
@@ -87,7 +87,7 @@ package nonisolated enum Consistency: SwiftProtobuf.Enum, Swift.CaseIterable {
 
 }
 
-/// A write in a session is applied once, however often it is sent.
+/// A write in a session is applied only once, even if it is retried.
 package nonisolated struct Session: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -95,10 +95,10 @@ package nonisolated struct Session: Sendable {
 
   package var id: UInt64 = 0
 
-  /// The client numbers its writes in ascending order from 1. A repeated write has the same number.
+  /// The write's sequence number, starting at 1. A retry uses the same number.
   package var request: UInt64 = 0
 
-  /// The lowest number that still waits for an answer; by default `request`. Lower ones are no longer answered.
+  /// The lowest sequence number still awaiting a response. Defaults to `request`. Earlier responses are discarded.
   package var oldestOpen: UInt64 {
     get { _oldestOpen ?? 0 }
     set { _oldestOpen = newValue }
@@ -136,7 +136,7 @@ package nonisolated struct GetResponse: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// Not set if the key is absent.
+  /// The key's value. Unset if the key is absent.
   package var value: Data {
     get { _value ?? Data() }
     set { _value = newValue }
@@ -146,7 +146,7 @@ package nonisolated struct GetResponse: Sendable {
   /// Clears the value of `value`. Subsequent reads from it will return its default value.
   package mutating func clearValue() { self._value = nil }
 
-  /// The log index that the answer reflects.
+  /// The log index that the response reflects.
   package var index: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -234,7 +234,7 @@ package nonisolated struct CompareAndSetRequest: Sendable {
   /// Clears the value of `session`. Subsequent reads from it will return its default value.
   package mutating func clearSession() { self._session = nil }
 
-  /// If it is not set, the key must be absent.
+  /// The expected value. If unset, the key must be absent.
   package var expected: Data {
     get { _expected ?? Data() }
     set { _expected = newValue }
@@ -292,7 +292,7 @@ package nonisolated struct ScanRequest: Sendable {
   /// Clears the value of `after`. Subsequent reads from it will return its default value.
   package mutating func clearAfter() { self._after = nil }
 
-  /// 100 by default, and at most 10,000. A page also ends after 2 MiB.
+  /// The page size: 100 keys by default, and at most 10,000. A page also ends after 2 MiB.
   package var limit: UInt32 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -363,7 +363,7 @@ package nonisolated struct StatusResponse: Sendable {
 
   package var term: UInt64 = 0
 
-  /// Empty if the node knows no leader.
+  /// The current leader, or empty if unknown.
   package var leader: String = String()
 
   package var applied: UInt64 = 0
@@ -390,14 +390,14 @@ package nonisolated struct MembershipRequest: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// Names of nodes that become voters, become learners, and leave.
+  /// The names of the nodes to make voters, to make learners, and to remove.
   package var add: [String] = []
 
   package var learn: [String] = []
 
   package var remove: [String] = []
 
-  /// Abandons a change that waits for a new node to catch up.
+  /// Aborts a change that is waiting for a new node to catch up.
   package var abandon: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -410,7 +410,7 @@ package nonisolated struct TransferRequest: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// By default the voter with the longest log.
+  /// The transfer target. Defaults to the voter with the longest log.
   package var to: String = String()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()

@@ -10,7 +10,7 @@
 //   https://github.com/apple/swift-protobuf/
 
 /// The fields of OTLP 1.x that Faultline writes, with the standard's names and numbers. Traces and metrics share the
-/// messages in which their numbers agree.
+/// message types whose field numbers match.
 
 #if canImport(FoundationEssentials)
 import FoundationEssentials

@@ -10,7 +10,7 @@
 //   https://github.com/apple/swift-protobuf/
 
 /// The fields of the SPIRE Server API that Faultline uses, with the names and numbers of spiffe/spire-api-sdk. Methods share the
-/// messages in which their numbers agree. Sources/Live/Live/SPIRE/SPIREMethod.swift lists the methods.
+/// message types whose field numbers match. Sources/Live/Live/SPIRE/SPIREMethod.swift lists the methods.
 
 #if canImport(FoundationEssentials)
 import FoundationEssentials
@@ -71,7 +71,7 @@ package nonisolated struct Spire_Status: Sendable {
   package init() {}
 }
 
-/// Names entries or trust domains.
+/// Identifies an entry or a trust domain.
 package nonisolated struct Spire_GetRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -137,7 +137,7 @@ package nonisolated struct Spire_FilteredListRequest: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// An `EntryFilter` for entries.
+  /// A serialized `EntryFilter`, when listing entries.
   package var filter: Data = Data()
 
   package var pageSize: Int32 = 0
@@ -297,7 +297,7 @@ package nonisolated struct Spire_BatchEntryRequest: Sendable {
 
   package var entries: [Spire_Entry] = []
 
-  /// Only for an update.
+  /// Used only in update requests.
   package var inputMask: Spire_EntryMask {
     get { _inputMask ?? Spire_EntryMask() }
     set { _inputMask = newValue }
@@ -909,7 +909,7 @@ package nonisolated struct Spire_BatchRelationshipRequest: Sendable {
 
   package var federationRelationships: [Spire_FederationRelationship] = []
 
-  /// Only for an update.
+  /// Used only in update requests.
   package var inputMask: Spire_BatchRelationshipRequest.Mask {
     get { _inputMask ?? Spire_BatchRelationshipRequest.Mask() }
     set { _inputMask = newValue }
@@ -985,7 +985,7 @@ package nonisolated struct Spire_BatchRelationshipResponse: Sendable {
   package init() {}
 }
 
-/// Of grpc.health.v1. The status 1 is SERVING.
+/// The health check response from grpc.health.v1. Status 1 is SERVING.
 package nonisolated struct Spire_HealthCheckResponse: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for

@@ -132,7 +132,8 @@ package struct Playback {
     guard let text = header.raft, let tree = try YAMLTree.read(text: text, file: location.file) else {
       return plan.programs[header.process]
     }
-    let section = try RaftSettings.keys(header.nodes).read(Field(name: "raft", keyLocation: location, value: tree))
+    let section = try RaftSettings.keys(header.nodes).read(
+      Field(name: "raft", keyLocation: location, value: tree.renamingKeys(at: ["cluster", "raft"])))
     return RaftKV(server: NodeID(UInt32(header.process)), of: header.nodes.count, section)
   }
 }

@@ -78,7 +78,7 @@ public struct GossipChecker: Checker {
     violations.append(Violation(invariant: invariant, at: now, process: process, detail: detail()))
   }
 
-  /// The rumor's index in `rumours`, or the index at which to insert it.
+  /// The rumor's index in `rumors`, or the index at which to insert it.
   func index(of number: UInt64) -> (position: Int, isKnown: Bool) {
     let index = rumors.indices.partitioningIndex { rumors[$0].number >= number }
     return (index, index < rumors.count && rumors[index].number == number)

@@ -38,7 +38,7 @@ extension GossipSettings: ProgramSettings {
         "fanout", \.fanout, .fanout,
         "The number of peers that are sent a message in each round. It must be lower than the number of nodes.")
       Key(
-        "rumours", \.rumors, .integer(1...10_000),
+        "rumors", \.rumors, .integer(1...10_000),
         "The number of rumors. Each starts at a random live node, at a random time in the first half of the run.")
     }
   }

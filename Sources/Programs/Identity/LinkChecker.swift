@@ -113,7 +113,7 @@ struct LinkChecker {
 
   var remark: String? {
     reasons.max { ($0.value, $0.key) < ($1.value, $1.key) }.map {
-      "`identity` wrongly rejected \(HumanFormat.count(UInt64(lockedOut), "message")), most often because of \($0.key)"
+      "`identity` wrongly rejected \(HumanFormat.count(UInt64(lockedOut), "message")), most often with the reason `\($0.key)`"
     }
   }
 

@@ -42,10 +42,7 @@ final class MachineHost: @unchecked Sendable {
   var ledger = ServiceLedger()
   /// The data losses that a power loss may cause. See `Scenario.allowedLosses`.
   var allowedLosses: Set<String>?
-  /// The directory that receives a copy of the disk at each crash, or nil to make no copies.
-  var crashDirectory: String?
-  /// The stack traces of the processes that crashed since `crashDirectory` was set.
-  var crashStacks = ""
+  var crashDump = CrashDump()
   /// An empty file system model for the disk, or nil if no fault needs one.
   var fileSystem: FileSystem?
 
@@ -221,7 +218,7 @@ final class MachineHost: @unchecked Sendable {
     _ = end(losesPower: true)
     hasLostPower = true
     disk?.clock = time
-    defer { copyDisk(as: "disk-after-crash") }
+    defer { crashDump.copy(disk, as: "disk-after-crash") }
     guard let disk else { return [] }
     return disk.shared.flatMap { $0.losePower(keeping: survival, isInUse: lifecycle.isInUse($0), mayLose: mayLose) }
       + disk.losePower(keeping: survival, mayLose: mayLose)
@@ -233,8 +230,8 @@ final class MachineHost: @unchecked Sendable {
     role = nil
     for task in exchange(&tasks, with: []) { task.end(on: self) }
     disk?.endProcesses()
-    copyDisk(as: "disk-before-crash")
-    copyDisk(as: "disk-after-crash")
+    crashDump.copy(disk, as: "disk-before-crash")
+    crashDump.copy(disk, as: "disk-after-crash")
     hasPower = !losesPower
     runAt = .never
     timerAt = .never
@@ -244,11 +241,6 @@ final class MachineHost: @unchecked Sendable {
       virtual?.reboot()
     }
     return takePackets()
-  }
-
-  private func copyDisk(as name: String) {
-    // Ignore errors: the final dump writes to the same directory and reports them.
-    if let crashDirectory { try? disk?.directory.copy(to: "\(crashDirectory)/\(name)") }
   }
 
   private func takePackets() -> [(message: MachineMessage, to: Endpoint)] {

@@ -106,7 +106,7 @@ package struct Healing: Sendable {
     leadsSince.map { now - $0 >= gracePeriod } ?? false
   }
 
-  // Outside of this type, an optional chain through `council` copies the whole value.
+  // Outside of this type, an optional chain through `coordinators` copies the whole value.
   var isCoordinator: Bool { coordinators != nil }
   var hasPendingCoordinatorActions: Bool { coordinators?.value.hasPendingActions ?? false }
 

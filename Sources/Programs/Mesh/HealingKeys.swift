@@ -24,7 +24,8 @@ extension HealingSettings {
     let time = Format<Nanoseconds>.duration(.milliseconds(1) ... .seconds(86_400))
     let limit = Section("A limit on the restarts, failovers and quarantines of one node.", RemedyLimit()) {
       Key(
-        "remedies", \.remedies, .integer(1...1_000), "The maximum number of disruptive remediations within `per`.")
+        "remediations", \.remedies, .integer(1...1_000),
+        "The maximum number of disruptive remediations within `per`.")
       Key("per", \.window, time, "The sliding window for the limit.")
     }
     let storm = Section("Pauses disruptive remediations if many nodes need them at once.", StormRule()) {
@@ -41,7 +42,7 @@ extension HealingSettings {
         loop: loop)
     ) {
       Key(
-        "council", \.coordinators, .coordinators(nodes),
+        "coordinators", \.coordinators, .coordinators(nodes),
         "The coordinator group, which decides which nodes are out of service: a node count or a list of names."
       ).otherwise("5")
       Key(
@@ -93,7 +94,7 @@ extension HealingSettings {
         }
       ).page("how-to/policies.md").otherwise("`guarded`").listing(PolicyCommand.keys)
       Key(
-        "thinking_time", \.loop.thinkingTime, .duration(upTo: .seconds(86_400)),
+        "decision_latency", \.loop.thinkingTime, .duration(upTo: .seconds(86_400)),
         "The virtual time that each policy decision takes. Does not apply to `none` and `rules`.")
       Key(
         "exploration", \.loop.exploration, .parts(decimals: 4, 0...1_000_000, "a percentage from 0% to 100%"),
@@ -108,19 +109,22 @@ extension HealingSettings {
         "region_size", \.regionSize, .integer(1...10_000),
         "The number of consecutively numbered nodes in each region.")
       Key("limit", \.loop.limit, limit.format.orNil("none"), limit.explanation).page(
-        "reference/healing.md#restraint"
+        "reference/healing.md#limiting-disruption"
       )
       .otherwise("`none`").listing(limit)
       Key("storm", \.loop.storm, storm.format.orNil("none"), storm.explanation).page(
-        "reference/healing.md#restraint"
+        "reference/healing.md#limiting-disruption"
       )
       .otherwise("`none`").listing(storm)
-      Key("remedies", \.loop.remedies, .remedies, "The remediation actions that nodes may use.").otherwise("all")
+      Key("remediations", \.loop.remedies, .remedies, "The remediation actions that nodes may use.").otherwise(
+        "all")
       Key("cooldown", \.loop.cooldown, time, "The minimum time before a remediation is repeated on the same node.")
       Key(
-        "remedy_timeout", \.loop.remedyTimeout, time,
+        "remediation_timeout", \.loop.remedyTimeout, time,
         "How long to wait for a remediation to take effect before trying the next.")
-      Key("well_for", \.loop.healthyPeriod, time, "How long a node must be healthy before it returns to service.")
+      Key(
+        "healthy_period", \.loop.healthyPeriod, time,
+        "How long a node must be healthy before it returns to service.")
     } check: { healing, fields throws(ScenarioError) in
       try healing.rules.timing.check(fields)
       if healing.spares.count * 2 >= nodes.count, let field = fields.optional("spares") {

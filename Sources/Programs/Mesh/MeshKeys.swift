@@ -17,7 +17,7 @@ extension MeshSettings {
           mesh.shape = value.shape
           mesh.shapeFile = value.file
         }
-      ).page("reference/mesh.md#shapes")
+      ).page("reference/mesh.md#topologies")
       Key(
         "routes", \.weighsLatency, .word(["latency": true, "cost": false]),
         "The routing metric: the link `latency` from `network` (if latencies differ), or the link `cost` from `topology`."
@@ -37,7 +37,7 @@ extension MeshSettings {
         "How long a node waits for a probe's ack before it starts indirect probes."
       ).otherwise("`200ms`, at most a fifth of `period`")
       Key(
-        "proxies", \.membership.proxies, .integer(0...100),
+        "indirect_probes", \.membership.proxies, .integer(0...100),
         "The number of nodes asked to probe indirectly when a direct probe times out.")
       Key(
         "suspicion", \.membership.suspicionMultiplier, .integer(0...1_000),

@@ -33,7 +33,7 @@ extension KVOperation {
     let kind: Kind = try reader.value(expected: "an operation from 0 to 5")
     let key = KVKey(try reader.string())
     switch kind {
-    case .get: return .get(key, try reader.value(expected: "a read mode from 0 to 5"))
+    case .get: return .get(key, try reader.value(expected: "a read mode from 0 to 6"))
     case .put: return .put(key, try reader.string())
     case .append: return .append(key, try reader.string())
     case .add: return .add(key, try reader.string())
@@ -63,7 +63,7 @@ extension KVOutcome {
   }
 
   static func decode(kind: UInt8, at position: Int, from reader: inout WireReader) throws(WireError) -> KVOutcome {
-    guard kind <= 5 else { throw WireError(position: position, expected: "a response kind from 0 to 7") }
+    guard kind <= 5 else { throw WireError(position: position, expected: "a response kind from 0 to 8") }
     let index = try reader.word64()
     switch kind {
     case 0: return KVOutcome(.value(try reader.optionalString()), index: index)

@@ -27,7 +27,7 @@ public protocol RemedyPlanner: HealingPolicy {
   ///
   /// - Returns: `.act` with one of `question.remedies`, or `.wait` with a positive time, after which the loop asks again.
   mutating func plan(_ question: Question, _ context: inout PolicyContext) throws -> Advice
-  /// Returns the virtual time that planning takes in addition to `thinking_time`. Defaults to zero.
+  /// Returns the virtual time that planning takes in addition to `decision_latency`. Defaults to zero.
   func time(toAnswer question: Question, _ settings: LoopSettings) -> Nanoseconds
 }
 
@@ -175,7 +175,7 @@ public struct Policy: Hashable, Sendable {
     let remedy = command.remedy
     let subject = command.subject
     guard settings.remedies.contains(remedy) else {
-      throw PolicyError("requested \(remedy.word); expected one of the scenario's `remedies`")
+      throw PolicyError("requested \(remedy.word); expected one of the scenario's `remediations`")
     }
     guard remedy.isRevocable || !command.revokes else {
       throw PolicyError("revoked \(remedy.word); expected throttle, reroute, reweight or degrade")

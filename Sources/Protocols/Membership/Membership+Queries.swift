@@ -20,8 +20,4 @@ extension Membership {
 
   /// The number of updates that have not reached their retransmission limit.
   public var updatesInFlight: Int { pendingUpdates.items.count }
-
-  private static func word(_ moment: Instant?, _ now: Instant) -> UInt64 {
-    moment.map { UInt64(bitPattern: ($0 - now).count) } ?? UInt64(bitPattern: .min)
-  }
 }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import FaultlineArtifacts
+import FaultlineCommandCore
 import FaultlineIncludedPrograms
 
 /// The command line of `faultline-lab`.
@@ -15,8 +16,9 @@ import FaultlineIncludedPrograms
 
   static func main() async {
     IncludedPrograms.add()
+    Deprecations.warnAboutKeys()
     do {
-      var command = try await asyncParseAsRoot(nil)
+      var command = try await asyncParseAsRoot(Deprecations.currentArguments())
       if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
     } catch {
       exit(withError: ExitCode.reporting(error) ?? error)

@@ -9,10 +9,10 @@ import FaultlineSearch
 import FaultlineSystem
 import Foundation
 
-/// `faultline-lab yardsticks`: reproduces published experiments, and compares the results.
+/// `faultline-lab reference-experiments`: reproduces published experiments, and compares the results.
 struct ReferenceExperimentsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "yardsticks",
+    commandName: "reference-experiments",
     abstract: "Reproduce published experiments, and compare the results.",
     discussion: """
       A reference experiment specifies a scenario, its cases, the published results of each case, and the \
@@ -24,7 +24,7 @@ struct ReferenceExperimentsCommand: ParsableCommand {
     help:
       """
       Reference experiment files and directories, or scenarios to compare with the split vote formula; by default \
-      the directory 'yardsticks'.
+      the directory 'reference-experiments'.
       """,
     completion: .file(extensions: ["yaml", "yml"]))
   var paths: [String] = []
@@ -45,7 +45,7 @@ struct ReferenceExperimentsCommand: ParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Write yardsticks.md and its charts to this directory; by default print the report to standard output.",
+      "Write reference-experiments.md and its charts to this directory; by default print the report to standard output.",
       valueName: "dir"))
   var out: String?
 
@@ -67,7 +67,8 @@ struct ReferenceExperimentsCommand: ParsableCommand {
 
   func run() throws {
     let settings = try ScenarioFiles.settings(settings)
-    let experiments = try ScenarioFiles.each(paths.isEmpty ? ["yardsticks"] : paths) { path throws(ScenarioError) in
+    let experiments = try ScenarioFiles.each(paths.isEmpty ? ["reference-experiments"] : paths) {
+      path throws(ScenarioError) in
       try ReferenceExperimentReader.read(path: path, settings: settings)
     }
     // Checks that the files can be written before the runs, which may take half an hour.
@@ -138,7 +139,7 @@ struct ReferenceExperimentsCommand: ParsableCommand {
       throw CommandError(
         .badInput, "found two reference experiments named '\(name)'; expected unique names")
     }
-    let directory = "\(out)/yardsticks"
+    let directory = "\(out)/reference-experiments"
     do {
       try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
       guard access(directory, W_OK) == 0, access(out, W_OK) == 0 else { throw CocoaError(.fileWriteNoPermission) }
@@ -170,10 +171,10 @@ struct ReferenceExperimentsCommand: ParsableCommand {
         guard let svg = comparison.svg else { continue }
         let name = comparison.experiment.name
         try OutputFile.write(svg.utf8, to: "\(directory)/\(name).svg")
-        charts[name] = "yardsticks/\(name).svg"
+        charts[name] = "reference-experiments/\(name).svg"
       }
       let page = ReferenceExperimentReport(command: command, comparisons, charts: charts).markdown
-      try OutputFile.write(page.utf8, to: "\(out)/yardsticks.md")
+      try OutputFile.write(page.utf8, to: "\(out)/reference-experiments.md")
     } catch {
       // The results took long to produce, so they are printed if they cannot be stored.
       try Terminal.print(ReferenceExperimentReport(command: command, comparisons, charts: [:]).markdown)
@@ -182,12 +183,13 @@ struct ReferenceExperimentsCommand: ParsableCommand {
     }
     let held = comparisons.count { $0.passes }
     try Terminal.print(
-      "\(held) of \(HumanFormat.count(UInt64(comparisons.count), "experiment")) passed: \(out)/yardsticks.md\n")
+      "\(held) of \(HumanFormat.count(UInt64(comparisons.count), "experiment")) passed: \(out)/reference-experiments.md\n"
+    )
   }
 
   private var command: String {
     // The options that differ from their defaults.
-    var arguments = ["./faultline-lab", "yardsticks"] + paths + settings.flatMap { ["--set", $0] }
+    var arguments = ["./faultline-lab", "reference-experiments"] + paths + settings.flatMap { ["--set", $0] }
     if from != 1 { arguments += ["--from", "\(from)"] }
     if let trials { arguments += ["--trials", "\(trials)"] }
     if rounds != 2 { arguments += ["--rounds", "\(rounds)"] }

@@ -30,6 +30,7 @@ struct LiveTool: AsyncParsableCommand {
     prepareProcess()
     IncludedPrograms.add()
     guard getenv(JobQueue.simulatorVariable) == nil else { return await FaultlineTool.main() }
+    Deprecations.warnAboutKeys()
     do {
       var command = try await asyncParseAsRoot(nil)
       if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }

@@ -70,26 +70,41 @@ package struct Scoreboard: Sendable {
     """
     # Mutation scoreboard
 
+    ## Conclusion
+
     **\(sentence).**
+
+    ## Method
 
         ./faultline-lab mutants --seeds \(seeds)
 
-    Each patch in `Tests/Mutants` is applied and built separately. The mutant then runs every scenario in
-    `scenarios/hunt` with its own seeds, until \(MutantHunt.targetDetections) seeds detect the defect or \(HumanFormat.count(UInt64(seeds))) seeds have run.
-    A detection is the first violated invariant, violated expectation, crash or hang in a run. Each detecting seed was
-    rerun on the unmodified program, which failed with \(falseAlarms.isEmpty ? "none of these seeds" : falseAlarms.joined(separator: ", ") + "; these do not count").
+    Each patch in `Tests/Mutants` plants one defect in Faultline's Raft, and is built separately. The
+    resulting mutant runs every scenario in `scenarios/hunt` with its own seeds, until \(MutantHunt.targetDetections) seeds detect
+    the defect or \(HumanFormat.count(UInt64(seeds))) seeds have run.
+
+    A detection is the first violated invariant, violated expectation, crash or hang in a run. Each
+    detecting seed was rerun on the unmodified program, which failed with \(falseAlarms.isEmpty ? "none of these seeds" : falseAlarms.joined(separator: ", ") + "; these do not count").
+
+    ## Results
 
     \(table)
 
-    "Seeds to detection" is the mean in the most effective scenario, with its exact 95 % confidence interval:
-    negative binomial if the hunt stopped at the tenth detection, and Clopper-Pearson if it stopped at the seed limit.
-    If k seeds found nothing, the mean exceeds k/3 with the same confidence. CPU seconds are summed over all scenarios.
+    "Seeds to detection" is the mean in the most effective scenario, with its exact 95 % confidence
+    interval: negative binomial if the hunt stopped at the tenth detection, and Clopper-Pearson if it
+    stopped at the seed limit. If k seeds found nothing, the mean exceeds k/3 with the same confidence.
+    CPU seconds are summed over all scenarios.
 
-    ## By scenario
+    ### By scenario
 
     Each cell shows the number of detections and the number of seeds run.
 
     \(matrix)
+
+    ## Limitations
+
+    The defects, the scenarios and the checks were all written for this project. Most detections come
+    from invariants that inspect the internal state of every Raft node, which Faultline cannot do for a
+    real server. The detection rate therefore does not predict the rate for other systems.
 
     """
   }

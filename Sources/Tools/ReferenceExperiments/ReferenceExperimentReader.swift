@@ -6,7 +6,8 @@ import FaultlineScenarios
 /// Parses reference experiment files and the scenarios that they refer to.
 package enum ReferenceExperimentReader {
   private static let top = [
-    "yardstick", "name", "title", "source", "notes", "scenario", "elections", "runs", "total", "gate", "cases",
+    "reference_experiment", "name", "title", "source", "notes", "scenario", "elections", "runs", "total", "gate",
+    "cases",
     "order",
   ]
   private static let caseKeys = ["name", "scenario", "set", "published", "gate", "holds"]
@@ -24,13 +25,14 @@ package enum ReferenceExperimentReader {
     guard let tree = try YAMLTree.read(text: text, file: path) else {
       throw ScenarioError(
         at: FileLocation(file: path),
-        "the file is empty; expected a reference experiment, starting with 'yardstick: 1'")
+        "the file is empty; expected a reference experiment, starting with 'reference_experiment: 1'")
     }
     if case .map(let entries) = tree.content, entries.contains(where: { $0.key == "faultline" }) {
       return try ofScenario(ScenarioReader.read(path: path, settings: settings), path, settings)
     }
-    let fields = try FieldReader(tree, name: "", keys: top, whole: "the reference experiment")
-    _ = try fields.required("yardstick").integer(in: 1...1)
+    let fields = try FieldReader(
+      tree.renamingKeys(at: ["experiment"]), name: "", keys: top, whole: "the reference experiment")
+    _ = try fields.required("reference_experiment").integer(in: 1...1)
     let shared =
       try fields.optional("gate").map { field throws(ScenarioError) in try ReferenceExperiment.Gate.keys.read(field)
       }

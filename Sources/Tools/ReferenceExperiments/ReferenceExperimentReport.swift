@@ -4,7 +4,7 @@ import FaultlineSearch
 
 /// A Markdown report on reference experiments: the published values, the measured values, and whether they agree.
 package struct ReferenceExperimentReport: Sendable {
-  /// The command that created the report, such as `./faultline-lab yardsticks`.
+  /// The command that created the report, such as `./faultline-lab reference-experiments`.
   let command: String
   let comparisons: [ReferenceComparison]
   /// The path of each experiment's chart, relative to the report. Experiments without a chart have no entry.
@@ -21,15 +21,30 @@ package struct ReferenceExperimentReport: Sendable {
     return """
       # Reference experiments
 
+      ## Conclusion
+
       **\(passed) of \(comparisons.count) reference experiments passed.**
+
+      ## Method
 
           \(command)
 
-      Published experiments, reproduced by the scenarios of `scenarios/papers` and compared with the published figures in
-      `yardsticks`. [docs/internals/reference-experiments.md](../docs/internals/reference-experiments.md) explains the comparisons. Every case runs on \(rounds) of
-      seeds; two figures separated by a slash are the results of the two ranges.
+      The scenarios in `scenarios/papers` reproduce published experiments. The files in
+      `reference-experiments` contain the published figures and the tolerances, which are called gates.
+      [Reference experiments](../docs/internals/reference-experiments.md) explains the comparisons.
+
+      Every case runs on \(rounds) of seeds. Figures separated by a slash are the results of
+      different ranges.
+
+      ## Results
 
       \(comparisons.map(section).joined(separator: "\n\n"))
+
+      ## Limitations
+
+      Parameters that a paper does not state, such as network latency, were fitted to its results. A case
+      marked with a dash has no gate of its own, so an experiment can pass although such a case differs
+      from the paper. The notes above each table describe the known differences.
 
       """
   }
@@ -41,7 +56,7 @@ package struct ReferenceExperimentReport: Sendable {
 
   private func section(_ comparison: ReferenceComparison) -> String {
     let experiment = comparison.experiment
-    var parts = ["## \(experiment.title)", "\(experiment.source). \(sentence(comparison))"]
+    var parts = ["### \(experiment.title)", "\(experiment.source). \(sentence(comparison))"]
     if !experiment.notes.isEmpty { parts.append(experiment.notes) }
     parts.append(table(comparison))
     let orders = comparison.orders.first?.indices.map { index -> String in

@@ -77,11 +77,11 @@ typedef struct {
 
 /// Defines a system call handler. The body receives `machine`, the calling thread as `self`, and the declared
 /// arguments.
-#define HANDLER(name, ...)                                                                                  \
-  static int64_t typed_##name(vt_machine *machine, thread *self __VA_OPT__(, ) __VA_ARGS__);                 \
-  int64_t handle_##name(thread *self) {                                                                     \
-    return typed_##name(self->machine, self SEVENTH(__VA_ARGS__ __VA_OPT__(, ) A6, A5, A4, A3, A2, A1, ));  \
-  }                                                                                                         \
+#define HANDLER(name, ...)                                                                                 \
+  static int64_t typed_##name(vt_machine *machine, thread *self __VA_OPT__(, ) __VA_ARGS__);               \
+  int64_t handle_##name(thread *self) {                                                                    \
+    return typed_##name(self->machine, self SEVENTH(__VA_ARGS__ __VA_OPT__(, ) A6, A5, A4, A3, A2, A1, )); \
+  }                                                                                                        \
   static int64_t typed_##name(vt_machine *machine, thread *self __VA_OPT__(, ) __VA_ARGS__)
 #define SEVENTH(first, second, third, fourth, fifth, sixth, seventh, ...) seventh
 #define A1 , self->call.arguments[0]
@@ -123,7 +123,16 @@ typedef struct {
 /// An entry of the system call table in `calls/table.h`.
 typedef struct {
   const char *name, *signature;
-  enum { UNKNOWN, HARMLESS, EMULATED, EMULATED_IF_ISOLATED, EMULATED_IF_SHARED, EMULATED_IN_CONTAINER, REJECTED, OPTIONAL } kind;
+  enum {
+    UNKNOWN,
+    HARMLESS,
+    EMULATED,
+    EMULATED_IF_ISOLATED,
+    EMULATED_IF_SHARED,
+    EMULATED_IN_CONTAINER,
+    REJECTED,
+    OPTIONAL
+  } kind;
   int64_t (*handle)(thread *);
   int error;
 } call_entry;

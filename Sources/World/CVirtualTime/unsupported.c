@@ -16,7 +16,9 @@ void vt_fail(const char *step) {
   perror(step);
   _exit(70);
 }
-int64_t vt_write_no_sigpipe(int descriptor, const char *bytes, size_t count) { return write(descriptor, bytes, count); }
+int64_t vt_write_no_sigpipe(int descriptor, const char *bytes, size_t count) {
+  return write(descriptor, bytes, count);
+}
 void vt_destroy(vt_machine *machine) {}
 void vt_reboot(vt_machine *machine) {}
 int vt_pid(const vt_machine *machine) { return 0; }

@@ -31,7 +31,7 @@ extension LinkChange {
       "The capacity of a link's send queue. Messages that do not fit are dropped. Requires `bandwidth`."
     )
     Key("setup", \.setup, .distribution, "The time to establish a stream connection.")
-      .page("reference/calls.md#a-connection")
+      .page("reference/calls.md#connections")
     Key(
       "setup_timeout", \.setupTimeout, .positiveDuration,
       "The timeout for a connection attempt across a partition. Requires `setup` or `setup_failure`."
@@ -40,7 +40,7 @@ extension LinkChange {
     Key(
       "reconnect", \.reconnect, Backoff.keys(.connectionDefault).format,
       "The backoff after failed connection attempts. Requires `setup` or `setup_failure`."
-    ).page("reference/calls.md#a-connection").listing(Backoff.keys(.connectionDefault))
+    ).page("reference/calls.md#connections").listing(Backoff.keys(.connectionDefault))
   }
 }
 

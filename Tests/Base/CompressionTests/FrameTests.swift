@@ -9,11 +9,13 @@ struct FrameTests {
   ]
 
   @Test("Unwrapping a frame returns the original content", arguments: contents, [0, 1, 9])
-  func wholly(_ content: [UInt8], level: Int) throws {
+  func roundTrip(_ content: [UInt8], level: Int) throws {
     let frame = Frame.wrap(content, as: "TEST", level: level)
     #expect(try Frame.unwrap(frame, as: "TEST", limit: 1 << 20) == content)
     #expect(Frame.contentSize(of: frame) == UInt64(content.count))
-    #expect(frame.count <= content.count + Frame.headerSize, "never larger than without compression")
+    #expect(
+      frame.count <= content.count + Frame.headerSize, "a compressed frame is never larger than an uncompressed one"
+    )
   }
 
   @Test("Compressible content becomes much smaller")
@@ -48,7 +50,9 @@ struct FrameTests {
   func length() {
     let frame = Frame.wrap(Self.contents[2], as: "TEST", level: 0)
     for count in 0..<frame.count {
-      #expect(throws: Frame.FormatError.self) { try Frame.unwrap(Array(frame[..<count]), as: "TEST", limit: 1 << 20) }
+      #expect(throws: Frame.FormatError.self) {
+        try Frame.unwrap(Array(frame[..<count]), as: "TEST", limit: 1 << 20)
+      }
     }
     #expect(throws: Frame.FormatError.length(expected: 21, found: 22)) {
       try Frame.unwrap(frame + [0], as: "TEST", limit: 1 << 20)

@@ -14,7 +14,7 @@ struct ChoicesTests {
     var cells = [Double](repeating: 0, count: 16)
     for occurrence in 0..<UInt64(16_000) { cells[Int(draw(occurrence, below: 16, seed: seed))] += 1 }
     let square = cells.reduce(0) { $0 + ($1 - 1_000) * ($1 - 1_000) / 1_000 }
-    // 15 degrees of freedom: a value above 44.3 has a chance of one in ten thousand, so has one below 1.7.
+    // With 15 degrees of freedom, values above 44.3 and below 1.7 each have a probability of 1 in 10,000.
     #expect((1.7...44.3).contains(square))
   }
 
@@ -90,7 +90,7 @@ struct ChoicesTests {
   }
 
   @Test(
-    "Random events happen as often as their probability says", arguments: [(1, 2), (1, 10), (999, 1_000), (2, 3)])
+    "Random events occur with their specified probability", arguments: [(1, 2), (1, 10), (999, 1_000), (2, 3)])
   func chances(numerator: UInt64, denominator: UInt64) {
     let chance = Ratio(numerator, denominator)
     let choices = Choices(seed: 2)
@@ -110,7 +110,7 @@ struct ChoicesTests {
     }
   }
 
-  @Test("Random choices match their published values")
+  @Test("Random choices match their golden values")
   func golden() {
     let words = (0..<3).map { Choices(seed: $0).word(Purpose(1, "a"), Entities(2, 3), 4, word: 5) }
     #expect(words.map(Digest.hexadecimal) == ["60cb0bb25c6c7467", "88b3daeb1d940cd4", "c4a9d9f9a3fed750"])

@@ -54,7 +54,7 @@ struct DigestTests {
     }
   }
 
-  @Test("A digest prints as 32 hexadecimal digits and matches its published values")
+  @Test("A digest prints as 32 hexadecimal digits and matches its golden values")
   func golden() {
     #expect(Digest().hexadecimal == "a2731cd798548ef8d36329e2067b7d34")
     #expect(digest(1, 2, 3).hexadecimal == "5cf8dde214cfb6a85d5c8a806a4fba20")

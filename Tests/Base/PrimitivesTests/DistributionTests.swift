@@ -67,7 +67,7 @@ struct DistributionTests {
     #expect(all[0] >= 4_000_000 && all[all.count - 1] <= 16_000_000)
     #expect(isClose(mean(all), 10_000_000, within: 0.01))
     #expect(isClose(Double(all[all.count / 2]), 10_000_000, within: 0.01))
-    // Conditioned on ±2 deviations, the 99th percentile is that of 0.9677 of the whole: 1.8497 deviations.
+    // After truncation at ±2 standard deviations, the 99th percentile is the original 0.9677 quantile: z = 1.8497.
     #expect(isClose(Double(all[all.count * 99 / 100]), 15_549_000, within: 0.01))
   }
 
@@ -108,7 +108,7 @@ struct DistributionTests {
   }
 
   @Test(
-    "Samples match their published values",
+    "Samples match their golden values",
     arguments: zip(Example.all, Example.golden))
   func golden(distribution: Distribution, expected: [Int64]) {
     let choices = Choices(seed: 20)

@@ -46,7 +46,7 @@ struct FixedChoiceTests {
   }
 
   @Test("A fixed number out of range is clamped, and a value of the wrong kind is ignored")
-  func misfits() {
+  func invalidValues() {
     let fixed = choices(
       FixedChoice(Self.purpose, Self.about, 0, .number(12)), FixedChoice(Self.purpose, Self.about, 1, .truth(true)))
     #expect(fixed.choose(Self.purpose, Self.about, 0, below: 3) == 2)
@@ -87,5 +87,5 @@ struct DigestTextTests {
   @Test(
     "Invalid digest text is rejected",
     arguments: ["", "00", String(repeating: "g", count: 32), String(repeating: "A", count: 32)])
-  func refused(text: String) { #expect(Digest(hexadecimal: text) == nil) }
+  func rejection(text: String) { #expect(Digest(hexadecimal: text) == nil) }
 }

@@ -66,7 +66,7 @@ struct HumanFormatTests {
   }
 
   @Test(
-    "Figures are rounded, not truncated",
+    "Values are rounded, not truncated",
     arguments: [
       (97.39963, "%", "97.4 %"), (1.16667, "1", "1.17"), (0.5383, "%", "0.54 %"), (99.96, "%", "99.96 %"),
       (99.9899, "%", "99.99 %"), (-1.257, "1", "−1.26"),
@@ -76,17 +76,17 @@ struct HumanFormatTests {
   }
 
   @Test(
-    "A figure that misses a bound is never printed like the bound",
+    "A value that violates a bound is printed with enough digits to differ from it",
     arguments: [
       (98.96, 99, "%", "98.96 %"), (98.9996, 99, "%", "98.9996 %"), (99, 99, "%", "99.0 %"),
       (95, 99, "%", "95.0 %"),
       (3_000_400_000, 3_000_000_000, "ns", "3.0004 s"), (2_100_000, 1_000_000, "ns", "2.10 ms"), (3, 2, "1", "3"),
     ] as [(Double, Double, String, String)])
-  func besides(value: Double, bound: Double, unit: String, text: String) {
+  func nearBound(value: Double, bound: Double, unit: String, text: String) {
     #expect(plain(HumanFormat.figure(value, unit: unit, besides: bound)) == text)
   }
 
-  @Test("Figures are formatted according to their unit")
+  @Test("Values are formatted according to their unit")
   func figures() {
     #expect(plain(HumanFormat.figure(12_400_000, unit: "ns")) == "12.4 ms")
     #expect(plain(HumanFormat.figure(98.4, unit: "%")) == "98.4 %")

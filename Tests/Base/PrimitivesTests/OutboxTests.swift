@@ -53,8 +53,8 @@ struct OutboxTests {
     case nothing
   }
 
-  @Test("An outbox lends large elements of any kind, even while a copy of it is emptied")
-  func lending() {
+  @Test("Large elements of any kind can be borrowed from an outbox, even while a copy is drained")
+  func borrowing() {
     let effects: [Effect] = [
       .send([1, 2], to: "a" + String(repeating: "b", count: 40), after: 7), .nothing, .words(["c", "d"]),
     ]

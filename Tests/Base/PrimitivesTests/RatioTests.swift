@@ -24,7 +24,7 @@ struct RatioTests {
     #expect(Ratio(1, 2) != Ratio(large / 2 - 1, large))
   }
 
-  @Test("A ratio knows whether it is zero, and converts to a floating-point number")
+  @Test("A ratio reports whether it is zero, and converts to a floating-point number")
   func values() {
     #expect(Ratio.zero.isZero && !Ratio.one.isZero)
     #expect(Ratio(1, 4).double == 0.25)

@@ -50,7 +50,7 @@ struct WireTests {
     for message in Self.messages { #expect(try Message(message.encoded) == message) }
   }
 
-  @Test("Integers are little-endian, and strings follow their length")
+  @Test("Integers are little-endian, and strings are length-prefixed")
   func layout() {
     #expect(
       Self.messages[2].encoded == [

@@ -58,11 +58,11 @@ struct BranchTests {
   func interrupted() throws {
     let text = Self.text.replacing("duration: 14s", with: "duration: 3000d")
     let run = Run(try scenario(text), seed: 5, telemetry: .off)
-    let looks = Atomic(0)
+    let polls = Atomic(0)
     var points: [BranchPoint] = []
     try run.branch(
       at: [.zero + .seconds(1)], seeds: 1...2, like: nil, jobs: 2,
-      shouldContinue: { looks.add(1, ordering: .relaxed).newValue < 20 }, onPoint: { points.append($0) })
+      shouldContinue: { polls.add(1, ordering: .relaxed).newValue < 20 }, onPoint: { points.append($0) })
     #expect(points.isEmpty)
   }
 

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Child processes")
 struct ChildProcessTests {
-  @Test("Waiting for a silent child is no busy loop")
+  @Test("Waiting for a child process with no output does not busy-loop")
   func waiting() throws {
     let child = try ChildProcess(["/bin/sleep", "0.5"], errors: .output)
     var wakeups = 0

@@ -60,7 +60,7 @@ struct CollectionTests {
     }
     #expect(history.operations.count > 400)
     guard case .linearizable = Linearizability(model).check(history) else {
-      Issue.record("the file is judged otherwise")
+      Issue.record("the history file gives a different result")
       return
     }
   }

@@ -70,7 +70,7 @@ struct CoverageTests {
     #expect(coverage.unseenMass > mass * 0.6 && coverage.unseenMass < mass * 1.5)
   }
 
-  @Test("Coverage reports how many runs met a rare event and the first seed that did")
+  @Test("Coverage reports how many runs hit a rare event and the first seed that did")
   func marks() throws {
     var coverage = empty
     let text = VerdictTests.text(
@@ -89,7 +89,7 @@ struct CoverageTests {
   @Test(
     "Measuring coverage does not change a run", arguments: ["raft/nemesis.yaml", "gossip/spread.yaml"])
   func watching(_ path: String) throws {
-    let scenario = try Shelf.read(path)
+    let scenario = try Repository.read(path)
     let plain = try Run(scenario, telemetry: .off).perform()
     let watched = try Run(scenario, telemetry: .off, coverage: true).perform()
     let again = try Run(scenario, telemetry: .off, coverage: true).perform()
@@ -124,7 +124,7 @@ struct RunScheduleTests {
     for path in [
       "raft/leader-crash.yaml", "raft/nemesis.yaml", "raft/reads-of-every-kind.yaml", "raft/damaged-disks.yaml",
     ] {
-      let scenario = try Shelf.read(path, ("schedule", schedule))
+      let scenario = try Repository.read(path, ("schedule", schedule))
       for seed in 1...3 as ClosedRange<UInt64> {
         let result = try Run(scenario, seed: seed, telemetry: .off).perform()
         #expect(result.violations.isEmpty, "\(path) \(schedule) seed \(seed): \(result.violations)")
@@ -136,16 +136,16 @@ struct RunScheduleTests {
 
   @Test("A run with a schedule is deterministic and differs from the default run", arguments: schedules)
   func digests(_ schedule: String) throws {
-    let usual = try Run(Shelf.read("raft/nemesis.yaml"), seed: 3, telemetry: .off).perform()
-    let scenario = try Shelf.read("raft/nemesis.yaml", ("schedule", schedule))
+    let baseline = try Run(Repository.read("raft/nemesis.yaml"), seed: 3, telemetry: .off).perform()
+    let scenario = try Repository.read("raft/nemesis.yaml", ("schedule", schedule))
     let first = try Run(scenario, seed: 3, telemetry: .off).perform()
     #expect(first.digest == (try Run(scenario, seed: 3).perform().digest))
-    if schedule != "mixed" { #expect(first.digest != usual.digest) }
+    if schedule != "mixed" { #expect(first.digest != baseline.digest) }
   }
 
   @Test("A fork of a run with a schedule reaches the same digest as the original", arguments: schedules)
   func forks(_ schedule: String) throws {
-    let scenario = try Shelf.read("raft/nemesis.yaml", ("schedule", schedule))
+    let scenario = try Repository.read("raft/nemesis.yaml", ("schedule", schedule))
     guard let raft = scenario.cluster.raft else { throw CancellationError() }
     var original = raft.simulation(of: scenario, seed: 2)
     for moment in [3, 12, 20] as [Int64] {

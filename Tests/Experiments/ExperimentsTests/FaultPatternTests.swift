@@ -6,16 +6,16 @@ import FaultlineWorld
 import Foundation
 import Testing
 
-@Suite("Patterns of faults")
+@Suite("Fault patterns")
 struct FaultPatternTests {
-  /// The reader drops a fault that it does not understand, so that a wrong pattern would only find less.
-  @Test("Every second one of the first runs has a pattern, with all of its faults", arguments: UInt64(1)...5)
+  /// The reader drops faults that it cannot parse, so an invalid pattern would silently find fewer bugs.
+  @Test("Every other initial run uses a pattern and includes all of its faults", arguments: UInt64(1)...5)
   func opening(seed: UInt64) throws {
     let text = """
       faultline: 1
       name: a
       duration: 20s
-      cluster: {nodes: 3, program: server, server: {command: redis-server, client: {ready: redis}}}
+      cluster: {nodes: 3, program: server, server: {command: redis-server, client: {builtin: redis}}}
       workload: {type: lock, clients: 3, think: 100ms}
       hunt: {with: [damage], without: [disk, clock], actions: [{run: {nodes: n1, command: sync}}]}
       expect: [safety]
@@ -33,7 +33,7 @@ struct FaultPatternTests {
   }
 
   @Test(
-    "The time for a recovery includes a wait that begins during a short fault and outlasts it, and such waits add up",
+    "The recovery timeout is extended by the sum of the delays that outlast their faults",
     arguments: [
       ["disk: {nodes: n1, sync: 3s}"], ["link: {from: all, to: all, latency: 1ms..3s}"],
       ["disk: {nodes: n1, sync: 1s}", "link: {from: all, to: all, latency: 1ms..2s}"],
@@ -59,13 +59,13 @@ struct FaultPatternTests {
     #expect(bounds == [.seconds(5)])
   }
 
-  /// The scenarios of the first runs in real servers.
+  /// Returns the scenarios of the first 100 runs of a hunt on real servers.
   private func runs(expecting expectations: String) throws -> [Scenario] {
     let text = """
       faultline: 1
       name: a
       duration: 20s
-      cluster: {nodes: 3, program: server, server: {command: redis-server, client: {ready: redis}}}
+      cluster: {nodes: 3, program: server, server: {command: redis-server, client: {builtin: redis}}}
       workload: {type: register, clients: 3, think: 100ms, timeout: 2s}
       expect: \(expectations)
       """
@@ -74,8 +74,8 @@ struct FaultPatternTests {
     return (1...100).map { point.scenario(of: corpus.job($0).trial) }
   }
 
-  @Test("Real clients sometimes give up early, and such a run does not judge the recovery")
-  func impatience() throws {
+  @Test("Some runs shorten the timeout of real clients and skip the recovery check")
+  func shortTimeouts() throws {
     let runs = try runs(expecting: "[linearizable, {recovers: {within: 2s}}]")
     let changed = runs.filter { $0.workload?.timeout != .seconds(2) }
     #expect((10...40).contains(changed.count))

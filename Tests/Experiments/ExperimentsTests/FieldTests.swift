@@ -2,8 +2,8 @@ import FaultlineExperiments
 import Foundation
 import Testing
 
-/// Problems that users of other systems have reported, as scenarios. Those in `scenarios/field` pass;
-/// those in `failing` use settings or habits that lose data, and must end in a violation.
+/// Scenarios that reproduce problems reported by users of other systems. The scenarios in `scenarios/field` pass;
+/// those in `failing` use settings or client behavior that lose data, and must end in a violation.
 @Suite("Scenarios from reported incidents")
 struct FieldTests {
   @Test(
@@ -13,14 +13,14 @@ struct FieldTests {
       ("leader-answers-by-itself", "linearizable"),
     ])
   func failing(name: String, expectation: String) throws {
-    let result = try Run(Shelf.read("field/failing/\(name).yaml"), telemetry: .off).perform()
+    let result = try Run(Repository.read("field/failing/\(name).yaml"), telemetry: .off).perform()
     #expect(result.verdict == .violation)
     #expect(result.findings.contains { $0.name == expectation && $0.outcome == .violated }, "\(result.findings)")
   }
 
   @Test("Every field scenario links to the report it reproduces")
   func sources() throws {
-    let directory = "\(Shelf.root)/scenarios/field"
+    let directory = "\(Repository.root)/scenarios/field"
     let names = try FileManager.default.subpathsOfDirectory(atPath: directory).filter { $0.hasSuffix(".yaml") }
     #expect(names.count >= 14)
     for name in names {

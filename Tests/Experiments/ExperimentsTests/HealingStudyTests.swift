@@ -27,7 +27,7 @@ struct HealingStudyTests {
     HealingEvent(at: at(seconds), node: NodeID(UInt32(node) - 1), incident: Incident.ID(incident), kind: kind)
   }
 
-  /// The node with this number in its name: `n(1)` is n1.
+  /// Returns the ID for a one-based node number: `n(1)` is n1.
   static func n(_ number: Int) -> NodeID { NodeID(UInt32(number) - 1) }
 
   static func study(
@@ -205,7 +205,7 @@ struct HealingStudyTests {
   }
 
   @Test(
-    "Service counts as restored with the first success after an outage, and a single failure is none",
+    "Service is restored at the first success after an outage; a single failure is not an outage",
     arguments: [
       (0..<10, 10), (5..<6, 0), (0..<0, 0), (0..<3, 3), (39..<42, 42), (50..<60, nil), (0..<60, nil),
     ] as [(Range<Int>, Int64?)])
@@ -225,7 +225,7 @@ struct HealingStudyTests {
   }
 
   @Test("Recovery is evaluated only with at least eight requests from other nodes to the faulty node")
-  func untold() throws {
+  func tooFewRequests() throws {
     let few = try Self.study([], history: Self.requests(of: 1, for: 4, Self.outcomes(bad: 0..<0, of: 7)))
     let own = try Self.study([], history: Self.requests(of: 4, for: 4, Self.outcomes(bad: 0..<10)))
     let others = try Self.study([], history: Self.requests(of: 1, for: 3, Self.outcomes(bad: 0..<10)))
@@ -250,7 +250,8 @@ struct HealingStudyTests {
     let crash = FaultAction.crash(.hosts([Self.n(4)]))
     #expect(try value(.healRate, bad: 0..<10, crash) == 100 && value(.healRate, bad: 0..<60, crash) == 0)
     #expect(try value(.healTime, bad: 0..<10, crash) == 10e9 && value(.healTime, bad: 0..<60, crash) == nil)
-    #expect(try value(.healRate, bad: 0..<10, .pause(.hosts([Self.n(4)]))) == nil, "nobody said that it heals")
+    #expect(
+      try value(.healRate, bad: 0..<10, .pause(.hosts([Self.n(4)]))) == nil, "pauses are not expected to heal")
     #expect(try value(.diagnosisTime, bad: 0..<10, crash) == (heals ? 10e9 : nil))
     #expect(try value(.wrongActions, bad: 0..<10, crash) == (heals ? 0 : nil))
   }
@@ -261,7 +262,7 @@ struct HealingStudyTests {
     "A mesh with healing recovers from a crash without wrong actions or false alarms",
     arguments: [1, 3] as [UInt64])
   func heals(seed: UInt64) throws {
-    let result = try Run(Shelf.read("mesh/heal-crash.yaml"), seed: seed, telemetry: .off).perform()
+    let result = try Run(Repository.read("mesh/heal-crash.yaml"), seed: seed, telemetry: .off).perform()
     #expect(result.verdict == .pass, "\(result.findings) \(result.violations)")
     func value(_ measure: Scenario.Measure) -> Double? {
       result.figures.first { $0.measure == measure }?.value(.max)
@@ -274,7 +275,7 @@ struct HealingStudyTests {
   @Test("A mesh without healing does not recover from a crash, and its heal rate is 0")
   func healsNothing() throws {
     let result = try Run(
-      Shelf.read("mesh/heal-crash.yaml", ("cluster.mesh.healing", "off")), telemetry: .off
+      Repository.read("mesh/heal-crash.yaml", ("cluster.mesh.healing", "off")), telemetry: .off
     ).perform()
     #expect(result.findings.first { $0.name == "heals" }?.outcome == .violated)
     #expect(result.figures.first { $0.measure == .healRate }?.value(.max) == 0)

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Spans of healing incidents")
 struct HealingTraceTests {
-  @Test("Actions are child spans of their incident; an action cut off by a restart has an error")
+  @Test("Actions are child spans of their incident; an action interrupted by a restart has an error")
   func spans() throws {
     let plan = try scenario(
       """
@@ -17,7 +17,7 @@ struct HealingTraceTests {
         nodes: 5
         program: mesh
         restart_after: 2s
-        mesh: {topology: ring, requests: 40/s, work: {constant: 20ms}, healing: {council: 3, interval: 2s}}
+        mesh: {topology: ring, requests: 40/s, work: {constant: 20ms}, healing: {coordinators: 3, interval: 2s}}
       network: {transport: datagram, latency: 1ms..5ms}
       faults: [{at: 20s, for: 40s, load: {nodes: n4, cpu: 97%}}]
       expect: [safety, {measure: false_alarms, at_most: 1000}]
@@ -34,7 +34,7 @@ struct HealingTraceTests {
       #expect(
         incidents.contains { $0.context.span == action.parent && $0.context.trace == action.context.trace })
     }
-    // The restart ends the incarnation that began it.
+    // The restart terminates the process that initiated it.
     let restart = try #require(actions.first { $0.key.type == .restart })
     if case .exception = restart.status {} else { Issue.record("\(restart.status)") }
     #expect(actions.contains { $0.key.type == .release && $0.status == .ok })
@@ -44,10 +44,12 @@ struct HealingTraceTests {
   }
 
   @Test(
-    "A supervisor has separate spans for the incidents of different nodes, although each loop counts them from 0")
+    "A supervisor has separate spans for incidents of different nodes, even if their IDs are equal")
   func supervisor() throws {
-    let result = try Run(Shelf.read("mesh/heal-name-service.yaml", ("cluster.mesh.healing.arrangement", "central")))
-      .perform()
+    let result = try Run(
+      Repository.read("mesh/heal-name-service.yaml", ("cluster.mesh.healing.arrangement", "central"))
+    )
+    .perform()
     let spans = result.recording.traces.spans.filter { $0.key.type == .incident }
     #expect(spans.count > 10 && spans.count == result.incidents.count && spans.allSatisfy { $0.status == .ok })
   }

@@ -12,17 +12,17 @@ struct AuthenticatedLinkTests {
   private func run(_ name: String, _ first: (String, String), _ second: (String, String) = ("seed", "1")) throws
     -> RunResult
   {
-    try Run(Shelf.read("identity/\(name).yaml", first, second), telemetry: .off).perform()
+    try Run(Repository.read("identity/\(name).yaml", first, second), telemetry: .off).perform()
   }
 
-  /// A verifier that overlooks one rule.
-  private struct Careless: CompanionSettings, SVIDVerifier {
+  /// A verifier that ignores one rule.
+  private struct FaultyVerifier: CompanionSettings, SVIDVerifier {
     static var keys: Section<Self> { preconditionFailure("it is never read from a file") }
     static var faults: [any Fault.Type] { IdentitySettings.faults }
     static var measures: [Scenario.Measure] { IdentitySettings.measures }
 
     let settings: IdentitySettings
-    let overlooked: VerificationError.Rule
+    let ignored: VerificationError.Rule
     var hosts: [String] { settings.hosts }
     var obstacle: String? { nil }
 
@@ -36,22 +36,23 @@ struct AuthenticatedLinkTests {
       of svid: SymbolicSVID, expecting subject: UInt32, roots: [Root], _ statement: RevocationStatement?,
       _ mode: RevocationMode, at now: UnixTime
     ) -> VerificationError.Rule? {
-      let rule = SymbolicVerifier().violatedRule(of: svid, expecting: subject, roots: roots, statement, mode, at: now)
-      return rule == overlooked ? nil : rule
+      let rule = SymbolicVerifier().violatedRule(
+        of: svid, expecting: subject, roots: roots, statement, mode, at: now)
+      return rule == ignored ? nil : rule
     }
   }
 
   @Test(
-    "A verifier that overlooks a rule fails a scenario",
+    "A verifier that ignores a rule fails a scenario",
     arguments: [
       (VerificationError.Rule.expired, "authority-cut-off"), (.notYetValid, "skew-at-expiry"),
       (.signature, "foreign-authority"),
       (.unexpectedID, "stolen-key-elsewhere"), (.revoked, "revoked-leader"), (.revocationUnknown, "stolen-key"),
     ])
-  func careless(rule: VerificationError.Rule, name: String) throws {
-    var scenario = try Shelf.read("identity/\(name).yaml")
+  func faultyVerifier(rule: VerificationError.Rule, name: String) throws {
+    var scenario = try Repository.read("identity/\(name).yaml")
     scenario.identity = .init(
-      Careless(settings: try #require(scenario.identity?.settings as? IdentitySettings), overlooked: rule))
+      FaultyVerifier(settings: try #require(scenario.identity?.settings as? IdentitySettings), ignored: rule))
     let result = try Run(scenario, telemetry: .off).perform()
     #expect(result.verdict == .violation)
     #expect(
@@ -60,15 +61,16 @@ struct AuthenticatedLinkTests {
   }
 
   @Test(
-    "The general hunts find a verifier that goes on trusting a retired root, a revoked SVID or an outdated statement",
+    "Hunts detect a verifier that still trusts a retired root, a revoked SVID or a stale statement",
     arguments: [
-      (VerificationError.Rule.unknownIssuer, "crl"), (.unknownIssuer, "stapled"), (.revoked, "crl"), (.revoked, "ocsp"),
+      (VerificationError.Rule.unknownIssuer, "crl"), (.unknownIssuer, "stapled"), (.revoked, "crl"),
+      (.revoked, "ocsp"),
       (.revocationUnknown, "crl"), (.revocationUnknown, "stapled"),
     ])
   func withdrawn(rule: VerificationError.Rule, hunt: String) throws {
-    var scenario = try Shelf.read("hunt-identity/\(hunt).yaml")
+    var scenario = try Repository.read("hunt-identity/\(hunt).yaml")
     scenario.identity = .init(
-      Careless(settings: try #require(scenario.identity?.settings as? IdentitySettings), overlooked: rule))
+      FaultyVerifier(settings: try #require(scenario.identity?.settings as? IdentitySettings), ignored: rule))
     #expect(
       try (1...40).contains { seed in
         try Run(scenario, seed: seed, telemetry: .off).perform().violations.first?.invariant
@@ -77,10 +79,10 @@ struct AuthenticatedLinkTests {
   }
 
   @Test(
-    "No node loses service whenever an outage begins, with clocks exactly ten minutes apart",
+    "With ten minutes of clock skew, no node loses service regardless of when an outage starts",
     arguments: ["n1", "[n1, spire1, spire2, spire3]"], ["10m", "-10m"])
   func worstSkew(hosts: String, step: String) throws {
-    func refused(renewingAt share: String) throws -> Double {
+    func rejected(renewingAt share: String) throws -> Double {
       try stride(from: 40, to: 76, by: 4).reduce(0) { sum, minute in
         let faults =
           "[{at: 1s, clock: {nodes: \(hosts), step: \(step)}}, {at: \(minute)m, for: 1799s, crash: [spire1, spire2, spire3]}]"
@@ -89,23 +91,23 @@ struct AuthenticatedLinkTests {
           + (try run("root-overlap", ("faults", faults), ("identity", identity)).greatest("wrongly_refused"))
       }
     }
-    #expect(try refused(renewingAt: "40%") == 0)
-    #expect(try refused(renewingAt: "50%") > 0)
+    #expect(try rejected(renewingAt: "40%") == 0)
+    #expect(try rejected(renewingAt: "50%") > 0)
   }
 
   @Test(
-    "A node that has missed a root's rotation stays locked out without each part of the remedy",
+    "A node that missed a root rotation stays locked out if any part of the remediation is disabled",
     arguments: [("loop", "false"), ("rebootstrap", "false"), ("attestation", "join_token")])
-  func remedy(key: String, value: String) throws {
+  func remediation(key: String, value: String) throws {
     #expect(try run("root-rotation-partitioned", ("identity.\(key)", value)).greatest("lockout_time") > 3_600e9)
   }
 
-  @Test("A renewal that waits behind that of the agent's own SVID is measured")
+  @Test("Renewal time includes waiting for the renewal of the agent's own SVID")
   func waitingRenewal() throws {
     #expect(try run("authority-down", ("ties", "sequence"), ("seed", "35")).greatest("renewal_time") > 120e9)
   }
 
-  @Test("Jitter keeps the agents from renewing at once")
+  @Test("Jitter prevents agents from renewing simultaneously")
   func jitter() throws {
     #expect(
       try run("renewal-storm", ("faults", "[]"), ("identity", "{svid_ttl: 30m, jitter: 0%}")).greatest(
@@ -114,8 +116,8 @@ struct AuthenticatedLinkTests {
       try run("renewal-storm", ("faults", "[]"), ("identity", "{svid_ttl: 30m}")).greatest("renewal_peak") < 12)
   }
 
-  @Test("An order that no server commits has no effect")
-  func lostOrder() throws {
+  @Test("A revocation that no server commits has no effect")
+  func lostRevocation() throws {
     let faults = "[{at: 1m, for: 2m, crash: [spire1, spire2, spire3]}, {at: 2m, revoke: {nodes: n1}}]"
     #expect(try run("root-overlap", ("faults", faults)).verdict == .inconclusive)
   }
@@ -130,7 +132,7 @@ struct AuthenticatedLinkTests {
         == 0) == stores)
   }
 
-  @Test("Agents back off if the servers refuse the SVIDs that they have just issued")
+  @Test("Agents back off if the servers reject newly issued SVIDs")
   func serversBeforeTheirRoot() throws {
     let result = try run(
       "root-overlap", ("faults", "[{at: 1s, clock: {nodes: [spire1, spire2, spire3], step: -5m}}]"))
@@ -144,31 +146,31 @@ struct AuthenticatedLinkTests {
   }
 
   @Test(
-    "A fault that cannot act on a server is refused",
+    "A fault that cannot target an identity server is rejected",
     arguments: [
       "wipe: spire1", "renew: spire1", "transfer_leadership: spire1",
       "rolling_restart: {nodes: [spire1], each: 1s, between: 1s}",
     ])
   func wrongHost(fault: String) {
     let error = #expect(throws: (any Error).self) {
-      try Shelf.read("identity/rotation.yaml", ("faults", "[{at: 1s, \(fault)}]"))
+      try Repository.read("identity/rotation.yaml", ("faults", "[{at: 1s, \(fault)}]"))
     }
     #expect(error.map { "\($0)" }?.contains("cannot target 'spire1'") == true)
   }
 
   @Test(
-    "Encoding the messages changes nothing",
+    "Wire encoding does not change the digest",
     arguments: ["stolen-key", "revoked-leader", "root-rotation-partitioned"])
   func wire(name: String) throws {
     #expect(try run(name, ("network.codec", "wire")).digest == run(name, ("seed", "1")).digest)
   }
 
   @Test(
-    "Without faults of identity, a program does what it does without `identity`",
+    "Enabling `identity` without identity faults does not change a program's history",
     arguments: ["raft/leader-crash", "crdt/restarts", "mesh/heal-crash", "gossip/spread"])
   func anyProgram(name: String) throws {
-    let plain = try Run(Shelf.read("\(name).yaml"), telemetry: .off).perform()
-    let authenticated = try Run(Shelf.read("\(name).yaml", ("identity", "{}")), telemetry: .off).perform()
+    let plain = try Run(Repository.read("\(name).yaml"), telemetry: .off).perform()
+    let authenticated = try Run(Repository.read("\(name).yaml", ("identity", "{}")), telemetry: .off).perform()
     #expect(authenticated.recording.history == plain.recording.history && authenticated.verdict == .pass)
   }
 }

@@ -15,7 +15,7 @@ struct MarkTests {
   func order() throws {
     let raft = try VerdictTests.run(VerdictTests.text("[safety]"))
     #expect(raft.marks.map(\.name) == (RaftSettings.about.marks + Scenario.Mark.common).map(\.name))
-    let gossip = try Run(Shelf.read("gossip/spread.yaml"), telemetry: .off).perform()
+    let gossip = try Run(Repository.read("gossip/spread.yaml"), telemetry: .off).perform()
     let common = Scenario.Mark.common.map(\.name).filter { $0 != "overloaded" }
     #expect(gossip.marks.map(\.name) == common && common.contains("message_lost"))
   }
@@ -46,7 +46,7 @@ struct MarkTests {
     let text = VerdictTests.text("[safety]") + "\ndisks: {failure: 1%}\n"
     let result = try VerdictTests.run(text)
     let failed = try #require(count(result, "sync_failed"))
-    // The result of a sync that is under way when its process ends is never delivered.
+    // The result of a sync that is in progress when its process exits is never delivered.
     let ended = try #require(count(result, "process_exited"))
     #expect(failed > 0 && ended > 0 && ended <= failed)
     #expect(count(result, "process_crashed") == 0)
@@ -54,7 +54,7 @@ struct MarkTests {
 
   @Test("Disk damage and repairs are counted in a cluster with faulty disks")
   func damage() throws {
-    let result = try Run(Shelf.read("raft/damaged-disks.yaml"), seed: 8, telemetry: .off).perform()
+    let result = try Run(Repository.read("raft/damaged-disks.yaml"), seed: 8, telemetry: .off).perform()
     for mark in ["damage_found", "repair_finished", "torn_record", "sync_lost", "write_misdirected", "disk_wiped"] {
       #expect(try #require(count(result, mark)) > 0, "\(mark)")
     }
@@ -82,13 +82,13 @@ struct MarkTests {
 
   @Test("Duplicate requests, rejections by an overloaded leader and expired leases are counted")
   func clients() throws {
-    let retried = try Run(Shelf.read("raft/retrying-clients.yaml"), telemetry: .off).perform()
+    let retried = try Run(Repository.read("raft/retrying-clients.yaml"), telemetry: .off).perform()
     #expect(try #require(count(retried, "duplicate_request")) > 0)
-    let busy = try Run(Shelf.read("raft/overload.yaml"), telemetry: .off).perform()
-    let refused = busy.recording.history.count { $0.kind == .outcome(.fail) }
+    let busy = try Run(Repository.read("raft/overload.yaml"), telemetry: .off).perform()
+    let rejected = busy.recording.history.count { $0.kind == .outcome(.fail) }
     let overloads = try #require(count(busy, "overloaded"))
-    #expect(overloads > 0 && overloads <= UInt64(refused))
-    let leases = try Run(Shelf.read("raft/reads-of-every-kind.yaml"), telemetry: .off).perform()
+    #expect(overloads > 0 && overloads <= UInt64(rejected))
+    let leases = try Run(Repository.read("raft/reads-of-every-kind.yaml"), telemetry: .off).perform()
     #expect(try #require(count(leases, "lease_expired")) > 0)
   }
 }

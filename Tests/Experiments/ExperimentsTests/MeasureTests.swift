@@ -5,7 +5,7 @@ import FaultlineScenarios
 import FaultlineWorld
 import Testing
 
-/// Measures if clients pause, faults last until the end of the run, or data is lost.
+/// Tests measures when clients pause, faults last until the end of the run, or data is lost.
 @Suite("Measures in edge cases")
 struct MeasureTests {
   private static func run(
@@ -34,7 +34,7 @@ struct MeasureTests {
   @Test(
     "Failover time starts when an isolated leader last hears from a majority",
     arguments: [4000, 4010, 4020, 4030, 4040])
-  func cutOff(milliseconds: Int) throws {
+  func isolatedLeader(milliseconds: Int) throws {
     let result = try Self.run(
       workload: "{clients: 2, rate: 50/s, mix: {put: 100%}, start: 1s}",
       faults: "[{at: \(milliseconds)ms, for: 5s, partition: {isolate: leader}}]")
@@ -45,9 +45,9 @@ struct MeasureTests {
   }
 
   @Test("Time with a leader but no running followers counts as leaderless")
-  func deserted() throws {
+  func noFollowers() throws {
     let result = try Self.run(
-      program: "raft-kv, raft: {check_quorum: false, begin: {leader: n1}}",
+      program: "raft-kv, raft: {check_quorum: false, initial_state: {leader: n1}}",
       workload: "{clients: 2, rate: 50/s, mix: {put: 100%}, start: 1s}",
       faults: "[{at: 5s, for: 10s, crash: [n2, n3]}]")
     #expect((9.9e9...11e9).contains(try Self.figures(.leaderlessTime, result).values[0]))
@@ -63,7 +63,7 @@ struct MeasureTests {
   }
 
   @Test("Writes accepted after a data loss do not count as lost")
-  func shouldContinue() throws {
+  func writesAfterDataLoss() throws {
     let result = try Self.run(
       workload: "{clients: 2, rate: 50/s, mix: {put: 100%}, start: 1s, stop: 18s}",
       faults: "[{at: 3s, for: 6s, disk: {nodes: all, lost: 100%}}, {at: 5s, for: 1s, power: all}]",
@@ -95,7 +95,7 @@ struct MeasureTests {
   }
 
   @Test(
-    "`converges` gives a node that has exited its time again, but no more",
+    "`converges` restarts the timeout for a node that exited, but does not extend it",
     arguments: [("3s", Finding.Outcome.passed), ("1ms", .violated)])
   func learnsAgain(bound: String, outcome: Finding.Outcome) throws {
     let result = try Self.run(
@@ -105,7 +105,7 @@ struct MeasureTests {
     #expect(result.findings.map(\.outcome) == [outcome], "\(result.findings)")
   }
 
-  @Test("Clients that ask too rarely neither prove nor refute a bound")
+  @Test("A bound is inconclusive if clients send requests too rarely")
   func pauses() throws {
     let result = try Self.run(
       workload: "{clients: 1, think: 5s, mix: {put: 100%}, start: 1s, timeout: 200ms}",
@@ -137,7 +137,7 @@ struct MeasureTests {
       ("{measure: operations_failed, of: reads, at_most: 0}", "put: 100%"), ("linearizable", "get: 100%"),
       ("read_your_writes", "get: 100%"), ("monotonic_writes", "get: 100%"),
     ])
-  func notAsked(expectation: String, mix: String) throws {
+  func noMatchingOperations(expectation: String, mix: String) throws {
     let result = try Self.run(
       workload: "{clients: 2, rate: 50/s, mix: {\(mix)}, start: 1s}", expect: "[\(expectation)]", duration: "5s")
     #expect(result.findings.map(\.outcome) == [.inconclusive], "\(result.findings)")

@@ -19,11 +19,11 @@ struct MetamorphicTests {
 
   static func read(_ path: String, _ settings: [(String, String)]) throws -> Scenario {
     try ScenarioReader.read(
-      path: "\(Shelf.root)/scenarios/\(path)", settings: settings.map { (key: $0.0, value: $0.1) })
+      path: "\(Repository.root)/scenarios/\(path)", settings: settings.map { (key: $0.0, value: $0.1) })
   }
 
   /// The safety results of a run, without node names.
-  struct Found: Hashable {
+  struct SafetyResults: Hashable {
     var invariants: [String] = []
     var outcomes: [Finding.Outcome] = []
 
@@ -33,16 +33,19 @@ struct MetamorphicTests {
     }
   }
 
-  static func found(_ path: String, _ settings: [(String, String)], _ seed: UInt64) throws -> (Found, Digest) {
+  static func found(_ path: String, _ settings: [(String, String)], _ seed: UInt64) throws -> (
+    SafetyResults, Digest
+  ) {
     let result = try Run(read(path, settings), seed: seed, telemetry: .off).perform()
-    return (Found(result), result.digest)
+    return (SafetyResults(result), result.digest)
   }
 
   @Test("The sample includes runs that violate safety and runs that do not")
   func both() throws {
     let doomed = try Self.seeds.map { try Self.found(Self.doomed.0, Self.doomed.1, $0).0 }
     #expect(doomed.contains { !$0.invariants.isEmpty || $0.outcomes.contains(.violated) })
-    #expect(try Self.seeds.allSatisfy { try Self.found("raft/nemesis.yaml", [], $0).0.outcomes == [.passed, .passed] })
+    #expect(
+      try Self.seeds.allSatisfy { try Self.found("raft/nemesis.yaml", [], $0).0.outcomes == [.passed, .passed] })
   }
 
   @Test("Renaming the nodes does not change the safety results", arguments: 0..<3)
@@ -61,12 +64,12 @@ struct MetamorphicTests {
   @Test("A larger budget for the linearizability checker does not change the safety results", arguments: 0..<3)
   func budget(number: Int) throws {
     let (path, settings) = Self.cases[number]
-    let place = try #require(
+    let index = try #require(
       try Self.read(path, settings).expectations.firstIndex { if case .linearizable = $0 { true } else { false } })
     for seed in Self.seeds {
       let one = try Self.found(path, settings, seed)
       let other = try Self.found(
-        path, settings + [("expect.\(place)", "{linearizable: {budget: 500000000}}")], seed)
+        path, settings + [("expect.\(index)", "{linearizable: {budget: 500000000}}")], seed)
       #expect(one == other)
     }
   }
@@ -90,14 +93,14 @@ struct MetamorphicTests {
   }
 
   /// The client history and the violations of a run.
-  private struct Play: Hashable {
+  private struct Observed: Hashable {
     let history: [HistoryEvent]
     let violations: [Violation]
   }
 
-  private static func play(_ plan: SimulationPlan<RaftKV>) -> Play {
+  private static func play(_ plan: SimulationPlan<RaftKV>) -> Observed {
     var simulation = Simulation(plan, checker: RaftObserver(servers: plan.nodes))
     _ = simulation.run(until: .zero + plan.duration)
-    return Play(history: simulation.recording().history, violations: simulation.checker.violations)
+    return Observed(history: simulation.recording().history, violations: simulation.checker.violations)
   }
 }

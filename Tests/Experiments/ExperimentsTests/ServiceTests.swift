@@ -52,7 +52,7 @@ struct ServiceTests {
   }
 
   @Test("Operations in flight at the end of the run do not reduce availability")
-  func underWay() throws {
+  func inFlight() throws {
     let result = try Self.run(
       "[{measure: availability, at_least: 100%}]", workload: "{clients: 10, rate: 1000/s, mix: {put: 100%}}",
       duration: "3s")
@@ -63,7 +63,8 @@ struct ServiceTests {
   @Test("A stale read answered by one server does not count as recovery")
   func staleRead() throws {
     let result = try Self.run(
-      "[{recovers: {within: 1s}}]", raft: "{election_timeout: 10s..12s, heartbeat: 1s, begin: {leader: n1}}",
+      "[{recovers: {within: 1s}}]",
+      raft: "{election_timeout: 10s..12s, heartbeat: 1s, initial_state: {leader: n1}}",
       workload:
         "{clients: 4, rate: 20/s, mix: {put: 50%, get: 50%}, reads: {stale: 20%, read_index: 80%}, start: 1s}",
       faults: "[{at: 10s, for: 1s, crash: leader}]", duration: "40s")
@@ -137,10 +138,10 @@ struct ServiceTests {
   }
 
   @Test("A candidate that cannot win while a leader serves does not count toward election time")
-  func vainCandidate() throws {
+  func losingCandidate() throws {
     let result = try Self.run(
       "[{measure: election_time, at_most: 5s}]",
-      raft: "{heartbeat: 100ms, election_timeout: 1s..2s, pre_vote: false, begin: {leader: n1}}",
+      raft: "{heartbeat: 100ms, election_timeout: 1s..2s, pre_vote: false, initial_state: {leader: n1}}",
       workload: "{clients: 4, rate: 20/s, mix: {put: 50%, get: 50%}, start: 3s, stop: 28s}",
       faults: "[{at: 5s, for: 15s, partition: {groups: [[n1], [n3]]}}]", duration: "30s")
     #expect(result.findings.map(\.outcome) == [.passed], "\(result.findings)")

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("Shrinking", .serialized)
 struct ShrinkTests {
-  /// The partition makes it violate `recovers`, as long as the workload has at least one operation.
+  /// A scenario whose partition violates `recovers` as long as the workload has at least one operation.
   private static let text = """
     faultline: 1
     name: large
@@ -76,7 +76,7 @@ struct ShrinkTests {
   }
 
   @Test(
-    "These final reads wait for the messages and syncs that a fault has delayed",
+    "The final reads of a shrunk scenario wait for messages and syncs delayed by a fault",
     arguments: ["latency: {from: all, to: all, add: 25s}", "disk: {nodes: all, sync: 25s}"])
   func delayedFinalReads(fault: String) throws {
     var shrinker = try shrinker(
@@ -90,11 +90,11 @@ struct ShrinkTests {
       expect: [{recovers: {within: 20ms}}]
       """)
     shrinker.shrink()
-    // They never begin later than in the original scenario.
+    // The final reads never start later than in the original scenario.
     #expect(shrinker.scenario.workload?.finalReads == .zero + .milliseconds(27_100))
   }
 
-  @Test("A fault chooses the same hosts after an earlier one has been removed")
+  @Test("A fault targets the same hosts after an earlier fault is removed")
   func sameHosts() throws {
     let faults = (1...8).map { "{at: \($0)s, for: 10ms, pause: random}" }.joined(separator: ", ")
     let whole = try scenario(
@@ -109,10 +109,10 @@ struct ShrinkTests {
   }
 
   @Test(
-    "If a failure shows with no other seed, its faults are removed before any candidate is run with many seeds",
+    "If no other seed reproduces a failure, faults are removed before candidates are run with many seeds",
     arguments: [("5s", "faults"), ("1ms", "start time")])
   func rare(bound: String, firstStage: String) throws {
-    // With the seed 288, all three first election timeouts are close to their maximum.
+    // With seed 288, all three initial election timeouts are close to the maximum.
     let text = """
       faultline: 1
       name: late
@@ -168,7 +168,7 @@ struct ShrinkTests {
     #expect(shrinker.best.fingerprint == shrinker.target)
   }
 
-  @Test("A search that is stopped before it has removed an operation does not list all of them")
+  @Test("A search that is stopped before removing any operation writes no operation list")
   func endedAmongOperations() throws {
     var hasListed = false
     let shrinker = Shrinker(
@@ -182,24 +182,25 @@ struct ShrinkTests {
 
   @Test("A run that passes cannot be shrunk")
   func passing() throws {
-    #expect(Shrinker(try Shelf.read("raft/leader-crash.yaml"), seed: 7, jobs: 1, shouldContinue: { true }) == nil)
+    #expect(
+      Shrinker(try Repository.read("raft/leader-crash.yaml"), seed: 7, jobs: 1, shouldContinue: { true }) == nil)
   }
 
   @Test(
     "Replacing random faults with the faults they injected gives the same client history",
     arguments: ["raft/nemesis.yaml", "raft/damaged-disks.yaml"])
   func resolved(path: String) throws {
-    let wild = try Shelf.read(path)
+    let wild = try Repository.read(path)
     let result = try Run(wild, telemetry: .off).perform()
     let settled = try Run(result.withResolvedFaults, telemetry: .off).perform()
     #expect(settled.recording.faults.count > 5)
-    // Fault events have other numbers, but the client history is identical.
+    // Fault events are numbered differently, but the client history is identical.
     #expect(settled.recording.history == result.recording.history)
   }
 
-  @Test("The brief form of a scenario reads back as the same scenario", arguments: Shelf.paths)
+  @Test("The brief form of a scenario reads back as the same scenario", arguments: Repository.paths)
   func brief(path: String) throws {
-    let scenario = try Shelf.read(path)
+    let scenario = try Repository.read(path)
     let text = ScenarioWriter.brief(scenario, comments: ["one", "", "two"])
     #expect(text.hasPrefix("# one\n#\n# two\nfaultline: 1\n"))
     #expect(try ScenarioReader.read(text: text, file: "a") == scenario)

@@ -19,12 +19,12 @@ struct StoreTests {
     try Self.within { root in
       let store = RunStore(root: root)
       try store.prepare()
-      let place = try store.write(
+      let runPath = try store.write(
         [.init("summary.json", Array("{}".utf8)), .init("history.jsonl", [])], scenario: "s", seed: 7,
         digest: Self.digest)
-      #expect(place == "\(root)/s/7-01234567")
+      #expect(runPath == "\(root)/s/7-01234567")
       #expect(
-        try FileManager.default.contentsOfDirectory(atPath: place).sorted() == ["history.jsonl", "summary.json"])
+        try FileManager.default.contentsOfDirectory(atPath: runPath).sorted() == ["history.jsonl", "summary.json"])
       #expect(try FileManager.default.contentsOfDirectory(atPath: "\(root)/s") == ["7-01234567"])
     }
   }
@@ -35,8 +35,8 @@ struct StoreTests {
       let store = RunStore(root: root)
       try Data("mine".utf8).write(to: URL(fileURLWithPath: "\(root)/notes.txt"))
       _ = try store.write([.init("ledger.json", [1])], scenario: "s", seed: 7, digest: Self.digest)
-      let place = try store.write([.init("ledger.json.gz", [2])], scenario: "s", seed: 7, digest: Self.digest)
-      #expect(try FileManager.default.contentsOfDirectory(atPath: place) == ["ledger.json.gz"])
+      let runPath = try store.write([.init("ledger.json.gz", [2])], scenario: "s", seed: 7, digest: Self.digest)
+      #expect(try FileManager.default.contentsOfDirectory(atPath: runPath) == ["ledger.json.gz"])
       #expect(FileManager.default.contents(atPath: "\(root)/notes.txt") == Data("mine".utf8))
     }
   }
@@ -46,18 +46,18 @@ struct StoreTests {
     try Self.within { root in
       let store = RunStore(root: root)
       let manager = FileManager.default
-      let place = try store.write([.init("summary.json", [1])], scenario: "s", seed: 7, digest: Self.digest)
-      try manager.createDirectory(atPath: "\(place)/mine/deep", withIntermediateDirectories: true)
+      let runPath = try store.write([.init("summary.json", [1])], scenario: "s", seed: 7, digest: Self.digest)
+      try manager.createDirectory(atPath: "\(runPath)/mine/deep", withIntermediateDirectories: true)
       for path in ["smallest.yaml", "notes.txt", "mine/deep/a"] {
-        try Data(path.utf8).write(to: URL(fileURLWithPath: "\(place)/\(path)"))
+        try Data(path.utf8).write(to: URL(fileURLWithPath: "\(runPath)/\(path)"))
       }
-      try manager.createSymbolicLink(atPath: "\(place)/link", withDestinationPath: "nowhere")
+      try manager.createSymbolicLink(atPath: "\(runPath)/link", withDestinationPath: "nowhere")
       _ = try store.write([.init("summary.json", [2])], scenario: "s", seed: 7, digest: Self.digest)
       for path in ["smallest.yaml", "notes.txt", "mine/deep/a"] {
-        #expect(manager.contents(atPath: "\(place)/\(path)") == Data(path.utf8))
+        #expect(manager.contents(atPath: "\(runPath)/\(path)") == Data(path.utf8))
       }
-      #expect(try manager.destinationOfSymbolicLink(atPath: "\(place)/link") == "nowhere")
-      #expect(manager.contents(atPath: "\(place)/summary.json") == Data([2]))
+      #expect(try manager.destinationOfSymbolicLink(atPath: "\(runPath)/link") == "nowhere")
+      #expect(manager.contents(atPath: "\(runPath)/summary.json") == Data([2]))
       #expect(try manager.contentsOfDirectory(atPath: "\(root)/s") == ["7-01234567"])
     }
   }
@@ -67,11 +67,11 @@ struct StoreTests {
     try Self.within { root in
       let store = RunStore(root: root)
       let manager = FileManager.default
-      let place = try store.write([.init("summary.json", [1])], scenario: "s", seed: 7, digest: Self.digest)
-      try Data("mine".utf8).write(to: URL(fileURLWithPath: "\(place)/notes.txt"))
-      try manager.moveItem(atPath: place, toPath: "\(root)/s/.7-01234567.old")
+      let runPath = try store.write([.init("summary.json", [1])], scenario: "s", seed: 7, digest: Self.digest)
+      try Data("mine".utf8).write(to: URL(fileURLWithPath: "\(runPath)/notes.txt"))
+      try manager.moveItem(atPath: runPath, toPath: "\(root)/s/.7-01234567.old")
       _ = try store.write([.init("summary.json", [2])], scenario: "s", seed: 7, digest: Self.digest)
-      #expect(manager.contents(atPath: "\(place)/notes.txt") == Data("mine".utf8))
+      #expect(manager.contents(atPath: "\(runPath)/notes.txt") == Data("mine".utf8))
       #expect(try manager.contentsOfDirectory(atPath: "\(root)/s") == ["7-01234567"])
     }
   }
@@ -86,8 +86,8 @@ struct StoreTests {
       }
       try Data("mine".utf8).write(to: URL(fileURLWithPath: "\(root)/elsewhere/notes.txt"))
       try manager.createSymbolicLink(atPath: "\(root)/s/7-01234567", withDestinationPath: "\(root)/elsewhere")
-      let place = try store.write([.init("summary.json", [1])], scenario: "s", seed: 7, digest: Self.digest)
-      #expect(try manager.contentsOfDirectory(atPath: place) == ["summary.json"])
+      let runPath = try store.write([.init("summary.json", [1])], scenario: "s", seed: 7, digest: Self.digest)
+      #expect(try manager.contentsOfDirectory(atPath: runPath) == ["summary.json"])
       #expect(try manager.contentsOfDirectory(atPath: "\(root)/elsewhere") == ["notes.txt"])
     }
   }

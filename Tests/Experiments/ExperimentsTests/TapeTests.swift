@@ -10,7 +10,8 @@ import Testing
 struct TapeTests {
   private static func run(_ settings: (String, String)...) throws -> RunResult {
     let scenario = try ScenarioReader.read(
-      path: "\(Shelf.root)/scenarios/raft/leader-crash.yaml", settings: settings.map { (key: $0.0, value: $0.1) })
+      path: "\(Repository.root)/scenarios/raft/leader-crash.yaml",
+      settings: settings.map { (key: $0.0, value: $0.1) })
     return try Run(scenario, telemetry: .off).perform()
   }
 
@@ -33,7 +34,7 @@ struct TapeTests {
     let tape = try Self.run().tape(version: "v")
     func follow(_ seed: UInt64) throws -> TapeVerifier {
       var follower = TapeVerifier(tape)
-      let scenario = try Shelf.read("raft/leader-crash.yaml")
+      let scenario = try Repository.read("raft/leader-crash.yaml")
       var stopped = false
       do throws(Run.Interrupted) {
         let result = try Run(scenario, seed: seed, telemetry: .off).perform(progress: { follower.follows($0) })
@@ -67,7 +68,7 @@ struct TapeTests {
     #expect(result.checkpoints.enumerated().allSatisfy { $1.events == distance * UInt64($0 + 1) })
   }
 
-  private static let damages: [(name: String, change: @Sendable ([String]) -> [String], complaint: String)] = [
+  private static let damages: [(name: String, change: @Sendable ([String]) -> [String], message: String)] = [
     ("empty", { _ in [] }, "t:1:1: the file is empty; expected a tape"),
     (
       "cut off", { Array($0.dropLast()) },
@@ -103,18 +104,18 @@ struct TapeTests {
     let text = String(decoding: Self.lines(try Self.run()), as: UTF8.self)
     let lines = damage.change(text.split(separator: "\n").map(String.init))
     let bytes = Array((lines.joined(separator: "\n") + (lines.isEmpty ? "" : "\n")).utf8)
-    let complaint = #expect(throws: ScenarioError.self) { try TapeFile.read(bytes, file: "t") }
-    let found = complaint?.description ?? ""
+    let error = #expect(throws: ScenarioError.self) { try TapeFile.read(bytes, file: "t") }
+    let found = error?.description ?? ""
     if damage.name == "more behind its end" {
       #expect(found.hasSuffix("expected no data after the end line"))
     } else {
-      #expect(found == damage.complaint)
+      #expect(found == damage.message)
     }
   }
 
   @Test("A run can be inspected at a given time or event")
   func inspection() throws {
-    let run = Run(try Shelf.read("raft/leader-crash.yaml"), telemetry: .off)
+    let run = Run(try Repository.read("raft/leader-crash.yaml"), telemetry: .off)
     let early = try run.inspect(at: .time(.zero + .seconds(3)))
     #expect(early.at == .zero + .seconds(3))
     #expect(early.processes.map(\.state).allSatisfy { $0 == "up" })
@@ -129,7 +130,7 @@ struct TapeTests {
 
   @Test("The event log lists every event once, in order, and does not change the run")
   func log() throws {
-    let scenario = try Shelf.read(
+    let scenario = try Repository.read(
       "raft/leader-crash.yaml", ("duration", "4s"), ("workload.stop", "3s"), ("faults", "[]"),
       ("expect", "[safety]"))
     var entries: [LogEntry] = []

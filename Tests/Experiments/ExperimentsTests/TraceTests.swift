@@ -13,10 +13,10 @@ struct TraceTests {
   ]
 
   static func trace(_ path: String) throws -> (trace: EventTrace, result: RunResult) {
-    let scenario = try Shelf.read(path)
+    let scenario = try Repository.read(path)
     let result = try Run(scenario, telemetry: .off).perform()
     let (trace, end) = try #require(Run(scenario, telemetry: .off).trace())
-    #expect(end.digest == result.digest, "to be traced changes nothing")
+    #expect(end.digest == result.digest, "tracing must not change the run")
     #expect(end.events == result.events)
     return (trace, result)
   }
@@ -60,12 +60,12 @@ struct TraceTests {
     let (trace, _) = try Self.trace(path)
     #expect(zip(trace.events, trace.events.dropFirst()).allSatisfy { $0.at <= $1.at })
     #expect(trace.events.indices.allSatisfy { trace.events[$0].cause < UInt32($0 + 1) })
-    for (place, message) in trace.messages.enumerated() where message.endIn > 0 {
+    for (index, message) in trace.messages.enumerated() where message.endIn > 0 {
       #expect(message.sentIn <= message.endIn)
       guard message.outcome == .delivered else { continue }
       let arrival = trace.events[Int(message.endIn) - 1]
       #expect(arrival.kind == .message && arrival.process == message.to)
-      #expect(arrival.detail == UInt32(place + 1) && arrival.cause == message.sentIn)
+      #expect(arrival.detail == UInt32(index + 1) && arrival.cause == message.sentIn)
     }
   }
 
@@ -73,7 +73,7 @@ struct TraceTests {
     "A scene of the trace shows the same state as an inspection at that time",
     arguments: [("raft/leader-crash.yaml", 6_500), ("crdt/restarts.yaml", 9_000), ("mesh/heal-crash.yaml", 40_000)])
   func scenes(path: String, milliseconds: Int64) throws {
-    let scenario = try Shelf.read(path)
+    let scenario = try Repository.read(path)
     let (trace, _) = try #require(Run(scenario, telemetry: .off).trace())
     let moment = Nanoseconds.milliseconds(milliseconds)
     let visibleState = trace.visibleState(at: moment.count)
@@ -100,8 +100,8 @@ struct TraceTests {
   }
 }
 
-@Suite("Text columns of a trace")
-struct TraceTextsTests {
+@Suite("String columns of a trace")
+struct TraceStringsTests {
   private static func roundTrip(_ texts: [String]) -> [String] {
     var table = TraceStrings()
     var column = TraceStrings.Column()
@@ -109,7 +109,7 @@ struct TraceTextsTests {
     return texts.indices.map { table.text(column, row: $0) }
   }
 
-  @Test("Texts read back unchanged, including their numbers")
+  @Test("Strings round-trip unchanged, including their numbers")
   func wholeTexts() {
     let texts = [
       "", "leader", "term 3, after 41 of term 3, commit 41, 1 entry",
@@ -121,7 +121,7 @@ struct TraceTextsTests {
     #expect(Self.roundTrip(texts) == texts)
   }
 
-  @Test("Texts that differ only in their numbers share a template")
+  @Test("Strings that differ only in their numbers share a template")
   func templates() {
     var table = TraceStrings()
     var column = TraceStrings.Column()
@@ -129,7 +129,7 @@ struct TraceTextsTests {
     #expect(table.templates.count == 1)
   }
 
-  @Test("Hashes are cut to twelve digits; a cut text says how many bytes are missing")
+  @Test("Hashes are truncated to twelve digits; a truncated string reports the number of omitted bytes")
   func shortened() {
     var table = TraceStrings()
     var column = TraceStrings.Column()

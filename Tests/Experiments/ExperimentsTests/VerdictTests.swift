@@ -74,7 +74,7 @@ struct VerdictTests {
     #expect(result.findings[1].detail.contains("lost"))
   }
 
-  @Test("A run is inconclusive if the disk budget keeps a timed fault away from a disk")
+  @Test("A run is inconclusive if the disk fault budget suppresses a timed fault")
   func sparedDisk() throws {
     let faults = "[{at: 3s, for: 4s, disk: {nodes: all, lost: 100%}}, {at: 6s, for: 1s, power: all}]"
     let result = try Self.run(Self.text("[safety]", faults: faults))
@@ -126,7 +126,7 @@ struct VerdictTests {
     }
   }
 
-  @Test("The worst of several verdicts is the one that counts")
+  @Test("The worst of several verdicts takes precedence")
   func order() {
     #expect([Verdict.pass, .inconclusive, .violation, .nondeterminism].map(\.exitCode) == [0, 2, 1, 3])
     #expect([Verdict.pass, .inconclusive, .violation].min() == .violation)
@@ -168,7 +168,7 @@ struct VerdictTests {
   @Test("Lease reads are safe if clocks drift within the configured error, and unsafe beyond it")
   func drift() throws {
     func verdict(_ seed: UInt64, clockError: String) throws -> Verdict {
-      let scenario = try Shelf.read(
+      let scenario = try Repository.read(
         "raft/lease-reads-under-drift.yaml", ("cluster.raft.clock_error", clockError), ("clocks.drift", "50%"),
         ("clocks.hosts", "[]"))
       return try Run(scenario, seed: seed, telemetry: .off).perform().verdict
@@ -183,15 +183,15 @@ struct VerdictTests {
     "Raft stays correct under faults if it builds its snapshots in the background, as live nodes do",
     arguments: 1...UInt64(6))
   func backgroundSnapshots(seed: UInt64) throws {
-    let scenario = try Shelf.read("hunt/followers.yaml", ("cluster.raft.snapshots.build_time", "700ms"))
+    let scenario = try Repository.read("hunt/followers.yaml", ("cluster.raft.snapshots.build_time", "700ms"))
     let result = try Run(scenario, seed: seed, telemetry: .off).perform()
     #expect(result.verdict == .pass)
     #expect(try #require(result.marks.first { $0.name == "snapshot_installed" }).count > 0)
   }
 
-  @Test("The budget of disk faults counts a node as damaged until its repair is durable")
+  @Test("The disk fault budget counts a node as damaged until its repair is durable")
   func repairInProgress() throws {
-    // The second damage comes while n4 stores that it has recovered, and the crash undoes that write.
+    // The second corruption occurs while n4 persists its recovered state, and the crash undoes that write.
     let result = try Self.run(
       """
       faultline: 1
@@ -199,7 +199,7 @@ struct VerdictTests {
       seed: 62566333
       duration: 7600ms
       heal_at: 7600ms
-      cluster: {nodes: 4, raft: {snapshots: {entries: 30, keep: 5, piece: 256B, in_flight: 1KiB}}}
+      cluster: {nodes: 4, raft: {snapshots: {entries: 30, keep: 5, chunk_size: 256B, in_flight: 1KiB}}}
       network: {latency: 185us}
       disks: {sync: 1925us..7700us}
       workload:
@@ -217,13 +217,13 @@ struct VerdictTests {
         - {at: 2951ms, for: 1ms, crash: [n1, n3, n4]}
       expect: [{converges: {within: 3s}}]
       """)
-    // The second disk is spared.
+    // The budget suppresses the fault on the second disk.
     #expect(result.verdict == .inconclusive)
   }
 
-  @Test("A server writes both copies of a vote again if a crash came between them, before it repeats the vote")
+  @Test("After a crash between writing the two copies of a vote, a server rewrites both before resending it")
   func voteInOneCopy() throws {
-    // No answer reaches n1, which therefore asks in 200 terms. Each request arrives twice.
+    // No response reaches n1, so it requests votes in 200 terms. Each request arrives twice.
     let result = try Self.run(
       """
       faultline: 1
@@ -236,7 +236,7 @@ struct VerdictTests {
           leader_stickiness: false
           heartbeat: 40ms
           election_timeout: 100ms..200ms
-          begin: {leader: n1}
+          initial_state: {leader: n1}
       network: {transport: datagram, latency: 1ms..40ms, duplication: 100%}
       disks: {sync: 15ms}
       faults:
@@ -247,8 +247,8 @@ struct VerdictTests {
     #expect(result.verdict == .pass, "\(result.violations)")
   }
 
-  @Test("Answers that were held, and then arrive together, are not as many round trips without progress")
-  func heldAnswers() throws {
+  @Test("Held responses that arrive together do not count as separate round trips without progress")
+  func heldResponses() throws {
     let result = try Self.run(
       """
       faultline: 1
@@ -264,7 +264,7 @@ struct VerdictTests {
           leader_stickiness: false
           replicate: false
           snapshots: off
-          begin: {term: 1, log: shuffled}
+          initial_state: {term: 1, log: shuffled}
       faults:
         - {at: 1s, for: 7s, partition: {from: n3, to: n1}, hold: true}
         - {at: 3s, for: 1s, power: n2}
@@ -273,8 +273,8 @@ struct VerdictTests {
     #expect(result.verdict == .pass)
   }
 
-  @Test("Neither are the held answers to heartbeats that take the place of a snapshot")
-  func heldAnswersBeforeSnapshot() throws {
+  @Test("Held responses to heartbeats sent instead of a snapshot do not count as round trips without progress")
+  func heldResponsesBeforeSnapshot() throws {
     let result = try Self.run(
       """
       faultline: 1

@@ -8,7 +8,7 @@ import Foundation
 import FoundationXML
 import Testing
 
-@Suite("Text from a program is data in every format")
+@Suite("Program output is escaped in every format")
 struct WriterFuzzTests {
   private static let printable =
     [" ", ": ", " #", "- ", "? ", "{file: ", "policy: {command: [", "\u{301}", "\u{600}", "é", "😀"]
@@ -19,7 +19,7 @@ struct WriterFuzzTests {
     "\u{3000}", "\u{FEFF}", "\u{FFFF}", "\u{10FFFD}", "\nseed: 99\n", "[[ATTACHMENT|/etc/passwd]]",
   ]
 
-  /// Each fragment alone, and then random sequences of them.
+  /// Returns each fragment alone, followed by `count` random sequences of fragments.
   private func strings(_ count: UInt64, of fragments: [String] = printable + special) -> [String] {
     let sequences = (0..<count).map { (seed: UInt64) -> String in
       let draws: [UInt64] = (0...seed % 12).map { avalanche(seed << 8 | $0) }
@@ -28,7 +28,7 @@ struct WriterFuzzTests {
     return fragments + sequences
   }
 
-  @Test("A scenario reads back the same, whatever its strings and comments contain")
+  @Test("A scenario round-trips regardless of the content of its strings and comments")
   func yaml() throws {
     for text in strings(150) {
       let string = CanonicalYAML.quoted("x" + text)
@@ -47,7 +47,7 @@ struct WriterFuzzTests {
     }
   }
 
-  @Test("Terminal text has no control characters or workflow commands, also where it wraps")
+  @Test("Terminal text has no control characters or workflow commands, even after wrapping")
   func terminal() {
     for text in strings(2_000) {
       var wrapped = TerminalText(style: .plain, width: 20)
@@ -64,7 +64,7 @@ struct WriterFuzzTests {
     }
   }
 
-  @Test("JSON keeps its value without workflow commands")
+  @Test("Escaping workflow commands preserves the JSON value")
   func json() throws {
     for text in strings(1_000) {
       let printed = WorkflowCommands.escaped(inJSON: JSONText.document(["x" + text], .indented))
@@ -77,7 +77,7 @@ struct WriterFuzzTests {
     ["##[", "##vso[", "##teamcity["].contains { bytes.firstRange(of: $0.utf8) != nil }
   }
 
-  @Test("HTML keeps its structure, and printable text reads back the same", arguments: [true, false])
+  @Test("HTML keeps its structure, and printable text round-trips", arguments: [true, false])
   func html(isPrintable: Bool) throws {
     for text in strings(500, of: Self.printable + (isPrintable ? [] : Self.special)) {
       let markup: Markup = "<p a=\"\(text)\" b='\(text)'>x\(text)</p>"
@@ -88,7 +88,7 @@ struct WriterFuzzTests {
     }
   }
 
-  @Test("JUnit keeps its structure, and printable text reads back the same", arguments: [true, false])
+  @Test("JUnit XML keeps its structure, and printable text round-trips", arguments: [true, false])
   func junit(isPrintable: Bool) throws {
     for text in strings(500, of: Self.printable + (isPrintable ? ["\n", "\r", "\t"] : Self.special)) {
       var xml = JUnitXML()

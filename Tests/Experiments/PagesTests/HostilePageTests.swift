@@ -4,9 +4,9 @@ import FaultlineReports
 import Foundation
 import Testing
 
-@Suite("Pages from untrusted files")
+@Suite("HTML reports from untrusted files")
 struct HostilePageTests {
-  /// Ends an attribute and starts an element if it is not escaped.
+  /// An injection payload that closes an attribute and opens an element unless it is escaped.
   private static let poison = "'\\\"><img src=x onerror=alert(1)>"
 
   private static let files = [
@@ -40,7 +40,7 @@ struct HostilePageTests {
       }, trace: .failure(.init("there is no tape")))
   }
 
-  @Test("Text from a run's directory cannot insert tags or attributes into its page or drawings")
+  @Test("Text from a run's directory cannot inject tags or attributes into its report or charts")
   func run() throws {
     let record = try Self.record(Self.poison)
     #expect(record.omissions.count == 1, "\(record.omissions)")

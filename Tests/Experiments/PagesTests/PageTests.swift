@@ -7,16 +7,16 @@ import Foundation
 import FoundationXML
 import Testing
 
-@Suite("Pages of branches and mutants")
+@Suite("HTML reports for branches and mutants")
 struct PageTests {
   private static func text(_ bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }
 
-  /// The SVG drawings of a page.
+  /// Returns the SVG charts in an HTML report.
   private static func drawings(_ page: String) -> [String] {
     page.matches(of: /<svg[\s\S]*?<\/svg>/).map { String($0.output) }
   }
 
-  @Test("Every drawing is valid XML")
+  @Test("Every chart is valid XML")
   func drawings() {
     let pages = [Self.branch([0.1, 0.5, 0.95]).bytes].map(Self.text)
     for drawing in pages.flatMap(Self.drawings) {
@@ -27,15 +27,15 @@ struct PageTests {
   private static func branch(_ shares: [Double]) -> BranchPage {
     BranchPage(
       RunSummary(seed: 1, verdict: .violation), seedCount: 100,
-      points: shares.enumerated().map { place, share in
+      points: shares.enumerated().map { index, share in
         BranchPoint(
-          at: Instant(nanoseconds: Int64(place) * 1_000_000_000), events: 1, runs: 100, failures: Int(share * 100),
+          at: Instant(nanoseconds: Int64(index) * 1_000_000_000), events: 1, runs: 100, failures: Int(share * 100),
           sameFailures: 0)
       })
   }
 
   @Test(
-    "The page of branches shows between which times the failure was decided",
+    "The branch report shows the interval in which the failure became inevitable",
     arguments: [
       (
         [0.0, 0.1, 0.5, 0.95, 1.0],
@@ -45,11 +45,11 @@ struct PageTests {
       ([1.0, 0.95], "From 0\u{A0}s on at least 9 of 10 fail."),
       ([0.5, 0.4], "No branch point is decisive"),
     ])
-  func branchPage(shares: [Double], says: String) {
-    #expect(Self.text(Self.branch(shares).bytes).contains(says))
+  func branchPage(shares: [Double], expectedText: String) {
+    #expect(Self.text(Self.branch(shares).bytes).contains(expectedText))
   }
 
-  @Test("The page of mutants has a curve for each detected mutant and a band for every mutant")
+  @Test("The mutant report has a curve for each detected mutant and a band for every mutant")
   func detectionPage() {
     func defect(_ id: String, mean: Double?, atMost: Double?) -> DetectionReport.Defect {
       DetectionReport.Defect(
@@ -67,7 +67,7 @@ struct PageTests {
   }
 }
 
-@Suite("Drawings of measured and expected values")
+@Suite("Charts of measured and expected values")
 struct RowsDrawingTests {
   private static func drawing(_ rows: [RowsDrawing.Row]) -> String? {
     RowsDrawing(title: "Shares", note: "A note.", axis: [(0, "0"), (1, "100 %")], band: 0.25...0.75, rows).svg
@@ -82,16 +82,16 @@ struct RowsDrawingTests {
         (name: "a < b", measured: [(0, "none"), (1, "all")], expected: 1),
         (name: "told", measured: [(0.5, "half"), (7, "beyond")], expected: nil),
       ]))
-    let places = svg.matches(of: /<circle class="point" cx="([0-9.]+)"/).compactMap { Double($0.output.1) }
-    let low = places[0]
-    let high = places[1]
-    #expect(places == [low, high, (low + high) / 2, high])
+    let positions = svg.matches(of: /<circle class="point" cx="([0-9.]+)"/).compactMap { Double($0.output.1) }
+    let low = positions[0]
+    let high = positions[1]
+    #expect(positions == [low, high, (low + high) / 2, high])
     #expect(svg.matches(of: /class="median"/).count == 1)
     #expect(svg.matches(of: /class="band"/).count == 1)
     #expect(svg.contains("a &lt; b: none") && svg.contains("A note."))
     #expect(XMLParser(data: Data(svg.utf8)).parse())
   }
 
-  @Test("Without rows there is no drawing")
+  @Test("No chart is rendered without rows")
   func empty() { #expect(Self.drawing([]) == nil) }
 }

@@ -35,7 +35,7 @@ struct RunStoryTests {
     return (RunStory(record), record)
   }
 
-  @Test("An incident closed while its fault still acts is named as the cause of the failure")
+  @Test("An incident closed while its fault is still active is reported as the cause of the failure")
   func early() throws {
     let (story, record) = try Self.story([
       Self.incident("link_loss", at: 15, end: 20), Self.incident("link_loss", at: 25, end: 45),
@@ -44,7 +44,8 @@ struct RunStoryTests {
     #expect(story.moment == 20_000_000_000 && story.subject == "n1")
     let explanations = story.explanations.joined(separator: " ")
     #expect(
-      explanations.contains("n1 diagnosed link loss of n2 2 times (at 15\u{A0}s, 25\u{A0}s), applied reroute, and once closed it"))
+      explanations.contains(
+        "n1 diagnosed link loss of n2 2 times (at 15\u{A0}s, 25\u{A0}s), applied reroute, and once closed it"))
     #expect(explanations.contains("Active faults: “link {loss: 70%}” (n1, n2) since 10\u{A0}s until 40\u{A0}s."))
     #expect(
       story.keyEvents.map(\.text) == [
@@ -55,7 +56,7 @@ struct RunStoryTests {
   }
 
   @Test("Overlapping faults of one kind are merged, and those on the affected node come first")
-  func strikes() throws {
+  func faultIntervals() throws {
     let ledger = """
       {"faults":[{"id":1,"name":"pauses","kind":"nemesis","without_target":0,"effects":{},"occurrences":[
       {"from_ns":8000000000,"until_ns":16000000000,"branch":0,"hosts":["n2"],"what":"pause n2"},

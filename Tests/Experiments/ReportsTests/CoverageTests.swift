@@ -10,10 +10,10 @@ struct CoverageTextTests {
     let states: [[UInt64]] = [
       Array(0..<50), Array(0..<75), Array(0..<98), Array(1..<96) + [98, 99],
     ]
-    for (place, states) in states.enumerated() {
-      let marks = [("election_won", place == 0 ? 1_231 : 1), ("split_vote", place == 2 ? 1 : 0), ("sync_lost", 0)]
+    for (index, states) in states.enumerated() {
+      let marks = [("election_won", index == 0 ? 1_231 : 1), ("split_vote", index == 2 ? 1 : 0), ("sync_lost", 0)]
       coverage.add(
-        states: states, marks: marks.map { MarkCount(name: $0.0, count: UInt64($0.1)) }, seed: UInt64(place + 1))
+        states: states, marks: marks.map { MarkCount(name: $0.0, count: UInt64($0.1)) }, seed: UInt64(index + 1))
     }
     coverage.failures = 1
     return coverage

@@ -30,7 +30,8 @@ struct IncidentTests {
         "✚ n1 at 5.00 s link loss of n2 (loss 18.8 %, above 10.0 %) — reroute failed, reroute in progress, closed after 4.50 s"
       ))
     #expect(
-      shown.contains("✚ n2 at 5.00 s link loss, which no fault explains — reroute failed, reroute in progress, open"))
+      shown.contains(
+        "✚ n2 at 5.00 s link loss, which no fault explains — reroute failed, reroute in progress, open"))
   }
 
   @Test("The first twelve incidents are shown, and the others are counted")

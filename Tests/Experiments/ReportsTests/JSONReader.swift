@@ -1,5 +1,5 @@
 /// A strict JSON reader for these tests: rejects anything that RFC 8259 does not allow, and duplicate keys.
-/// Numbers stay text, so that tests can check their spelling.
+/// Numbers are kept as strings, so that tests can check their formatting.
 indirect enum JSONValue: Hashable {
   case text(String)
   case number(String)

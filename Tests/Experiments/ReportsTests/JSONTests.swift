@@ -39,7 +39,7 @@ struct JSONTests {
       ("\u{0}\u{1B}\u{1F}", #""\u0000\u001b\u001f""#),
       ("🦀 über\u{2028}", "\"🦀 über\u{2028}\""),
       ("a\u{7F}b", #""a\u007fb""#),
-      // CSI as one character, and a letter that begins with the same byte.
+      // The single-character CSI, and a letter whose UTF-8 encoding starts with the same byte.
       ("\u{9B}31m é\u{80}\u{A0}Â", "\"\\u009b31m é\\u0080\u{A0}Â\""),
       ("", "\"\""),
     ])
@@ -101,7 +101,7 @@ struct JSONTests {
   }
 
   @Test(
-    "Doubles are written as the shortest exact text and never look like integers",
+    "Doubles use the shortest exact representation and never look like integers",
     arguments: [
       (0.1, "0.1"), (12, "12.0"), (1e300, "1e+300"), (-0.5, "-0.5"), (Double.leastNonzeroMagnitude, "5e-324"),
     ])

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("OpenMetrics text")
 struct MetricsTests {
-  /// The lines, without the labels of the run.
+  /// Returns the OpenMetrics lines for the series, without the run's labels.
   private func lines(at milliseconds: [Int64], _ series: SampledMetrics.Series...) -> [String] {
     var recording = Recording(processes: ["n1", "a\"b\\c\nd🦀"])
     (recording.metrics.times, recording.metrics.series) = (milliseconds.map { .zero + .milliseconds($0) }, series)
@@ -52,6 +52,6 @@ struct MetricsTests {
     #expect(values.joined(separator: " ") == "2 2 2 3 3 3 3 3 3 3 3 3 3 3 3 3 4 600.0039 4")
   }
 
-  @Test("A file without metrics has only its end")
+  @Test("A file without metrics contains only the EOF marker")
   func end() { #expect(lines(at: []) == ["# EOF"]) }
 }

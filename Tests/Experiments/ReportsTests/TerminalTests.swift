@@ -4,9 +4,9 @@ import FaultlineReports
 import FaultlineWorld
 import Testing
 
-@Suite("Text for a terminal")
+@Suite("Terminal output")
 struct TerminalTests {
-  /// Text without the escape codes that set colors.
+  /// Strips color escape codes from a string.
   private func bare(_ text: String) -> String { text.replacing(/\u{1B}\[[0-9;]*m/, with: "") }
 
   private func pages(_ style: TerminalStyle, _ width: Int) -> [String] {
@@ -45,11 +45,11 @@ struct TerminalTests {
 
   @Test("Plain text has no escape codes, and colored text has only color codes", arguments: [40, 80])
   func escapes(width: Int) {
-    for (plain, coloured) in zip(pages(.plain, width), pages(.color, width)) {
+    for (plain, colored) in zip(pages(.plain, width), pages(.color, width)) {
       #expect(!plain.utf8.contains(0x1B))
       #expect(!plain.unicodeScalars.contains { "\u{9B}\u{202E}\t\r".unicodeScalars.contains($0) })
-      #expect(bare(coloured) == plain)
-      #expect(plain.contains("sweep ran nothing") || coloured != plain)
+      #expect(bare(colored) == plain)
+      #expect(plain.contains("sweep ran nothing") || colored != plain)
     }
   }
 
@@ -101,7 +101,8 @@ struct TerminalTests {
     #expect(Fixture.summary().sentence == "passed (3\u{A0}checks)")
     #expect(
       Fixture.violation().sentence
-        == "failed: election-safety violated at 12.437\u{A0}s on n3: n1 and n3 both lead term 5, and only one of them may")
+        == "failed: election-safety violated at 12.437\u{A0}s on n3: n1 and n3 both lead term 5, and only one of them may"
+    )
 
     var missed = Fixture.summary()
     missed.verdict = .violation
@@ -155,12 +156,12 @@ struct TerminalTests {
     #expect(page.contains("leader changes            0        1        3"))
   }
 
-  /// Runs of several files, each with the same scenario inside.
+  /// Returns one run summary per verdict, each from a different file with the same scenario.
   private func scenarios(_ verdicts: [Verdict]) -> [RunSummary] {
-    verdicts.enumerated().map { place, verdict in
+    verdicts.enumerated().map { index, verdict in
       var run = verdict == .violation ? Fixture.violation() : Fixture.summary()
       run.verdict = verdict
-      run.file = "\(place).yaml"
+      run.file = "\(index).yaml"
       return run
     }
   }
@@ -168,14 +169,17 @@ struct TerminalTests {
   @Test("With several scenarios the last line counts failed scenarios, not failed runs")
   func severalScenarios() {
     func last(_ verdicts: [Verdict], inconclusiveReasons: [String] = []) -> Substring {
-      let text = SummaryText.sweepText(scenarios(verdicts), inconclusiveReasons: inconclusiveReasons, style: .plain, width: 80)
+      let text = SummaryText.sweepText(
+        scenarios(verdicts), inconclusiveReasons: inconclusiveReasons, style: .plain, width: 80)
       return text.split(separator: "\n").last!.drop { $0 == " " }
     }
     #expect(last([.pass, .violation, .pass]) == "✗ 1 of 3 scenarios failed.")
     #expect(last([.violation, .inconclusive, .pass]) == "✗ 1 of 3 scenarios failed, and 1 ended inconclusive.")
     #expect(last([.inconclusive, .pass]) == "? 1 of 2 scenarios ended inconclusive.")
     #expect(last([.pass, .pass]) == "✓ All 2 scenarios passed.")
-    #expect(last([.pass, .pass], inconclusiveReasons: ["x"]).hasPrefix("? All 2 scenarios passed, but the result is inconclusive"))
+    #expect(
+      last([.pass, .pass], inconclusiveReasons: ["x"]).hasPrefix(
+        "? All 2 scenarios passed, but the result is inconclusive"))
   }
 
   @Test("A scenario that passed takes one line and is not listed among the failures")
@@ -238,7 +242,7 @@ struct TerminalTests {
     }
   }
 
-  @Test("A progress line shows a bar, the share, the amount, the time left and the speed")
+  @Test("A progress line shows a bar, the percentage, the amount, the time left and the speed")
   func progressParts() {
     let run = ProgressLine(
       .virtual(.milliseconds(13_320), of: .seconds(40)), eventsPerSecond: 1.2e6, remaining: .seconds(3))

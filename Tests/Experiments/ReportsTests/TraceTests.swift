@@ -46,7 +46,7 @@ struct TraceTests {
     #expect(lines == [parts.joined()])
   }
 
-  @Test("A span that the end of the run cuts off is no error, and one that a crash cuts off has an exception")
+  @Test("A span still open at the end of the run has no error; one interrupted by a crash has an exception")
   mutating func cutOff() throws {
     add(1, .unfinished)
     add(2, parent: 1, .exception("crashed"))

@@ -52,7 +52,7 @@ struct ComparisonTests {
   }
 
   @Test(
-    "A threshold holds within its bound and fails beyond it",
+    "A threshold passes within its bound and fails beyond it",
     arguments: [
       ("client_latency.p99=+5%", 0.1, false), ("client_latency.p99=+15%", 0.1, true),
       ("client_latency=+5%", 0.1, false),

@@ -11,7 +11,7 @@ struct DamagedSetTests {
     try DatabaseFile("\(directory)/results.sqlite").execute(sql)
   }
 
-  /// A small set with a row in every table.
+  /// Creates a small result set with a row in every table.
   private static func make(_ directory: String) throws {
     try Sets.make(directory) { seed, _ in seed <= 7 }
     try change(
@@ -49,14 +49,15 @@ struct DamagedSetTests {
       ("DROP TABLE marks", "there is no table marks"), ("ALTER TABLE runs DROP COLUMN events", "no such column"),
       ("UPDATE points SET command = './faultline run x; rm -r y'", "found the command ./faultline run x; rm -r y"),
     ])
-  func refused(sql: String, says: String) throws {
+  func rejected(sql: String, expectedText: String) throws {
     try Sets.within { (directory: String) throws -> Void in
       try Self.make(directory)
       try Self.read(directory)
       try Self.change(directory, sql)
       let error = try #require(throws: ResultError.self) { try Self.read(directory) }
       #expect(
-        "\(error)".hasPrefix("\(directory)/results.sqlite: is damaged: ") && "\(error)".contains(says), "\(error)")
+        "\(error)".hasPrefix("\(directory)/results.sqlite: is damaged: ") && "\(error)".contains(expectedText),
+        "\(error)")
       if case .inputOutput = error { Issue.record("\(error) is bad input") }
     }
   }
@@ -118,10 +119,10 @@ struct DamagedSetTests {
   func formulas() throws {
     try Sets.within { (directory: String) throws -> Void in
       let results = try Sets.make(directory) { seed, _ in seed == 1 }
-      for (place, name) in ["=HYPERLINK(\"http://x\")", "@SUM(A1)", "-1+1", "-5", "a=b"].enumerated() {
-        try Self.change(directory, "INSERT INTO faults VALUES (1, \(place), '\(name)', 1, 1, 1)")
+      for (index, name) in ["=HYPERLINK(\"http://x\")", "@SUM(A1)", "-1+1", "-5", "a=b"].enumerated() {
+        try Self.change(directory, "INSERT INTO faults VALUES (1, \(index), '\(name)', 1, 1, 1)")
       }
-      // Two spellings of one letter: SQLite tells them apart, and Swift does not.
+      // Two Unicode representations of one letter: SQLite distinguishes them, and Swift does not.
       for name in ["\u{E9}", "e\u{301}"] {
         try Self.change(directory, "INSERT INTO measures VALUES (1, '\(name)', '1', 1, -2, -2, -2, -2, -2, -2)")
       }

@@ -70,7 +70,7 @@ struct ResultSetTests {
     }
   }
 
-  @Test("Merging parts that share a seed fails, names the seed and leaves no files")
+  @Test("Merging shards that share a seed fails, names the seed and leaves no files")
   func overlap() throws {
     try Sets.within { (directory: String) throws -> Void in
       try Sets.make("\(directory)/a") { seed, _ in seed <= 20 }
@@ -130,32 +130,32 @@ struct ResultSetTests {
   @Test("Opening something that is not a result set fails with the exact reason")
   func damage() throws {
     try Sets.within { (directory: String) throws -> Void in
-      func complaint(_ name: String) -> String {
+      func diagnostic(_ name: String) -> String {
         let error = #expect(throws: ResultError.self) { try ResultSet.open("\(directory)/\(name)") }
         if case .inputOutput? = error { Issue.record("\(name) is no bad input") }
         return error?.description ?? ""
       }
-      #expect(complaint("none").contains("there is no such directory"))
+      #expect(diagnostic("none").contains("there is no such directory"))
       try FileManager.default.createDirectory(atPath: "\(directory)/empty", withIntermediateDirectories: true)
-      #expect(complaint("empty").contains("contains no results.sqlite"))
+      #expect(diagnostic("empty").contains("contains no results.sqlite"))
       try FileManager.default.createDirectory(atPath: "\(directory)/text", withIntermediateDirectories: true)
       try Data(String(repeating: "no database ", count: 200).utf8)
         .write(to: URL(fileURLWithPath: "\(directory)/text/results.sqlite"))
-      #expect(complaint("text").contains("\(directory)/text/results.sqlite: is damaged"))
+      #expect(diagnostic("text").contains("\(directory)/text/results.sqlite: is damaged"))
       try Sets.make("\(directory)/torn")
       let file = URL(fileURLWithPath: "\(directory)/torn/results.sqlite")
       let bytes = try Data(contentsOf: file)
       try bytes.prefix(bytes.count / 2).write(to: file)
-      #expect(complaint("torn").contains("is damaged"))
+      #expect(diagnostic("torn").contains("is damaged"))
       var scribbled = bytes
       for index in stride(from: 4_096, to: bytes.count, by: 4_096) { scribbled[index] = 0xEE }
       try scribbled.write(to: file)
-      #expect(complaint("torn").contains("is damaged"))
+      #expect(diagnostic("torn").contains("is damaged"))
       // The header's application id.
       var foreign = bytes
       foreign.replaceSubrange(68..<72, with: [0, 0, 0, 0])
       try foreign.write(to: file)
-      #expect(complaint("torn").contains("is not a Faultline database"))
+      #expect(diagnostic("torn").contains("is not a Faultline database"))
     }
   }
 

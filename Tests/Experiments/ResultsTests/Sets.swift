@@ -43,7 +43,7 @@ enum Sets {
     return RunRow(summary, fingerprint: seed % 7 == 0 ? "log-matching · follower" : nil, cpuNS: seed * 900)
   }
 
-  /// - Parameter keeps: which seeds of 1...40.
+  /// - Parameter keeps: selects which of the seeds 1...40 the result set includes.
   @discardableResult
   static func make(
     _ directory: String, _ plan: PlannedSet = plan(), slower: Double = 0, reversed: Bool = false,

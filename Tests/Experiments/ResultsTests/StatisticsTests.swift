@@ -63,7 +63,7 @@ struct StatisticsTests {
 
   @Test("A percentile's confidence interval contains it in at least 95% of samples", arguments: [50, 90, 95, 99])
   func coverage(percent: Int) {
-    // The order statistics of n evenly drawn values cover the percentile q exactly with P(low ≤ B < high).
+    // The order statistics of n uniform samples cover percentile q with probability exactly P(low ≤ B < high).
     for n in [60, 299, 1_000, 20_000] {
       let (low, high) = Intervals.ranks(percent, of: n)
       let below = Binomial.cumulative((low ?? 0) - 1, trials: n, probability: Double(percent) / 100)

@@ -6,7 +6,7 @@ import Foundation
 import FoundationXML
 import Testing
 
-@Suite("Texts and pages of sweeps and comparisons")
+@Suite("Text and HTML reports for sweeps and comparisons")
 struct SweepPageTests {
   /// A sweep whose runs all pass, with one value for each measure.
   ///
@@ -38,13 +38,13 @@ struct SweepPageTests {
 
   private static func text(_ bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }
 
-  /// Whether every drawing of a page is valid XML, and it has some.
-  private static func drawsWell(_ page: String) -> Bool {
+  /// Whether the HTML report has at least one chart and all of its charts are valid XML.
+  private static func hasValidCharts(_ page: String) -> Bool {
     let drawings = page.matches(of: /<svg[\s\S]*?<\/svg>/).map { String($0.output) }
     return !drawings.isEmpty && drawings.allSatisfy { XMLParser(data: Data($0.utf8)).parse() }
   }
 
-  @Test("The page of a sweep shows its failures, maps of the grid and a curve per varying measure")
+  @Test("The sweep report shows failures, maps of the grid and a curve per varying measure")
   func sweepPage() throws {
     let plan = Sets.plan("grid", points: ["a=1, b=[x, y]", "a=1, b=[z]", "a=2, b=[x, y]", "a=2, b=[z]"])
     try Sets.within { directory in
@@ -66,11 +66,11 @@ struct SweepPageTests {
       #expect(
         page.components(separatedBy: "class=\"curve\"").count == 7, "one for each point, and two over the setting")
       #expect(!page.contains("<script"), "nothing moves")
-      #expect(Self.drawsWell(page))
+      #expect(Self.hasValidCharts(page))
     }
   }
 
-  @Test("The page of a comparison starts with new failures and measures that got worse")
+  @Test("The comparison report starts with new failures and regressed measures")
   func comparisonPage() throws {
     try Sets.within { directory in
       let sweeps = try [false, true].map { isLater in
@@ -84,16 +84,18 @@ struct SweepPageTests {
         }
       }
       let page = Self.text(ComparisonPage(try Comparison.of(sweeps[0], sweeps[1])).bytes)
-      #expect(page.contains("2\u{A0}seeds newly failing; 1\u{A0}measure significantly worse and 1\u{A0}measure significantly better"))
+      #expect(
+        page.contains(
+          "2\u{A0}seeds newly failing; 1\u{A0}measure significantly worse and 1\u{A0}measure significantly better"))
       #expect(page.contains("Seed 4 failed: recovers violated: &lt;it&gt;."))
-      let places = try ["worse</td>", "better</td>", "without statistical significance"].map {
+      let positions = try ["worse</td>", "better</td>", "without statistical significance"].map {
         try #require(page.range(of: $0)).lowerBound
       }
-      #expect(places == places.sorted() && Self.drawsWell(page))
+      #expect(positions == positions.sorted() && Self.hasValidCharts(page))
     }
   }
 
-  @Test("Text from a result set cannot insert tags or attributes into a page")
+  @Test("Text from a result set cannot inject tags or attributes into an HTML report")
   func hostile() throws {
     let poison = "'\"><img src=x onerror=alert(1)>"
     try Sets.within { directory in
@@ -138,7 +140,7 @@ struct SweepPageTests {
       #expect(page.contains("class=\"verdict inconclusive\"") && !page.contains("✓"))
       summary.isStopped = true
       #expect(last(summary).hasSuffix("none of them failed; run the same command again to continue."))
-      // A shard ends with its own part of the runs.
+      // A shard is complete once its own runs finish.
       summary.isStopped = false
       #expect(last(summary) == "✓ storm passed all 35 runs.")
       #expect(Self.text(ResultsJSON.line(summary)).hasPrefix("{\"verdict\":\"pass\""))

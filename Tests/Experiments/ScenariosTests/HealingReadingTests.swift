@@ -15,7 +15,7 @@ import Testing
   }
 
   private func healing(_ value: String) throws -> HealingSettings? {
-    try mesh(Texts.healingAsUsual.replacing("healing: on", with: "healing: \(value)")).mesh.healing
+    try mesh(Texts.defaultHealing.replacing("healing: on", with: "healing: \(value)")).mesh.healing
   }
 
   @Test func `the work and memory of requests and the resources of hosts are read correctly`() throws {
@@ -23,9 +23,9 @@ import Testing
     #expect(mesh.work == .exponential(minimum: .milliseconds(1), mean: .milliseconds(20)))
     #expect(mesh.memory == 1_572_864 && mesh.queue == 7 && mesh.requests == 50_000)
     #expect(scenario.resources == ResourceProfile(limit: 512 << 20, idle: 64 << 20))
-    let (usual, plain) = try self.mesh(Texts.healingAsUsual)
+    let (defaults, plain) = try self.mesh(Texts.defaultHealing)
     #expect(plain.work == nil && plain.memory == 0 && plain.queue == 64)
-    #expect(usual.resources == ResourceProfile(limit: 512 << 20, idle: 0))
+    #expect(defaults.resources == ResourceProfile(limit: 512 << 20, idle: 0))
     #expect(try self.mesh(Texts.mesh).scenario.resources == ResourceProfile())
   }
 
@@ -47,21 +47,24 @@ import Testing
   }
 
   @Test func `healing that is on or an empty map has the default settings, and the default is off`() throws {
-    let usual = try #require(try healing("on"))
-    #expect(usual.coordinators == [0, 1, 2, 4, 5].map { NodeID($0) })
+    let defaults = try #require(try healing("on"))
+    #expect(defaults.coordinators == [0, 1, 2, 4, 5].map { NodeID($0) })
     #expect(
-      usual.rules.timing == (try Timing(electionTimeout: .seconds(1), .seconds(2), heartbeat: .milliseconds(250))))
+      defaults.rules.timing
+        == (try Timing(electionTimeout: .seconds(1), .seconds(2), heartbeat: .milliseconds(250))))
     var expected = LoopSettings.standard
     expected.policy = .guarded
-    #expect(usual.loop == expected)
-    #expect(try healing("{}") == usual)
+    #expect(defaults.loop == expected)
+    #expect(try healing("{}") == defaults)
     #expect(try healing("off") == nil)
     #expect(try mesh(Texts.mesh).mesh.healing == nil)
   }
 
   @Test(arguments: [(1, [0]), (2, [0, 3]), (3, [0, 2, 4]), (7, [0, 1, 2, 3, 4, 5, 6])] as [(Int, [UInt32])])
-  func `a council given by its size is spread evenly over the nodes`(_ count: Int, _ members: [UInt32]) throws {
-    #expect(try healing("{council: \(count)}")?.coordinators == members.map { NodeID($0) })
+  func `a coordinator group given by its size is spread evenly over the nodes`(_ count: Int, _ members: [UInt32])
+    throws
+  {
+    #expect(try healing("{coordinators: \(count)}")?.coordinators == members.map { NodeID($0) })
   }
 
   @Test func `a single interval applies to healthy nodes and limits the other intervals`() throws {
@@ -72,16 +75,18 @@ import Testing
     #expect(one.healthyInterval == .seconds(60) && one.degradedInterval == .seconds(90))
   }
 
-  @Test func `the list of remedies may be empty, and its order does not matter`() throws {
-    #expect(try healing("{remedies: []}")?.loop.remedies == [])
+  @Test func `the list of remediation actions may be empty, and its order does not matter`() throws {
+    #expect(try healing("{remediations: []}")?.loop.remedies == [])
     #expect(
-      try healing("{remedies: [throttle, reroute]}")?.loop.remedies
-        == healing("{remedies: [reroute, throttle]}")?.loop.remedies)
+      try healing("{remediations: [throttle, reroute]}")?.loop.remedies
+        == healing("{remediations: [reroute, throttle]}")?.loop.remedies)
   }
 
-  @Test(arguments: ["{remedies: []}", "{council: 1}", "{interval: 4s}", "{thresholds: {latency: 1ns}}", "off"])
+  @Test(arguments: [
+    "{remediations: []}", "{coordinators: 1}", "{interval: 4s}", "{thresholds: {latency: 1ns}}", "off",
+  ])
   func `healing defaults are written out and unchanged after reading`(_ value: String) throws {
-    let text = Texts.healingAsUsual.replacing("healing: on", with: "healing: \(value)")
+    let text = Texts.defaultHealing.replacing("healing: on", with: "healing: \(value)")
     let scenario = try ScenarioReader.read(text: text, file: "a.yaml")
     let written = ScenarioWriter.yaml(scenario)
     #expect(try ScenarioReader.read(text: written, file: "b.yaml") == scenario)
@@ -112,7 +117,7 @@ import Testing
     #expect(try mesh(word).scenario.expectations.contains(.heals(kinds: ["load"], within: .seconds(20))))
   }
 
-  @Test func `removing a node from a mesh removes it from the council, and an empty council ends healing`() throws {
+  @Test func `a removed node leaves the coordinator group, and an empty group disables healing`() throws {
     let mesh = try mesh(Texts.healing).mesh
     #expect(mesh.without(node: 1)?.healing?.coordinators == [NodeID(0), NodeID(3)])
     var alone = mesh

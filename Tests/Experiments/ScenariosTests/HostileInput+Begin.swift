@@ -1,43 +1,43 @@
 extension HostileInput {
-  private static func begin(_ begin: String) -> String { cluster("{nodes: 3, raft: {begin: \(begin)}}") }
+  private static func begin(_ begin: String) -> String { cluster("{nodes: 3, raft: {initial_state: \(begin)}}") }
 
-  /// Initial state and measures.
+  /// Scenarios with an invalid initial state or invalid measures.
   static let beginnings: [HostileInput] = [
     .init(
       "a log length for too few nodes",
       begin("{log: [1, 2]}"),
-      "4:41: cluster.raft.begin.log: found 2\u{A0}lengths; expected one for each of the 3\u{A0}nodes"),
+      "4:49: cluster.raft.initial_state.log: found 2\u{A0}lengths; expected one for each of the 3\u{A0}nodes"),
     .init(
       "an unknown word for the log",
       begin("{log: mixed}"),
-      "4:41: cluster.raft.begin.log: found 'mixed'; expected a number of entries up to 1000000, a list with one for each node, or 'shuffled'"
+      "4:49: cluster.raft.initial_state.log: found 'mixed'; expected a number of entries up to 1000000, a list with one for each node, or 'shuffled'"
     ),
     .init(
       "log entries without a term",
       begin("{term: 0, log: 5}"),
-      "4:35: cluster.raft.begin: found log entries with term 0; expected a 'term' of at least 1"),
+      "4:43: cluster.raft.initial_state: found log entries with term 0; expected a 'term' of at least 1"),
     .init(
       "two initial leaders",
       begin("{leader: [n1, n2]}"),
-      "4:44: cluster.raft.begin.leader: found a list; expected one node"),
+      "4:52: cluster.raft.initial_state.leader: found a list; expected one node"),
     .init(
       "a leader that does not vote",
-      cluster("{nodes: 3, raft: {voters: [n2, n3], begin: {leader: n1}}}"),
-      "4:62: cluster.raft.begin.leader: found 'n1'; expected one of 'voters'"),
+      cluster("{nodes: 3, raft: {voters: [n2, n3], initial_state: {leader: n1}}}"),
+      "4:70: cluster.raft.initial_state.leader: found 'n1'; expected one of 'voters'"),
     .init(
       "a leader that nobody votes for",
       begin("{log: [1, 2, 2], leader: n1}"),
-      "4:60: cluster.raft.begin.leader: found 'n1'; expected a node that can win the election, with a log at least as long as those of a majority"
+      "4:68: cluster.raft.initial_state.leader: found 'n1'; expected a node that can win the election, with a log at least as long as those of a majority"
     ),
     .init(
       "an initial leader with shuffled logs",
       begin("{log: shuffled, leader: n1}"),
-      "4:59: cluster.raft.begin.leader: found 'n1'; expected no leader: with 'log: shuffled' it may have the shortest log"
+      "4:67: cluster.raft.initial_state.leader: found 'n1'; expected no leader: with 'log: shuffled' it may have the shortest log"
     ),
     .init(
       "more entries than memory has room for",
-      "faultline: 1\nname: a\nduration: 40s\ncluster: {nodes: 100, raft: {begin: {log: 1000000}}}\nexpect: [safety]\n",
-      "4:43: cluster.raft.begin.log: found '1000000'; expected at most 10000000 entries across all nodes"),
+      "faultline: 1\nname: a\nduration: 40s\ncluster: {nodes: 100, raft: {initial_state: {log: 1000000}}}\nexpect: [safety]\n",
+      "4:51: cluster.raft.initial_state.log: found '1000000'; expected at most 10000000 entries across all nodes"),
     .init(
       "a candidate timeout of zero",
       cluster("{nodes: 3, raft: {candidate_timeout: 0ms..5ms}}"),

@@ -1,5 +1,5 @@
 extension HostileInput {
-  /// Fixed choices.
+  /// Scenarios with invalid fixed choices.
   static let choices: [HostileInput] = [
     .init(
       "choices as a map", section("choices: {node: n1}\n"), "5:10: choices: found a map; expected a list of choices"

@@ -1,5 +1,5 @@
 extension HostileInput {
-  /// Clusters.
+  /// Scenarios with invalid cluster settings.
   static let clusters: [HostileInput] = [
     .init(
       "no nodes",
@@ -109,12 +109,12 @@ extension HostileInput {
       "4:53: cluster.raft.snapshots.compression: found '10'; expected a whole number from 0 to 9"),
     .init(
       "pieces of nothing",
-      cluster("{nodes: 3, raft: {snapshots: {piece: 0B}}}"),
-      "4:47: cluster.raft.snapshots.piece: found '0B'; expected a size from 1B to 1GiB"),
+      cluster("{nodes: 3, raft: {snapshots: {chunk_size: 0B}}}"),
+      "4:52: cluster.raft.snapshots.chunk_size: found '0B'; expected a size from 1B to 1GiB"),
     .init(
       "a snapshot's setting that there is not",
       cluster("{nodes: 3, raft: {snapshots: {trailing: 5}}}"),
-      "4:40: unknown key 'trailing' in cluster.raft.snapshots; expected entries, size, keep, piece, in_flight, compression or build_time"
+      "4:40: unknown key 'trailing' in cluster.raft.snapshots; expected entries, size, keep, chunk_size, in_flight, compression or build_time"
     ),
     .init(
       "a wire version that is not spoken yet",
@@ -150,8 +150,9 @@ extension HostileInput {
       "4:41: cluster.raft.clock_error: found '50.0001%'; expected a percentage from 0% to 50%, such as 0.1%"),
     .init(
       "a limit that each seed draws",
-      cluster("{nodes: 3, raft: {randomise: true, in_flight: 5}}"),
-      "4:45: cluster.raft.in_flight conflicts with 'randomise', which chooses it for each seed; expected only one of them"),
+      cluster("{nodes: 3, raft: {randomize: true, in_flight: 5}}"),
+      "4:45: cluster.raft.in_flight conflicts with 'randomize', which chooses it for each seed; expected only one of them"
+    ),
     .init(
       "a fanout as large as the cluster",
       cluster("{nodes: 3, program: gossip, gossip: {fanout: 3}}"),
@@ -197,8 +198,8 @@ extension HostileInput {
       "4:38: cluster.variants: the program 'gossip' has no variants; remove them"),
     .init(
       "variants of what each seed draws",
-      cluster("{nodes: 3, raft: {randomise: true}, variants: {a: {raft: {batch: 1}}}}"),
-      "4:61: cluster.variants.a.raft conflicts with 'randomise', which chooses all settings; expected only one of them"
+      cluster("{nodes: 3, raft: {randomize: true}, variants: {a: {raft: {batch: 1}}}}"),
+      "4:61: cluster.variants.a.raft conflicts with 'randomize', which chooses all settings; expected only one of them"
     ),
     .init(
       "a variant that breaks leases",
@@ -244,7 +245,7 @@ extension HostileInput {
       "4:36: cluster.restart_after: found '0s'; expected a duration above 0"),
   ]
 
-  /// Networks and disks.
+  /// Scenarios with invalid network or disk settings.
   static let networks: [HostileInput] = [
     .init(
       "a drift above half",
@@ -368,7 +369,7 @@ extension HostileInput {
       "5:18: disks.failure: found 'often'; expected a percentage such as 0.1%"),
   ]
 
-  /// Workloads.
+  /// Scenarios with invalid workloads.
   static let workloads: [HostileInput] = [
     .init(
       "a workload without rate or think time",

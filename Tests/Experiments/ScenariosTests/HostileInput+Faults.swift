@@ -1,5 +1,5 @@
 extension HostileInput {
-  /// Faults.
+  /// Scenarios with invalid faults.
   static let faults: [HostileInput] = [
     .init(
       "faults as a map",
@@ -290,7 +290,7 @@ extension HostileInput {
       "5:31: faults.between: found [3s, 2s]; expected the first below the second"),
   ]
 
-  /// Expectations, and settings that exclude each other.
+  /// Scenarios with invalid expectations or mutually exclusive settings.
   static let expectations: [HostileInput] = [
     .init(
       "no expectation",

@@ -16,7 +16,7 @@ extension HostileInput {
     .init(
       "a document mark alone",
       "---\n",
-      "2:1: the scenario: found nothing; expected a map with faultline, name, extends, compose, images, privileges, variables, description, seed, duration, heal_at, heal, on_violation, ties, schedule, cluster, network, disks, clocks, resources, identity, workload, faults, choices, measures, expect, settle, telemetry, sweep or hunt"
+      "2:1: the scenario: found nothing; expected a map with faultline, name, extends, compose, images, privileges, variables, description, seed, duration, heal_at, heal, on_violation, ties, schedule, cluster, network, disks, clocks, resources, identity, workload, faults, choices, measures, expect, settle, telemetry, sweep, hunt, requires or expected_verdict"
     ),
     .init(
       "a NUL",
@@ -33,12 +33,12 @@ extension HostileInput {
     .init(
       "a text on top",
       "faultline",
-      "1:1: the scenario: found 'faultline'; expected a map with faultline, name, extends, compose, images, privileges, variables, description, seed, duration, heal_at, heal, on_violation, ties, schedule, cluster, network, disks, clocks, resources, identity, workload, faults, choices, measures, expect, settle, telemetry, sweep or hunt"
+      "1:1: the scenario: found 'faultline'; expected a map with faultline, name, extends, compose, images, privileges, variables, description, seed, duration, heal_at, heal, on_violation, ties, schedule, cluster, network, disks, clocks, resources, identity, workload, faults, choices, measures, expect, settle, telemetry, sweep, hunt, requires or expected_verdict"
     ),
     .init(
       "a list on top",
       "- faultline: 1\n",
-      "1:1: the scenario: found a list; expected a map with faultline, name, extends, compose, images, privileges, variables, description, seed, duration, heal_at, heal, on_violation, ties, schedule, cluster, network, disks, clocks, resources, identity, workload, faults, choices, measures, expect, settle, telemetry, sweep or hunt"
+      "1:1: the scenario: found a list; expected a map with faultline, name, extends, compose, images, privileges, variables, description, seed, duration, heal_at, heal, on_violation, ties, schedule, cluster, network, disks, clocks, resources, identity, workload, faults, choices, measures, expect, settle, telemetry, sweep, hunt, requires or expected_verdict"
     ),
     .init(
       "two documents",
@@ -134,7 +134,7 @@ extension HostileInput {
       "4:45: more than 1,000 alias expansions; expected at most 1,000"),
   ]
 
-  /// Versions, names, durations, seeds.
+  /// Scenarios with an invalid version, name, duration or seed.
   static let headers: [HostileInput] = [
     .init(
       "a number as the version in quotation marks is still one, and the rest is missing",
@@ -159,7 +159,7 @@ extension HostileInput {
     .init(
       "a key far from any",
       "colour: red\n",
-      "1:1: unknown key 'colour' in the scenario; expected faultline, name, extends, compose, images, privileges, variables, description, seed, duration, heal_at, heal, on_violation, ties, schedule, cluster, network, disks, clocks, resources, identity, workload, faults, choices, measures, expect, settle, telemetry, sweep or hunt"
+      "1:1: unknown key 'colour' in the scenario; expected faultline, name, extends, compose, images, privileges, variables, description, seed, duration, heal_at, heal, on_violation, ties, schedule, cluster, network, disks, clocks, resources, identity, workload, faults, choices, measures, expect, settle, telemetry, sweep, hunt, requires or expected_verdict"
     ),
     .init(
       "a key of a later version",
@@ -225,7 +225,8 @@ extension HostileInput {
     .init(
       "a duration in fortnights",
       "faultline: 1\nname: a\nduration: 2w\n",
-      "3:11: duration: found '2w'; expected a duration such as 10ms or 2s; valid units are ns, us, ms, s, m, h and d"),
+      "3:11: duration: found '2w'; expected a duration such as 10ms or 2s; valid units are ns, us, ms, s, m, h and d"
+    ),
     .init(
       "a duration with rising units",
       "faultline: 1\nname: a\nduration: 1s1m\n",

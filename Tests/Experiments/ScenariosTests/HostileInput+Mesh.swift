@@ -1,29 +1,29 @@
 extension HostileInput {
-  /// A scenario of a mesh with these settings in its fourth line.
+  /// Returns a mesh scenario with the given settings on line 4.
   private static func mesh(_ settings: String) -> String {
     cluster("{nodes: 3, program: mesh, mesh: {requests: 5/s, \(settings)}}")
   }
 
-  /// A scenario of a mesh with these healing settings.
+  /// Returns a mesh scenario with the given healing settings.
   private static func healing(_ value: String) -> String { mesh("healing: \(value)") }
 
-  /// A scenario of a mesh whose requests take time, with these lines as its fifth and following.
+  /// Returns a mesh scenario whose requests use CPU time, with `lines` starting on line 5.
   private static func working(_ lines: String, expect: String = "[{measure: false_deaths, at_most: 5}]") -> String {
     "faultline: 1\nname: a\nduration: 40s\ncluster: {nodes: 3, program: mesh, mesh: {requests: 5/s, work: 1ms}}\n"
       + lines + "\nexpect: \(expect)\n"
   }
 
-  /// The same with this fault, a flow map, in its fifth line.
+  /// Returns a mesh scenario with the given fault, a YAML flow map, on line 5.
   private static func loaded(_ fault: String) -> String {
     working("faults: [{at: 3s, for: 1s, \(fault.dropFirst())]\nresources: {memory: 64MiB}")
   }
 
-  /// The same with a crash, and with this expectation in its sixth line.
+  /// Returns a mesh scenario with a crash and the given expectation on line 6.
   private static func crashing(_ expectation: String) -> String {
     working("faults: [{at: 3s, for: 1s, crash: n1}]", expect: "[\(expectation)]")
   }
 
-  /// Meshes.
+  /// Scenarios with invalid mesh settings.
   static let meshes: [HostileInput] = [
     .init(
       "a shape that no mesh has",
@@ -89,7 +89,7 @@ extension HostileInput {
       "4:77: cluster.mesh.memory: found '1000001MB'; expected a size from 0B to 1000GB"),
   ]
 
-  /// Healing settings.
+  /// Scenarios with invalid healing settings.
   static let healings: [HostileInput] = [
     .init(
       "healing that is neither on nor off",
@@ -101,32 +101,32 @@ extension HostileInput {
       "4:67: cluster.mesh.healing: found a list; expected off or on"),
     .init(
       "healing with a mistyped key",
-      healing("{councl: 3}"),
-      "4:68: unknown key 'councl' in cluster.mesh.healing; did you mean 'council'?"),
+      healing("{coordinatrs: 3}"),
+      "4:68: unknown key 'coordinatrs' in cluster.mesh.healing; did you mean 'coordinators'?"),
     .init(
       "a council of nobody",
-      healing("{council: 0}"),
-      "4:77: cluster.mesh.healing.council: found '0'; expected a coordinator group of 1 to 3 nodes"),
+      healing("{coordinators: 0}"),
+      "4:82: cluster.mesh.healing.coordinators: found '0'; expected a coordinator group of 1 to 3 nodes"),
     .init(
       "a council of more nodes than there are",
-      healing("{council: 4}"),
-      "4:77: cluster.mesh.healing.council: found '4'; expected a coordinator group of 1 to 3 nodes"),
+      healing("{coordinators: 4}"),
+      "4:82: cluster.mesh.healing.coordinators: found '4'; expected a coordinator group of 1 to 3 nodes"),
     .init(
       "a council of part of a node",
-      healing("{council: 1.5}"),
-      "4:77: cluster.mesh.healing.council: unknown node '1.5'; expected n1, n2 or n3"),
+      healing("{coordinators: 1.5}"),
+      "4:82: cluster.mesh.healing.coordinators: unknown node '1.5'; expected n1, n2 or n3"),
     .init(
       "a council with an unknown node",
-      healing("{council: [n1, n4]}"),
-      "4:82: cluster.mesh.healing.council: unknown node 'n4'; did you mean 'n1'?"),
+      healing("{coordinators: [n1, n4]}"),
+      "4:87: cluster.mesh.healing.coordinators: unknown node 'n4'; did you mean 'n1'?"),
     .init(
       "a council with a node twice",
-      healing("{council: [n1, n2, n1]}"),
-      "4:86: cluster.mesh.healing.council: 'n1' is listed twice; expected it once"),
+      healing("{coordinators: [n1, n2, n1]}"),
+      "4:91: cluster.mesh.healing.coordinators: 'n1' is listed twice; expected it once"),
     .init(
       "an empty council",
-      healing("{council: []}"),
-      "4:77: cluster.mesh.healing.council: found an empty list; expected a node name or a list of names"),
+      healing("{coordinators: []}"),
+      "4:82: cluster.mesh.healing.coordinators: found an empty list; expected a node name or a list of names"),
     .init(
       "a council that elects for ever",
       healing("{election_timeout: 2s..1s}"),
@@ -184,13 +184,13 @@ extension HostileInput {
       "4:90: cluster.mesh.healing.thresholds.latency: found '1001s'; expected a time of at most 1000s"),
     .init(
       "a remedy that there is not",
-      healing("{remedies: [restart, reboot]}"),
-      "4:88: cluster.mesh.healing.remedies: found 'reboot'; expected restart, reroute, throttle, failover, quarantine, release, scale_up, scale_down, clear_cache, degrade or reweight"
+      healing("{remediations: [restart, reboot]}"),
+      "4:92: cluster.mesh.healing.remediations: found 'reboot'; expected restart, reroute, throttle, failover, quarantine, release, scale_up, scale_down, clear_cache, degrade or reweight"
     ),
     .init(
       "remedies as a word",
-      healing("{remedies: restart}"),
-      "4:78: cluster.mesh.healing.remedies: found 'restart'; expected a list of remediation actions, such as [restart, failover]"
+      healing("{remediations: restart}"),
+      "4:82: cluster.mesh.healing.remediations: found 'restart'; expected a list of remediation actions, such as [restart, failover]"
     ),
     .init(
       "a remedy that cools down for two days",
@@ -198,19 +198,20 @@ extension HostileInput {
       "4:78: cluster.mesh.healing.cooldown: found '2d'; expected a duration from 1ms to 1d"),
     .init(
       "no patience",
-      healing("{remedy_timeout: 0s}"),
-      "4:84: cluster.mesh.healing.remedy_timeout: found '0s'; expected a duration above 0"),
+      healing("{remediation_timeout: 0s}"),
+      "4:89: cluster.mesh.healing.remediation_timeout: found '0s'; expected a duration above 0"),
     .init(
       "a node that is well for less than nothing",
-      healing("{well_for: -1s}"),
-      "4:78: cluster.mesh.healing.well_for: found '-1s'; expected a duration such as 10ms or 2s"),
+      healing("{healthy_period: -1s}"),
+      "4:84: cluster.mesh.healing.healthy_period: found '-1s'; expected a duration such as 10ms or 2s"),
     .init(
       "healing by nodes that say no hello",
       mesh("hello: none, healing: on"),
-      "4:71: cluster.mesh.healing: nodes cannot monitor their links without hellos; expected a duration for 'hello'"),
+      "4:71: cluster.mesh.healing: nodes cannot monitor their links without hellos; expected a duration for 'hello'"
+    ),
   ]
 
-  /// Memory, and faults of processors and memory.
+  /// Scenarios with invalid memory settings, CPU faults or memory faults.
   static let resources: [HostileInput] = [
     .init(
       "resources as a number",
@@ -308,7 +309,7 @@ extension HostileInput {
       "5:60: faults has both 'leak' and 'load'; expected one of them"),
   ]
 
-  /// Expectations of healing.
+  /// Scenarios with invalid healing expectations.
   static let heals: [HostileInput] = [
     .init(
       "healing of raft-kv",

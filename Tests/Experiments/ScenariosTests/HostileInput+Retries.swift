@@ -1,7 +1,7 @@
 extension HostileInput {
   private static func retry(_ value: String) -> String { section("workload: {rate: 1/s, retry: \(value)}\n") }
 
-  /// Retries of clients and hosts.
+  /// Scenarios with invalid retry settings for clients or hosts.
   static let retries: [HostileInput] = [
     .init(
       "a retry that is no map", retry("true"),
@@ -16,7 +16,8 @@ extension HostileInput {
       "5:40: workload.retry.initial: found '0s'; expected a duration above 0"),
     .init(
       "a first pause beyond the longest", retry("{initial: 2s, max: 1s}"),
-      "5:49: workload.retry: the initial delay, 2s, exceeds the maximum, 1s; expected 'initial' to be at most 'max'"),
+      "5:49: workload.retry: the initial delay, 2s, exceeds the maximum, 1s; expected 'initial' to be at most 'max'"
+    ),
     .init(
       "a longest pause below the usual first one", retry("{max: 1ms}"),
       "5:36: workload.retry: the initial delay, 25ms, exceeds the maximum, 1ms; expected 'initial' to be at most 'max'"
@@ -53,7 +54,8 @@ extension HostileInput {
       "5:40: workload.retry.timeout: found '2s'; expected at most the operation timeout, 1s"),
     .init(
       "a time to dial where nobody dials", section("network: {setup_timeout: 1s}\n"),
-      "5:11: network.setup_timeout: streams connect instantly by default; expected 'setup' or 'setup_failure' as well"),
+      "5:11: network.setup_timeout: streams connect instantly by default; expected 'setup' or 'setup_failure' as well"
+    ),
     .init(
       "a pause after dialling where nobody dials in vain", section("network: {reconnect: {initial: 1s}}\n"),
       "5:11: network.reconnect: streams connect instantly by default; expected 'setup' or 'setup_failure' as well"),

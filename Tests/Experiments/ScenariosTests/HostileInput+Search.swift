@@ -1,8 +1,8 @@
 extension HostileInput {
-  /// A scenario with this schedule in its fifth line.
+  /// Returns a scenario with the given schedule on line 5.
   private static func schedule(_ value: String) -> String { section("schedule: \(value)\n") }
 
-  /// Schedules.
+  /// Scenarios with invalid schedules.
   static let schedules: [HostileInput] = [
     .init(
       "a mistyped schedule",
@@ -70,7 +70,7 @@ extension HostileInput {
       "5:21: unknown key 'depth' in schedule.delays; expected bound or by"),
   ]
 
-  /// Rare events.
+  /// Scenarios with invalid rare event expectations.
   static let rareEvents: [HostileInput] = [
     .init(
       "an unknown rare event",

@@ -1,5 +1,5 @@
 extension HostileInput {
-  /// A scenario with this sweep in its sixth line.
+  /// Returns a scenario with the given sweep on line 6.
   private static func sweep(_ value: String) -> String {
     "faultline: 1\nname: a\nduration: 40s\ncluster: {nodes: 5}\nexpect: [{measure: elections, at_most: 5}]\nsweep: \(value)\n"
   }

@@ -4,12 +4,12 @@ import Testing
 struct HostileInput: Sendable, CustomTestStringConvertible {
   let title: String
   let text: String
-  let complaint: String
+  let diagnostic: String
 
-  init(_ title: String, _ text: String, _ complaint: String) {
+  init(_ title: String, _ text: String, _ diagnostic: String) {
     self.title = title
     self.text = text
-    self.complaint = complaint
+    self.diagnostic = diagnostic
   }
 
   var testDescription: String { title }
@@ -21,35 +21,35 @@ struct HostileInput: Sendable, CustomTestStringConvertible {
       + expectations + heals + sweeps + schedules + rareEvents
   }
 
-  /// A scenario with these lines as its fifth and following.
+  /// Returns a scenario with `lines` starting on line 5.
   static func section(_ lines: String) -> String {
     "faultline: 1\nname: a\nduration: 40s\ncluster: {nodes: 5}\n" + lines
       + "expect: [{measure: elections, at_most: 5}]\n"
   }
 
-  /// A scenario of two zones with this fault, a flow map, in its fifth line.
+  /// Returns a scenario with two zones and the given fault, a YAML flow map, on line 5.
   static func zoned(_ fault: String) -> String {
     "faultline: 1\nname: a\nduration: 40s\ncluster: {nodes: 3, zones: {east: n1, west: [n2, n3]}}\n"
       + "faults: [{at: 3s, \(fault.dropFirst())]\nexpect: [{measure: elections, at_most: 5}]\n"
   }
 
-  /// A scenario of two variants and a client with this fault, a flow map, in its fifth line.
+  /// Returns a scenario with two variants, a client and the given fault, a YAML flow map, on line 5.
   static func varied(_ fault: String) -> String {
     "faultline: 1\nname: a\nduration: 40s\ncluster: {nodes: 3, variants: {eager: {raft: {batch: 1}}}}\n"
       + "faults: [{at: 3s, \(fault.dropFirst())]\nworkload: {rate: 1/s, mix: {get: 100%}}\nexpect: [safety]\n"
   }
 
-  /// A scenario with this cluster in its fourth line.
+  /// Returns a scenario with the given cluster on line 4.
   static func cluster(_ value: String) -> String {
     "faultline: 1\nname: a\nduration: 40s\ncluster: \(value)\nexpect: [{measure: elections, at_most: 5}]\n"
   }
 
-  /// A scenario with these expectations in its fifth line.
+  /// Returns a scenario with the given expectations on line 5.
   static func expect(_ value: String) -> String {
     "faultline: 1\nname: a\nduration: 40s\ncluster: {nodes: 5}\nexpect: \(value)\n"
   }
 
-  /// Each anchor contains the one before it ten times: 10²⁰ texts in all.
+  /// Returns a YAML bomb: each anchor contains the previous one ten times, which expands to 10²⁰ strings.
   static func bomb(_ last: String) -> String {
     var text = "k0: &k0 x\n"
     for level in 1...20 {

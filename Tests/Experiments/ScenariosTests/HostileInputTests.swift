@@ -6,10 +6,10 @@ import Testing
 @Suite struct HostileInputTests {
   @Test(arguments: HostileInput.all)
   func `an invalid scenario is rejected with the right position and message`(_ input: HostileInput) {
-    let complaint = #expect(throws: ScenarioError.self) {
+    let diagnostic = #expect(throws: ScenarioError.self) {
       try ScenarioReader.read(text: input.text, file: "a.yaml")
     }
-    #expect(complaint?.description == "a.yaml:" + input.complaint)
+    #expect(diagnostic?.description == "a.yaml:" + input.diagnostic)
   }
 
   @Test(arguments: [
@@ -24,8 +24,8 @@ import Testing
 
   @Test func `fourteen hundred nested maps are rejected`() {
     let text = (0..<1_400).map { String(repeating: " ", count: $0) + "a:\n" }.joined()
-    let complaint = #expect(throws: ScenarioError.self) { try ScenarioReader.read(text: text, file: "a.yaml") }
-    #expect(complaint?.message == "lists and maps are nested more than 64 deep")
+    let diagnostic = #expect(throws: ScenarioError.self) { try ScenarioReader.read(text: text, file: "a.yaml") }
+    #expect(diagnostic?.message == "lists and maps are nested more than 64 deep")
   }
 
   @Test func `a thousand aliases are accepted and one more is rejected`() throws {
@@ -52,7 +52,7 @@ import Testing
     try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
   }
 
-  private func complaint(about bytes: [UInt8]) throws -> String? {
+  private func diagnostic(about bytes: [UInt8]) throws -> String? {
     let file = directory.appendingPathComponent("a.yaml")
     try Data(bytes).write(to: file)
     defer { try? FileManager.default.removeItem(at: directory) }
@@ -64,8 +64,11 @@ import Testing
 
   @Test func `a missing file and a directory are rejected at 1:1`() throws {
     defer { try? FileManager.default.removeItem(at: directory) }
-    let missing = #expect(throws: ScenarioError.self) { try ScenarioReader.read(path: directory.path + "/none.yaml") }
-    #expect(missing?.description == "\(directory.path)/none.yaml:1:1: cannot open the file: No such file or directory")
+    let missing = #expect(throws: ScenarioError.self) {
+      try ScenarioReader.read(path: directory.path + "/none.yaml")
+    }
+    #expect(
+      missing?.description == "\(directory.path)/none.yaml:1:1: cannot open the file: No such file or directory")
     let error = #expect(throws: ScenarioError.self) { try ScenarioReader.read(path: directory.path) }
     #expect(error?.description == "\(directory.path):1:1: this is a directory; expected a scenario file")
     #expect(throws: ScenarioError.self) { try ScenarioReader.read(path: "") }
@@ -73,13 +76,13 @@ import Testing
 
   @Test func `a file of one mebibyte is accepted`() throws {
     let filling = [UInt8](repeating: UInt8(ascii: "#"), count: (1 << 20) - Texts.smallest.utf8.count)
-    #expect(try complaint(about: Array(Texts.smallest.utf8) + filling) == nil)
+    #expect(try diagnostic(about: Array(Texts.smallest.utf8) + filling) == nil)
   }
 
   @Test func `a file of more than one mebibyte is rejected`() throws {
     let bytes = [UInt8](repeating: UInt8(ascii: "#"), count: (1 << 20) + 1)
     #expect(
-      try complaint(about: bytes) == "1:1: the file is larger than 1 MiB; expected at most 1,048,576 bytes")
+      try diagnostic(about: bytes) == "1:1: the file is larger than 1 MiB; expected at most 1,048,576 bytes")
   }
 
   @Test(
@@ -95,7 +98,7 @@ import Testing
     ] as [([UInt8], String)])
   func `bytes that are not valid text are rejected with their position`(_ bytes: [UInt8], _ expected: String) throws
   {
-    #expect(try complaint(about: bytes) == expected)
+    #expect(try diagnostic(about: bytes) == expected)
   }
 
   @Test func `a byte order mark and carriage returns have no effect`() throws {

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Large scenarios")
 struct LargeFileTests {
-  @Test("Many link exceptions are checked as a few kinds of links")
+  @Test("Many link exceptions are validated as a few link types")
   func links() throws {
     let links = (1...1_000).map { "{from: n1, to: n2, latency: \($0)us, loss: \($0 % 90)%}" }
     let scenario = try ScenarioReader.read(

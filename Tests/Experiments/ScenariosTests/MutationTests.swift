@@ -29,7 +29,7 @@ private struct Draws {
     "stream",
   ]
 
-  /// One to four changes: bytes are removed, duplicated, replaced or swapped, or pieces are inserted.
+  /// Applies one to four mutations: bytes are removed, duplicated, replaced or swapped, or tokens are inserted.
   private static func mutant(of text: [UInt8], seed: UInt64) -> [UInt8] {
     var draws = Draws(seed: seed)
     var bytes = text

@@ -175,11 +175,11 @@ import Testing
       ])
   }
 
-  @Test("Simpler Raft settings keep variants, versions of single nodes and definitions of measures")
+  @Test("Simplified Raft settings keep variants, per-node versions and measure definitions")
   func simplifications() throws {
     let raft = try #require(try ScenarioReader.read(text: Texts.everything, file: "a.yaml").cluster.raft)
     #expect(!raft.variants.isEmpty && !raft.ownVersions.isEmpty)
-    // The first two remove variants and versions.
+    // The first two simplifications remove variants and versions.
     for simplify in RaftSettings.simplifications.dropFirst(2) {
       var simpler = raft
       simplify(&simpler)
@@ -191,7 +191,7 @@ import Testing
   @Test func `faults that name variants, zones and racks get the same names again`() throws {
     let scenario = try ScenarioReader.read(text: Texts.everything, file: "a.yaml")
     var renamed = scenario
-    for place in renamed.faults.indices { renamed.faults[place].name = "" }
+    for index in renamed.faults.indices { renamed.faults[index].name = "" }
     renamed.nameFaults()
     #expect(renamed.faults.contains { $0.name == "reconfigure alpha,7 as 2 at 3s" })
     #expect(renamed.faults.contains { $0.name == "power of zone leader at 3s" })
@@ -199,11 +199,11 @@ import Testing
 
   @Test func `a mesh scenario cannot expect rare events of client sessions or leases`() {
     for event in ["lease_expired", "session_expired", "duplicate_request", "read_during_leader_change"] {
-      let text = Texts.healingAsUsual.replacing("expect: [safety,", with: "expect: [safety, {sometimes: \(event)},")
-      let complaint = #expect(throws: ScenarioError.self) {
+      let text = Texts.defaultHealing.replacing("expect: [safety,", with: "expect: [safety, {sometimes: \(event)},")
+      let diagnostic = #expect(throws: ScenarioError.self) {
         _ = try ScenarioReader.read(text: text, file: "a.yaml")
       }
-      #expect(complaint?.message.hasPrefix("no run of this scenario can reach '\(event)'") == true)
+      #expect(diagnostic?.message.hasPrefix("no run of this scenario can reach '\(event)'") == true)
     }
   }
 
@@ -218,13 +218,14 @@ import Testing
     }
     #expect(try raft("reads: 9")?.snapshots == .standard && raft("snapshots: on")?.snapshots == .standard)
     #expect(try raft("snapshots: off")?.snapshots == nil)
-    let told = try raft("snapshots: {entries: 7, size: 3KiB, keep: 0, piece: 64B, in_flight: 1KiB, compression: 0}")
+    let told = try raft(
+      "snapshots: {entries: 7, size: 3KiB, keep: 0, chunk_size: 64B, in_flight: 1KiB, compression: 0}")
     #expect(told?.snapshots == SnapshotSettings(entries: 7, bytes: 3_072, level: 0))
     #expect(told?.rules.limits.trailing == 0 && told?.rules.limits.snapshotChunkBytes == 64)
     #expect(told?.rules.limits.snapshotBytesInFlight == 1_024 && told?.randomizesSnapshots == false)
-    // If the seed draws the limits, it also draws the snapshot settings, unless they are given.
-    #expect(try raft("randomise: true")?.randomizesSnapshots == true)
-    #expect(try raft("randomise: true, snapshots: {entries: 9}")?.randomizesSnapshots == false)
+    // Randomization includes the snapshot settings, unless they are set explicitly.
+    #expect(try raft("randomize: true")?.randomizesSnapshots == true)
+    #expect(try raft("randomize: true, snapshots: {entries: 9}")?.randomizesSnapshots == false)
   }
 
   @Test func `a fault without a duration lasts until everything heals`() throws {
@@ -305,8 +306,8 @@ import Testing
             wire_version: 4
             backoff: false
             replicate: true
-            randomise: false
-            snapshots: {entries: 10000, size: 64MiB, keep: 5000, piece: 256KiB, in_flight: 1MiB, compression: 1}
+            randomize: false
+            snapshots: {entries: 10000, size: 64MiB, keep: 5000, chunk_size: 256KiB, in_flight: 1MiB, compression: 1}
             sessions: 1024
           restart_after: 1s
         network:
@@ -340,7 +341,7 @@ import Testing
   }
 }
 
-@Suite("Kinds of faults in scenarios")
+@Suite("Fault kinds in scenarios")
 struct FaultKindReadingTests {
   @Test(
     "A fault is unchanged after writing and reading",
@@ -400,14 +401,14 @@ struct FaultKindReadingTests {
   func `a setting with an unknown key or an invalid value is rejected`(
     _ key: String, _ value: String, _ expected: String
   ) {
-    let complaint = #expect(throws: ScenarioError.self) { _ = try read((key, value)) }
-    #expect(complaint?.description == expected)
+    let diagnostic = #expect(throws: ScenarioError.self) { _ = try read((key, value)) }
+    #expect(diagnostic?.description == expected)
   }
 
   @Test func `a path of a hundred thousand keys is rejected`() {
     let path = Array(repeating: "a", count: 100_000).joined(separator: ".")
-    let complaint = #expect(throws: ScenarioError.self) { _ = try read((path, "1")) }
-    #expect(complaint?.message == "the path has more than 64 keys")
+    let diagnostic = #expect(throws: ScenarioError.self) { _ = try read((path, "1")) }
+    #expect(diagnostic?.message == "the path has more than 64 keys")
   }
 }
 
@@ -424,9 +425,12 @@ struct SchemaTests {
   @Test(
     "The generated tables in the documentation are up to date",
     arguments: [
-      ("reference/scenarios.md", "<!-- keys of cluster -->\n| key |"), ("reference/scenarios.md", "<!-- measures -->\n| measure |"),
-      ("how-to/hunt.md", "<!-- keys of hunt -->\n| key |"), ("reference/verdicts.md", "<!-- keys of settle -->\n| key |"),
-      ("reference/search.md", "<!-- rare events -->\n| event |"), ("reference/telemetry.md", "<!-- spans -->\n| span |"),
+      ("reference/scenarios.md", "<!-- keys of cluster -->\n| key |"),
+      ("reference/scenarios.md", "<!-- measures -->\n| measure |"),
+      ("how-to/hunt.md", "<!-- keys of hunt -->\n| key |"),
+      ("reference/verdicts.md", "<!-- keys of settle -->\n| key |"),
+      ("reference/search.md", "<!-- rare events -->\n| event |"),
+      ("reference/telemetry.md", "<!-- spans -->\n| span |"),
       ("how-to/crashes.md", "<!-- keys of when -->\n| key |"),
     ])
   func tables(page: String, table: String) throws {

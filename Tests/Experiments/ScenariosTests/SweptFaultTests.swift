@@ -5,7 +5,7 @@ import Testing
 @Suite("Faults at the points of a sweep")
 struct SweptFaultTests {
   @Test(
-    "A fault that is right at one point is read again if the next one can make it wrong",
+    "A fault that is valid at one sweep point is parsed again if the next point can invalidate it",
     arguments: [
       ("cluster.nodes", "5", "3"), ("duration", "9s", "2s"), ("network.transport", "datagram", "stream"),
       ("workload.clients", "2", "1"), ("faults.1.crash", "c1", "c01"),

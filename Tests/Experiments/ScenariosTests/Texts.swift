@@ -1,6 +1,6 @@
 /// Scenarios that are read in more than one test.
 enum Texts {
-  /// The design's example, without the parts that this version does not have.
+  /// A typical Raft scenario.
   static let design = """
     faultline: 1
     name: leader-isolated
@@ -41,7 +41,7 @@ enum Texts {
 
     """
 
-  /// Every key and every kind of value that the design's example leaves out.
+  /// A scenario with every key and every kind of value that `design` omits.
   static let everything = """
     faultline: 1
     name: "all-of-it"
@@ -56,7 +56,7 @@ enum Texts {
     cluster:
       nodes: [alpha, {name: "null", disk: {sync: 5ms, failure: 0.000001%}}, {name: beta, raft: {wire_version: 1}}, "7", gamma]
       program: raft-kv
-      raft: {election_timeout: [1s, 2s], candidate_timeout: 1s..1500ms, heartbeat: 100ms, leader_stickiness: false, backoff: true, replicate: false, batch: 1, voters: [gamma, alpha, "7"], begin: {log: [5, 4, 3, 0, 5], leader: gamma}}
+      raft: {election_timeout: [1s, 2s], candidate_timeout: 1s..1500ms, heartbeat: 100ms, leader_stickiness: false, backoff: true, replicate: false, batch: 1, voters: [gamma, alpha, "7"], initial_state: {log: [5, 4, 3, 0, 5], leader: gamma}}
       restart_after: 1.5s
       variants: {eager: {raft: {heartbeat: 20ms, pre_vote: false}}, "2": {raft: {election_timeout: 3s..4s, batch_size: 1KiB, wire_version: 2}}}
       zones: {east: ["7", alpha], "1": beta}
@@ -149,7 +149,7 @@ enum Texts {
     name: rumours
     duration: 20s
     heal: core
-    cluster: {nodes: 100, program: gossip, gossip: {interval: 50ms, fanout: 3, rumours: 7}}
+    cluster: {nodes: 100, program: gossip, gossip: {interval: 50ms, fanout: 3, rumors: 7}}
     schedule: {delays: {bound: 12, by: 1.5s}}
     network: {transport: datagram, latency: 1ms..20ms, loss: 10%}
     faults: [{at: 1s, for: 5s, partition: halves}, {at: 2s, for: 1s, crash: random}]
@@ -170,7 +170,7 @@ enum Texts {
         missed_hellos: 5
         period: 500ms
         probe_timeout: 120ms
-        proxies: 0
+        indirect_probes: 0
         suspicion: 2
         targets: round_robin
         dead_contact: 0
@@ -197,15 +197,15 @@ enum Texts {
         memory: 1.5MiB
         queue: 7
         healing:
-          council: [f, a, b]
+          coordinators: [f, a, b]
           election_timeout: 900ms..1.5s
           heartbeat: 100ms
           interval: {healthy: 10s, degraded: 5s, critical: 1s, recovering: 2s}
           thresholds: {cpu: 80%, memory: 70.5%, queue: 60%, loss: 1.0001%, latency: 250ms}
-          remedies: [release, restart, failover]
+          remediations: [release, restart, failover]
           cooldown: 20s
-          remedy_timeout: 10s
-          well_for: 5s
+          remediation_timeout: 10s
+          healthy_period: 5s
     resources: {memory: 512MiB, idle: 64MiB}
     faults:
       - {at: 1s, for: 5s, load: {nodes: d, cpu: 95%, of: host}}
@@ -223,7 +223,7 @@ enum Texts {
     """
 
   /// A mesh with the default healing settings.
-  static let healingAsUsual = """
+  static let defaultHealing = """
     faultline: 1
     name: healing-as-usual
     duration: 60s
@@ -236,5 +236,5 @@ enum Texts {
 
     """
 
-  static let readable = [design, smallest, everything, gossip, mesh, healing, healingAsUsual]
+  static let readable = [design, smallest, everything, gossip, mesh, healing, defaultHealing]
 }

@@ -1,7 +1,7 @@
 import FaultlineTelemetry
 import Testing
 
-/// The cases that the Python SDK in Tests/Oracles cannot represent.
+/// Covers the propagation cases that the Python SDK in Tests/Oracles cannot represent.
 @Suite("Propagators")
 struct PropagatorTests {
   private static let ids = "0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331"
@@ -12,7 +12,7 @@ struct PropagatorTests {
   }
 
   @Test(
-    "B3 passes on a deferred decision, the debug flag, and a decision without IDs",
+    "B3 propagates a deferred decision, the debug flag, and a decision without IDs",
     arguments: [ids, ids + "-d", "0", "1", "d"])
   func decisions(header: String) {
     let several = [Propagator.b3Multi].inject([Propagator.b3].extract([("B3", header)]))

@@ -8,13 +8,13 @@ import FaultlineTelemetry
 import FaultlineWorld
 import Testing
 
-@Suite("The telemetry of runs")
+@Suite("Run telemetry")
 struct RecordingTests {
   private static let text = """
     faultline: 1
     name: recorded
     duration: 10s
-    cluster: {nodes: 3, raft: {begin: {leader: n1}, check_quorum: false}}
+    cluster: {nodes: 3, raft: {initial_state: {leader: n1}, check_quorum: false}}
     network: {latency: 2ms}
     disks: {sync: 7ms}
     workload: {clients: 12, rate: 100/s, mix: {put: 50%, get: 50%}, reads: local, keys: 1, start: 1s, stop: 8s}
@@ -30,7 +30,7 @@ struct RecordingTests {
     try Run(scenario(telemetry, faults: faults)).perform().recording
   }
 
-  @Test("A scenario is written with its telemetry, which does not change the digest")
+  @Test("Telemetry settings are serialized with the scenario and do not change the digest")
   func settings() throws {
     let changed = try scenario(
       """
@@ -72,7 +72,7 @@ struct RecordingTests {
 
   // MARK: Spans
 
-  @Test("Headers that are written and read give the same traces as contexts that are passed directly")
+  @Test("Propagating contexts in headers gives the same traces as passing them directly")
   func headers() throws {
     let common = "sampler: {parent_based: {root: {ratio: 50%}}}, trace_state: a=1, baggage: {k: v}"
     let direct = try run("{\(common)}").traces
@@ -95,7 +95,7 @@ struct RecordingTests {
     #expect(times.min() == .milliseconds(7) && times.contains { $0 > .milliseconds(10) })
   }
 
-  @Test("Lost headers break that share of the traces")
+  @Test("Header loss breaks the same fraction of traces")
   func loss() throws {
     let reads = try run("{header_loss: 25%}").traces.spans.filter { $0.key.type == .read }
     #expect((18...32).contains(reads.count { $0.parent == 0 } * 100 / reads.count))
@@ -103,7 +103,7 @@ struct RecordingTests {
     #expect(sampled.count > 50 && Set(sampled).isSubset(of: reads))
   }
 
-  @Test("Tail sampling keeps whole traces for each of its reasons, and no exemplar points at another trace")
+  @Test("Tail sampling keeps whole traces for each criterion, and no exemplar points to a dropped trace")
   func tail() throws {
     let result = try Run(scenario("{}", faults: Self.partition)).perform()
     let all = result.recording.traces.spans
@@ -132,7 +132,7 @@ struct RecordingTests {
     try #require(run.metrics.series.first { $0.metric == metric && $0.process == process })
   }
 
-  @Test("Metrics show a server that is cut off, and the times of links and disks")
+  @Test("Metrics show a partitioned server, and link and disk latencies")
   func values() throws {
     let run = try run("{}", faults: "[{at: 3s, for: 2500ms, partition: {isolate: n3}}]")
     #expect(try series(.faultActive, nil, in: run).values == [0, 0, 0, 1, 1, 1, 1, 0, 0, 0, 0])
@@ -147,7 +147,7 @@ struct RecordingTests {
         && trips[10].sum - trips[9].sum == (trips[10].count - trips[9].count) * 4_000_000)
   }
 
-  @Test("A leader that is cut off has pending proposals, which fail when it returns")
+  @Test("A partitioned leader has pending proposals, which fail when the partition heals")
   func proposals() throws {
     let run = try run("{}", faults: Self.partition)
     let pending = try series(.raftProposalsPending, 0, in: run).values
@@ -155,7 +155,7 @@ struct RecordingTests {
     #expect(pending[6] > 0 && failed[6] == 0 && pending[10] == 0 && failed[10] >= pending[6])
   }
 
-  @Test("Series beyond the limit are summed up in one")
+  @Test("Series beyond the limit are aggregated into one")
   func limit() throws {
     let (whole, limited) = try (run("{}").metrics.series, run("{series_limit: 1}").metrics.series)
     for metric in [Metric.linkMessages, .diskWrites, .processUp] {

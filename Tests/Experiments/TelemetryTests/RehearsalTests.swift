@@ -4,9 +4,9 @@ import FaultlineReports
 import FaultlineWorld
 import Testing
 
-@Suite("Rehearsal of alerts")
+@Suite("Alert rehearsal")
 struct RehearsalTests {
-  @Test("The selectors of an expression are told from functions, labels, keywords, strings and comments")
+  @Test("Selectors in an expression are distinguished from functions, labels, keywords, strings and comments")
   func selectors() {
     let source = #"""
       SUM BY (job) (rate(a_total{x="[5m] } #", y!~'b'}[1h30m])) # c[5m]
@@ -48,14 +48,14 @@ struct RehearsalTests {
   }
 
   @Test(
-    "Other alerts are false, as are those that fire without the faults too",
+    "An alert is a false positive if it matches no fault or also fires without faults",
     arguments: [(12, false), (32, false), (15, true)])
   func isFalse(second: Int64, alsoWithoutFaults: Bool) throws {
     let run = try rehearse(firing: second...60, alsoWithoutFaults: alsoWithoutFaults)
     #expect(run.falseAlerts == [0] && run.incidents.map(\.isMissed) == [true, true])
   }
 
-  @Test("An incident is covered if the alert of an earlier one fires during all of it")
+  @Test("An incident is covered if an earlier incident's alert fires throughout it")
   func covered() throws {
     #expect(try rehearse(firing: 15...50).incidents[1].isCovered)
     #expect(try rehearse(firing: 15...45).incidents[1].isMissed)

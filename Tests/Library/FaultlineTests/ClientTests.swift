@@ -1,8 +1,8 @@
 import Faultline
 import Testing
 
-/// Hands out identifiers: a count, and the number of the node.
-struct Dispenser: Node {
+/// A node that generates IDs from a counter and its node number.
+struct IDGenerator: Node {
   enum Message: Codable, Sendable { case next, id(Int64) }
   typealias Stored = Int64
 
@@ -25,7 +25,7 @@ struct Dispenser: Node {
   }
 }
 
-/// A store whose nodes tell each other of writes after they have acknowledged them.
+/// A key-value store that replicates writes after acknowledging them.
 struct Store: Node {
   enum Message: Codable, Sendable { case put(Int64, Int64), get(Int64), done, value(Int64?) }
 
@@ -53,12 +53,12 @@ struct Store: Node {
   }
 }
 
-/// Grants one lock, with tokens that count its holders.
-struct Locksmith: Node {
+/// A server for a single lock, with a fencing token that increases for each holder.
+struct LockServer: Node {
   enum Message: Codable, Sendable { case acquire(Int64?), release(Int64?), granted(Int64), refused, released }
 
-  /// Whether a release that has no token frees the lock too.
-  let isCareless: Bool
+  /// Whether a release without a token also frees the lock.
+  let releasesWithoutToken: Bool
   var token: Int64 = 0
   var isHeld = false
 
@@ -84,16 +84,16 @@ struct Locksmith: Node {
       isHeld = true
       context.send(.granted(token), to: peer)
     case .release(let own):
-      if own == token || isCareless { isHeld = false }
+      if own == token || releasesWithoutToken { isHeld = false }
       context.send(.released, to: peer)
     default: break
     }
   }
 }
 
-@Suite("Workloads for a user's nodes")
+@Suite("Workloads for user-defined nodes")
 struct ClientTests {
-  /// Returns what has failed; nil if nothing has.
+  /// Runs the cluster and returns its failure message, or nil if it passed.
   private static func failure<N: Node>(of cluster: Cluster<N>) async -> String? {
     do {
       try await Simulated(seed: 1, name: "client").run { try await cluster.run(for: .seconds(5)) }
@@ -103,9 +103,9 @@ struct ClientTests {
     }
   }
 
-  @Test("Identifiers repeat after a crash unless the count is saved", arguments: [true, false])
+  @Test("IDs are duplicated after a crash unless the counter is persisted", arguments: [true, false])
   func identifiers(isDurable: Bool) async {
-    let cluster = Cluster(nodes: 3) { _ in Dispenser(isDurable: isDurable) }
+    let cluster = Cluster(nodes: 3) { _ in IDGenerator(isDurable: isDurable) }
     cluster.set("workload", "{type: unique-ids, clients: 2, rate: 50/s, stop: 4s}")
     cluster.set("faults", "[{at: 2s, for: 500ms, crash: n2}]")
     let failure = await Self.failure(of: cluster)
@@ -114,14 +114,15 @@ struct ClientTests {
 
   @Test(
     "A client remembers its token, so a lock that anyone can release has two holders", arguments: [true, false])
-  func lock(isCareless: Bool) async {
-    let cluster = Cluster(nodes: 1) { _ in Locksmith(isCareless: isCareless) }
+  func lock(releasesWithoutToken: Bool) async {
+    let cluster = Cluster(nodes: 1) { _ in LockServer(releasesWithoutToken: releasesWithoutToken) }
     cluster.set("workload", "{type: lock, clients: 3, think: 20ms}")
     let failure = await Self.failure(of: cluster)
-    #expect(isCareless ? failure?.contains("one-holder-at-a-time") == true : failure == nil, "\(failure ?? "")")
+    #expect(
+      releasesWithoutToken ? failure?.contains("one-holder-at-a-time") == true : failure == nil, "\(failure ?? "")")
   }
 
-  @Test("One node is linearizable, and three with copies are not", arguments: [1, 3])
+  @Test("One node is linearizable, and three asynchronous replicas are not", arguments: [1, 3])
   func register(nodes: Int) async {
     let cluster = Cluster(nodes: nodes) { _ in Store() }
     cluster.set("network.latency", "1ms..50ms")
@@ -131,8 +132,8 @@ struct ClientTests {
     #expect(nodes == 1 ? failure == nil : failure?.contains("linearizability violated") == true, "\(failure ?? "")")
   }
 
-  @Test("A workload whose functions the client lacks is refused")
-  func refused() async {
+  @Test("A workload with operations that the client does not support is rejected")
+  func rejected() async {
     let cluster = Cluster(nodes: 1) { _ in Store() }
     cluster.set("workload", "{type: unique-ids, rate: 1/s}")
     let failure = await Self.failure(of: cluster)

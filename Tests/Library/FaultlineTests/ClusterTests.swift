@@ -3,7 +3,7 @@ import FaultlineCompression
 import Foundation
 import Testing
 
-/// Numbers the requests that it gets, from 1. Numbers that were given must never be given again.
+/// A node that assigns sequence numbers to requests, starting at 1. It must never reuse a number.
 struct Counter: Node {
   enum Message: Codable { case next, number(Int) }
   typealias Stored = Int
@@ -22,8 +22,8 @@ struct Counter: Node {
   }
 }
 
-/// Node 0 is the leader until it hears nothing for a while. Then the next one takes over.
-struct Watchman: Node {
+/// A simple failover protocol. Node 0 starts as the leader, and the next node takes over after a heartbeat timeout.
+struct FailoverNode: Node {
   enum Message: Codable { case alive(epoch: Int) }
   static let roles = ["leader"]
   static let messageKinds = ["alive"]
@@ -60,7 +60,7 @@ struct Watchman: Node {
   }
 }
 
-@Suite("Clusters of a user's nodes")
+@Suite("Clusters of user-defined nodes")
 struct ClusterTests {
   private static func run<N: Node>(_ cluster: Cluster<N>, seed: UInt64 = 1) async -> String? {
     do {
@@ -71,7 +71,7 @@ struct ClusterTests {
     }
   }
 
-  @Test("After a crash a node has what it has saved, and nothing else", arguments: [true, false])
+  @Test("A node keeps only its persisted state after a crash", arguments: [true, false])
   func storage(isDurable: Bool) async throws {
     let cluster = Cluster(nodes: 1) { _ in Counter(isDurable: isDurable) }
     cluster.requests(every: .milliseconds(20), until: .seconds(9)) { _ in .next }
@@ -81,9 +81,9 @@ struct ClusterTests {
     #expect(isDurable ? last > 350 : last < 300)
   }
 
-  @Test("Faults find nodes by their roles")
+  @Test("Faults select nodes by role")
   func roles() async throws {
-    let cluster = Cluster(nodes: 3, make: Watchman.init)
+    let cluster = Cluster(nodes: 3, make: FailoverNode.init)
     cluster.inject(.crash(.role("leader")), at: .seconds(2), for: .seconds(3))
     cluster.always("one leader of each term") { nodes in
       let leaders = nodes.filter(\.leads).map(\.term)
@@ -94,36 +94,36 @@ struct ClusterTests {
     #expect(cluster.nodes.count == 3 && cluster.nodes[1].term == 1)
   }
 
-  @Test("Faults find messages by their kinds")
+  @Test("Faults select messages by kind")
   func kinds() async {
-    let cluster = Cluster(nodes: 3, make: Watchman.init)
+    let cluster = Cluster(nodes: 3, make: FailoverNode.init)
     cluster.inject(
       Fault("link: {from: n1, to: others, kinds: alive, drop: 100%}"), at: .seconds(2), for: .seconds(3))
     #expect(await Self.run(cluster) == nil)
     #expect(cluster.nodes.allSatisfy { $0.term == 1 })
   }
 
-  @Test("A broken rule ends the run, and the error names it")
+  @Test("A violated rule ends the run, and the error names it")
   func rules() async {
-    let cluster = Cluster(nodes: 3, make: Watchman.init)
+    let cluster = Cluster(nodes: 3, make: FailoverNode.init)
     cluster.always("nobody takes over") { !$0.contains { $0.term > 0 } }
     #expect(await Self.run(cluster) == nil)
     cluster.inject(.pause(.node(0)), at: .seconds(2), for: .seconds(3))
     #expect(await Self.run(cluster)?.hasPrefix("“nobody takes over” was violated at 2.") == true)
   }
 
-  @Test("A rule that is never met until its deadline is broken")
+  @Test("A rule that is not satisfied by its deadline is violated")
   func deadlines() async {
-    let cluster = Cluster(nodes: 3, make: Watchman.init)
+    let cluster = Cluster(nodes: 3, make: FailoverNode.init)
     cluster.inject(.pause(.node(2)), at: .seconds(2), for: .seconds(1))
     cluster.eventually("two leaders", within: .seconds(2)) { $0.filter(\.leads).count == 2 }
     #expect(await Self.run(cluster)?.hasPrefix("“two leaders” was violated at 5") == true)
   }
 
-  @Test("The digest depends on the seed, and on nothing else")
+  @Test("The digest depends only on the seed")
   func digests() async {
     func digest(_ seed: UInt64) async -> String {
-      let cluster = Cluster(nodes: 4, make: Watchman.init)
+      let cluster = Cluster(nodes: 4, make: FailoverNode.init)
       cluster.inject(
         oneOf: [.crash(), .restart()], every: .seconds(1)..<(.seconds(2)), between: .seconds(1)..<(.seconds(8)),
         for: .seconds(1))
@@ -136,27 +136,27 @@ struct ClusterTests {
     #expect(first == second && first != other)
   }
 
-  @Test("A fault or a setting that cannot be read is an error, with its place in the scenario")
+  @Test("An invalid fault or setting is reported with its location in the scenario")
   func badFaults() async throws {
-    let cluster = Cluster(nodes: 3, make: Watchman.init)
+    let cluster = Cluster(nodes: 3, make: FailoverNode.init)
     cluster.inject("crsh: n1", at: .seconds(2), for: .seconds(3))
     let error = try #require(await Self.run(cluster))
     #expect(error.contains("did you mean 'crash'?") && error.contains("crsh: n1"))
   }
 
-  @Test("The files of a run and its page can be kept")
+  @Test("A run's artifacts and HTML report can be saved")
   func files() async throws {
     let directory = FileManager.default.temporaryDirectory.appendingPathComponent("guest-\(UUID().uuidString)").path
     defer { try? FileManager.default.removeItem(atPath: directory) }
     let run = Simulated(seed: 3, name: "Keeps its Files!")
-    let cluster = Cluster(nodes: 3, make: Watchman.init)
+    let cluster = Cluster(nodes: 3, make: FailoverNode.init)
     cluster.inject(.partition(.isolate(.role("leader"))), at: .seconds(2), for: .seconds(3))
     try await run.run { try await cluster.run(for: .seconds(10)) }
     let page = try #require(try run.keep(in: directory, replay: "swift test"))
     #expect(page == "\(directory)/keeps-its-files/3-\(cluster.digest.prefix(8))/report.html")
     let text = try String(contentsOfFile: page, encoding: .utf8)
     #expect(text.contains("alive"))
-    // The states of the nodes are in the compressed part.
+    // The node states are in the report's compressed data.
     let packed = try #require(text.firstMatch(of: /id="data">([^<]*)</)?.1)
     let bytes = try #require(Data(base64Encoded: String(packed)))
     let data = try #require(Gzip.decompressed(Array(bytes)))

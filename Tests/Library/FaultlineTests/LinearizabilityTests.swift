@@ -1,11 +1,11 @@
 import Faultline
 import Testing
 
-/// A register that node 0 holds. The others forward writes to it, and answer reads from their own copy.
+/// A register owned by node 0. The other nodes forward writes to it and serve reads from their local replica.
 struct Register: Node {
   enum Message: Codable, Sendable { case write(Int), read, written, value(Int) }
 
-  /// Whether every node takes requests, and not only node 0.
+  /// Whether every node accepts requests, rather than only node 0.
   let isReplicated: Bool
   var value = 0
 
@@ -33,7 +33,7 @@ struct Cell: SequentialModel {
   }
 }
 
-@Suite("Linearizability of a user's cluster")
+@Suite("Linearizability of a user-defined cluster")
 struct LinearizabilityTests {
   private static func run(isReplicated: Bool, seed: UInt64) async throws -> Cluster<Register> {
     let cluster = Cluster(nodes: 3) { _ in Register(isReplicated: isReplicated) }
@@ -43,7 +43,7 @@ struct LinearizabilityTests {
     return cluster
   }
 
-  @Test("One node that answers everything is linearizable, although other requests get no reply")
+  @Test("A single serving node is linearizable, even though requests to other nodes get no response")
   func oneNode() async throws {
     for seed: UInt64 in 1...10 {
       let cluster = try await Self.run(isReplicated: false, seed: seed)
@@ -52,7 +52,7 @@ struct LinearizabilityTests {
     }
   }
 
-  @Test("Reads from copies that learn of writes later are not linearizable")
+  @Test("Reads from asynchronous replicas are not linearizable")
   func copies() async throws {
     let cluster = try await Self.run(isReplicated: true, seed: 1)
     let error = #expect(throws: ClusterError.self) { try cluster.checkLinearizability(Cell()) }

@@ -1,8 +1,8 @@
 import Faultline
 import Testing
 
-/// A node that does `act` when it starts.
-private struct Clumsy: Node {
+/// A node that calls `act` when it starts.
+private struct FaultyNode: Node {
   struct Message: Codable, Equatable {
     var number = 0
     /// Whether the number is left out when the message is encoded.
@@ -19,15 +19,15 @@ private struct Clumsy: Node {
     }
   }
 
-  let act: @Sendable (inout Context<Clumsy>) -> Void
+  let act: @Sendable (inout Context<FaultyNode>) -> Void
   mutating func start(_ context: inout Context<Self>) { act(&context) }
   mutating func receive(_ message: Message, from peer: Peer, _ context: inout Context<Self>) {}
 }
 
-@Suite("Mistakes of a user's nodes")
+@Suite("Programming errors in user-defined nodes")
 struct MistakeTests {
-  private static func error(_ act: @escaping @Sendable (inout Context<Clumsy>) -> Void) async -> String {
-    let cluster = Cluster(nodes: 2) { _ in Clumsy(act: act) }
+  private static func error(_ act: @escaping @Sendable (inout Context<FaultyNode>) -> Void) async -> String {
+    let cluster = Cluster(nodes: 2) { _ in FaultyNode(act: act) }
     do {
       try await cluster.run(for: .seconds(1))
       return ""
@@ -36,18 +36,18 @@ struct MistakeTests {
     }
   }
 
-  @Test("A node without mistakes passes")
+  @Test("A correct node passes")
   func none() async {
-    #expect(await Self.error { $0.broadcast(Clumsy.Message(number: 3)) } == "")
+    #expect(await Self.error { $0.broadcast(FaultyNode.Message(number: 3)) } == "")
   }
 
-  @Test("A message that does not decode back to itself is shown")
+  @Test("A message that does not round-trip is reported")
   func decoding() async {
-    let error = await Self.error { $0.broadcast(Clumsy.Message(number: 3, forgets: true)) }
+    let error = await Self.error { $0.broadcast(FaultyNode.Message(number: 3, forgets: true)) }
     #expect(error.contains("correct-node was violated") && error.contains("after encoding and decoding"))
   }
 
-  @Test("A timer in the past, too many timers, and a node that does not exist are named")
+  @Test("A timer in the past, too many timers and a nonexistent node are reported")
   func others() async {
     #expect(
       await Self.error { $0.setTimer("tick", after: .seconds(-1)) }.contains("the timer 'tick' for -1.0 seconds"))
@@ -55,12 +55,13 @@ struct MistakeTests {
       await Self.error { for number in 0..<17 { $0.setTimer("t\(number)", after: .seconds(1)) } }
         .contains("more than 16 different timers, the last one 't16'"))
     #expect(
-      await Self.error { $0.send(Clumsy.Message(), to: .node(2)) }.contains("to n3, but there are only 2 nodes"))
+      await Self.error { $0.send(FaultyNode.Message(), to: .node(2)) }.contains("to n3, but there are only 2 nodes")
+    )
   }
 }
 
-/// A node that takes its random numbers from the system.
-private struct Gambler: Node {
+/// A node that uses the system's random number generator.
+private struct NondeterministicNode: Node {
   struct Message: Codable { let number: Int }
 
   mutating func start(_ context: inout Context<Self>) { context.setTimer("play", after: .seconds(1)) }
@@ -70,13 +71,13 @@ private struct Gambler: Node {
   mutating func receive(_ message: Message, from peer: Peer, _ context: inout Context<Self>) {}
 }
 
-@Suite("Runs that cannot be repeated")
+@Suite("Nondeterministic runs")
 struct RepetitionTests {
-  @Test("The first event that differs is shown, with the node and what it did")
+  @Test("The first diverging event is reported with its node and effects")
   func difference() async throws {
     func run(keepsLog: Bool) async throws -> Simulated {
       let run = Simulated(seed: 1, name: "gamble", keepsLog: keepsLog)
-      try await run.run { try await Cluster(nodes: 2) { _ in Gambler() }.run(for: .seconds(3)) }
+      try await run.run { try await Cluster(nodes: 2) { _ in NondeterministicNode() }.run(for: .seconds(3)) }
       return run
     }
     #expect(!(try await run(keepsLog: false).isEqual(to: run(keepsLog: false))))

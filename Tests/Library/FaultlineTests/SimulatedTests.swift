@@ -1,9 +1,9 @@
 import Faultline
 import Testing
 
-@Suite("Seeds, names and shares")
+@Suite("Seeds, names and percentages")
 struct SimulatedTests {
-  @Test("The environment names one seed or a range")
+  @Test("Environment variables select one seed or a range")
   func seeds() {
     #expect(Simulated.seeds(of: ["FAULTLINE_SEED": "7"]) == 7...7)
     #expect(Simulated.seeds(of: ["FAULTLINE_SEEDS": "1..100000"]) == 1...100_000)
@@ -20,13 +20,13 @@ struct SimulatedTests {
     }
   }
 
-  @Test("Shares keep their decimals")
+  @Test("Percentages keep their decimals")
   func shares() {
     #expect("\(Fault.loss(0.015))".contains("drop: 1.5000%"))
     #expect("\(Fault.clockDrift(.node(0), by: -0.001))".contains("slow: 0.1000%"))
   }
 
-  @Test("Equal dictionaries and sets have equal bytes")
+  @Test("Equal dictionaries and sets encode to the same bytes")
   func hashed() throws {
     let words = (0..<50).map { "word \($0)" }
     func bytes(_ words: [String]) throws -> [[UInt8]] {

@@ -1,7 +1,7 @@
 import Faultline
 import Testing
 
-@Suite("The encoding of messages")
+@Suite("Message encoding")
 struct ValueCodecTests {
   private enum Shape: Codable, Equatable {
     case dot
@@ -23,7 +23,7 @@ struct ValueCodecTests {
     var nested: [[UInt8?]] = [[1, nil], []]
   }
 
-  @Test("Every value decodes to itself")
+  @Test("Every value round-trips")
   func values() throws {
     let bytes = try ValueEncoder.encode(Everything())
     #expect(try ValueDecoder.decode(Everything.self, from: bytes) == Everything())
@@ -31,7 +31,7 @@ struct ValueCodecTests {
 
   @Test("The format is CBOR")
   func format() throws {
-    // {"circle": {"radius": 1.5}}, with counts of four bytes.
+    // {"circle": {"radius": 1.5}}, with four-byte counts.
     #expect(
       try ValueEncoder.encode(Shape.circle(radius: 1.5)) == [0xBA, 0, 0, 0, 1, 0x66] + Array("circle".utf8) + [
         0xBA, 0, 0, 0, 1, 0x66,
@@ -39,7 +39,7 @@ struct ValueCodecTests {
     #expect(try ValueEncoder.encode(-500) == [0x39, 0x01, 0xF3])
   }
 
-  /// Two bytes, instead of the dozens that `Codable` needs for names.
+  /// A value that encodes to two bytes, instead of the dozens that `Codable` needs for field names.
   private struct Pair: BinaryCodable, Equatable {
     struct Damaged: Error {}
     var first: UInt8
@@ -53,7 +53,7 @@ struct ValueCodecTests {
     func binary() -> [UInt8] { [first, second] }
   }
 
-  @Test("A value can have a format of its own, alone and as a part of another one")
+  @Test("A value can use a custom format, both at the top level and nested")
   func ownFormat() throws {
     #expect(try ValueEncoder.encode(Pair(7, 9)) == [7, 9])
     #expect(try ValueDecoder.decode(Pair.self, from: [7, 9]) == Pair(7, 9))
@@ -62,16 +62,18 @@ struct ValueCodecTests {
     #expect(try ValueDecoder.decode([Pair].self, from: ValueEncoder.encode(list)) == list)
   }
 
-  @Test("Damaged bytes throw an error or give another value, and never trap")
+  @Test("Corrupt bytes throw an error or decode to a different value, and never trap")
   func damage() throws {
     let bytes = try ValueEncoder.encode(Everything())
-    for place in bytes.indices {
+    for byteIndex in bytes.indices {
       for change: UInt8 in [1, 0x20, 0x80, 0xFF] {
         var damaged = bytes
-        damaged[place] ^= change
+        damaged[byteIndex] ^= change
         _ = try? ValueDecoder.decode(Everything.self, from: damaged)
       }
-      #expect(throws: (any Error).self) { try ValueDecoder.decode(Everything.self, from: Array(bytes[..<place])) }
+      #expect(throws: (any Error).self) {
+        try ValueDecoder.decode(Everything.self, from: Array(bytes[..<byteIndex]))
+      }
     }
   }
 }

@@ -9,8 +9,8 @@ import FaultlineWorkloads
 import Foundation
 import Testing
 
-/// Each line of a file in `Corpus` is an input in base64, without its frame: the fuzzer adds correct checksums, since it would
-/// not reach the decoders otherwise. `FUZZ_ROUNDS` sets the number of mutations of each input.
+/// Each line of a file in `Corpus` is an unframed input in base64. The fuzzer adds valid checksums so that mutated
+/// inputs reach the decoders. `FUZZ_ROUNDS` sets the number of mutations per input.
 @Suite("Fuzzing the decoders of a live node")
 struct FuzzTests {
   static func corpus(_ name: String) throws -> [[UInt8]] {
@@ -21,7 +21,7 @@ struct FuzzTests {
     }
   }
 
-  /// Each input must be accepted as it is, so the corpus also keeps the formats from changing unnoticed.
+  /// Fuzzes `decode` with the named corpus. Unmodified inputs must decode, which also detects format changes.
   func fuzz(_ name: String, _ decode: ([UInt8]) throws -> Void) throws {
     let (corpus, rounds) = (
       try Self.corpus(name), ProcessInfo.processInfo.environment["FUZZ_ROUNDS"].flatMap { Int($0) } ?? 1_000
@@ -53,7 +53,7 @@ struct FuzzTests {
     #expect((1..<corpus.count * rounds).contains(accepted))
   }
 
-  @Test("A batch is refused, or is encoded and read again as the same")
+  @Test("A batch is either rejected or round-trips")
   func batches() throws {
     var kinds: Set<UInt8> = []
     try fuzz("batches") { bytes in
@@ -64,7 +64,7 @@ struct FuzzTests {
     #expect(kinds.count == KVMessage.kinds.count)
   }
 
-  @Test("No request that can be decoded stops a leader")
+  @Test("No decodable request stops a leader")
   func requests() async throws {
     var section = RaftSettings(snapshots: SnapshotSettings(entries: 100))
     section.begin.leader = NodeID(0)
@@ -92,7 +92,7 @@ struct FuzzTests {
     withExtendedLifetime(directory) {}
   }
 
-  @Test("The steps of a recording, with the stored records in them, are read or refused")
+  @Test("The steps of a recording, including stored records, are either decoded or rejected")
   func recordings() throws {
     let program = RaftKV(server: NodeID(0), of: 1, RaftSettings())
     var encoder = InputRecording.Encoder(
@@ -105,7 +105,7 @@ struct FuzzTests {
     }
   }
 
-  @Test("A small batch that expands beyond the limit is refused before it is decompressed")
+  @Test("A small batch that expands beyond the limit is rejected before decompression")
   func bomb() {
     let bomb = Frame.wrap([UInt8](repeating: 0, count: 2 << 20), as: "FLBA", level: 9)
     #expect(throws: Frame.FormatError.tooLarge(2 << 20, limit: 1 << 20)) { try Batch(bomb, limit: 1 << 20) }

@@ -13,7 +13,7 @@ import Testing
 struct HostContractTests {
   enum Host: CaseIterable { case simulated, real }
 
-  /// What the program has seen and the others have received, in order.
+  /// An ordered log of the program's inputs and of the messages that its peers received.
   final class Journal: Sendable {
     let lines = Mutex<[(text: String, at: Instant)]>([])
     var texts: [String] { lines.withLock { $0.map(\.text) } }
@@ -21,7 +21,7 @@ struct HostContractTests {
     func add(_ text: String, at time: Instant = .zero) { lines.withLock { $0.append((text, time)) } }
   }
 
-  /// Has the effects of a script at its first start, and ends when the timer 9 fires or the sync 9 completes.
+  /// A program that emits scripted effects on its first start, and exits when timer 9 fires or sync 9 completes.
   struct Scripted: Program {
     typealias Message = KVMessage
     typealias Record = RaftRecord

@@ -13,7 +13,8 @@ final class Scratch {
   init() throws { try DataDirectory<RaftRecord>.create(path) }
   deinit { try? FileManager.default.removeItem(atPath: path) }
 
-  /// Waits for the lock, which a thread that is ending, or a child that another test is starting, may hold for a moment.
+  /// Opens the directory, waiting for its lock. An exiting thread or a child process spawned by another test may
+  /// hold the lock briefly.
   func open(segmentSize: Int = 1 << 20) throws -> (DataDirectory<RaftRecord>, Recovered<RaftRecord>) {
     for _ in 0..<2_000 {
       if let disk = try? DataDirectory<RaftRecord>(locking: path) {
@@ -64,7 +65,8 @@ struct StorageTests {
     for restarts in 0..<UInt64(60) {
       let (disk, found) = try directory.open(segmentSize: 150)
       try #require(
-        found[log].terms == terms && found[log].first == first && !found[log].hasDataLoss && found.restarts == restarts)
+        found[log].terms == terms && found[log].first == first && !found[log].hasDataLoss
+          && found.restarts == restarts)
       try disk.commit(
         (0..<random(20)).map { _ in
           let position = max(0, first - 2 + random(terms.count + 5))
@@ -84,7 +86,7 @@ struct StorageTests {
     #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path + "/files").count < terms.count + 5)
   }
 
-  @Test("A write that ends at any byte is removed, and the log continues after its last whole record")
+  @Test("A write torn at any byte is discarded, and the log continues after its last complete record")
   func torn() throws {
     let bytes = try write([[1], [2, 3]])
     for length in bytes.count / 3..<bytes.count {
@@ -94,19 +96,19 @@ struct StorageTests {
     }
   }
 
-  @Test("A changed bit in any byte is reported as a loss, also in the last record")
+  @Test("A bit flip in any byte is reported as data loss, even in the last record")
   func damaged() throws {
     let bytes = try write([[1], [2]])
-    for place in bytes.indices {
+    for byteIndex in bytes.indices {
       var changed = bytes
-      changed[place] ^= 1 << (place % 8)
+      changed[byteIndex] ^= 1 << (byteIndex % 8)
       try changed.write(to: directory.file())
       let found = try read()
-      #expect(found.hasDataLoss && found.terms == (place < bytes.count / 2 ? [] : [1]), "byte \(place)")
+      #expect(found.hasDataLoss && found.terms == (byteIndex < bytes.count / 2 ? [] : [1]), "byte \(byteIndex)")
     }
   }
 
-  @Test("Zeros in a value do not make damage look like a torn write")
+  @Test("Zeros in a value do not make corruption look like a torn write")
   func zeros() throws {
     var bytes = try write([[1]], size: 2_000)
     bytes[50] ^= 1
@@ -168,7 +170,7 @@ struct StorageTests {
     #expect(throws: StorageError.self) { try disk.commit([.append(record(1), log)]) }
   }
 
-  @Test("A prepared record replaces a file only when that is committed, and is not written a second time")
+  @Test("A prepared record replaces a file only on commit, and is not written twice")
   func prepared() throws {
     func inode(_ name: String) throws -> Int? {
       try FileManager.default.attributesOfItem(atPath: directory.file(name).path)[.systemFileNumber] as? Int
@@ -186,8 +188,8 @@ struct StorageTests {
     #expect(try read().prefix == [large])
   }
 
-  @Test("A prepared record is not taken for another record, or for another file")
-  func preparedInVain() throws {
+  @Test("A prepared record is not used for a different record or file")
+  func preparedButUnused() throws {
     do {
       let (disk, _) = try directory.open()
       disk.prepare(record(1), for: log)
@@ -198,7 +200,7 @@ struct StorageTests {
     #expect(found[log].terms == [2] && found[FileID(0)].terms == [1])
   }
 
-  @Test("Freeing a replaced record leaves a hard link to it whole")
+  @Test("Freeing a replaced record leaves a hard link to it intact")
   func linked() async throws {
     let (disk, _) = try directory.open()
     try disk.commit([.replace(log, record(1, size: 1_000_000))])

@@ -2,8 +2,8 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// A small cluster with a random schedule: messages come in any order, late, twice or never; disks complete
-/// at random times; processes crash and restart with some of what was not durable.
+/// A small cluster with a random schedule. Messages are reordered, delayed, duplicated or lost, writes complete at
+/// random times, and processes crash and restart with a subset of their unsynced writes.
 struct Cluster<J: Checker> {
   typealias P = J.Watched
 
@@ -25,7 +25,7 @@ struct Cluster<J: Checker> {
 
   var checker: J
   var processes: [Process]
-  var random: Dice
+  var random: SeededRandom
   var now = Instant.zero
   private(set) var packets: [Packet] = []
   /// Outcomes of requests.
@@ -33,15 +33,15 @@ struct Cluster<J: Checker> {
   private var requests: UInt64 = 0
   private let make: (Int) -> P
   private let workload: P.Requests
-  /// Requests go to processes from here on.
+  /// The indices of the processes that receive workload requests.
   private let clients: Range<Int>
 
-  /// What the network does to a message on its way.
-  var forge: (inout Packet, inout Dice) -> Void = { _, _ in }
-  /// What a disk does to its content in a crash, beyond what it may.
-  var damage: (inout Disk<P.Record>, inout Dice) -> Void = { _, _ in }
-  /// How a host changes the effects of a step before anything else sees them.
-  var tamper: (inout ContiguousArray<Effect<P>>, inout Dice) -> Void = { _, _ in }
+  /// A hook that modifies a message in flight.
+  var forge: (inout Packet, inout SeededRandom) -> Void = { _, _ in }
+  /// A hook that damages a disk during a crash, beyond the loss of unsynced writes.
+  var damage: (inout Disk<P.Record>, inout SeededRandom) -> Void = { _, _ in }
+  /// A hook that modifies the effects of a step before they are checked or executed.
+  var tamper: (inout ContiguousArray<Effect<P>>, inout SeededRandom) -> Void = { _, _ in }
 
   init(
     _ count: Int, checker: J, seed: UInt64, workload: P.Requests, clients: Range<Int>, make: @escaping (Int) -> P
@@ -50,7 +50,7 @@ struct Cluster<J: Checker> {
     self.make = make
     self.workload = workload
     self.clients = clients
-    random = Dice(seed: seed)
+    random = SeededRandom(seed: seed)
     processes = (0..<count).map { Process(program: make($0)) }
   }
 
@@ -148,7 +148,7 @@ struct Cluster<J: Checker> {
     step(process, .started(Recovered(files: files, restarts: processes[process].restarts)))
   }
 
-  // MARK: A step
+  // MARK: Stepping
 
   private mutating func step(_ process: Int, _ input: Input<P>) {
     var context = StepContext(
@@ -161,10 +161,10 @@ struct Cluster<J: Checker> {
     tamper(&items, &random)
     effects.items = Outbox(items)
     checker.observe(input, effects: effects, program: processes[process].program, process: process, at: now)
-    for effect in effects.items { carryOut(effect, of: process) }
+    for effect in effects.items { execute(effect, of: process) }
   }
 
-  private mutating func carryOut(_ effect: Effect<P>, of process: Int) {
+  private mutating func execute(_ effect: Effect<P>, of process: Int) {
     switch effect {
     case .send(let message, let peer, let token, _):
       let packet = Packet(from: process, to: peer.host.index, message: message)
@@ -189,7 +189,7 @@ struct Cluster<J: Checker> {
 }
 
 /// SplitMix64: random numbers for tests.
-struct Dice {
+struct SeededRandom {
   let seed: UInt64
   private var state: UInt64
 

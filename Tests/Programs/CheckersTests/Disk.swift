@@ -1,6 +1,6 @@
 import FaultlineNode
 
-/// A process's files: what is durable, and the writes under way in order.
+/// A process's files: their durable contents and an ordered list of pending writes.
 struct Disk<Record: StoredRecord> {
   enum Write {
     case append(Record)
@@ -17,34 +17,34 @@ struct Disk<Record: StoredRecord> {
   var durable: [ContiguousArray<Record>] = Array(repeating: [], count: StepLimits.files)
   /// Positions of the files' first records.
   private(set) var firsts = Array(repeating: 0, count: StepLimits.files)
-  private var underWay: [Step] = []
+  private var pendingSteps: [Step] = []
   private var done: WriteToken?
 
-  mutating func write(_ write: Write, to file: FileID) { underWay.append(.write(write, file)) }
-  mutating func sync(_ token: WriteToken) { underWay.append(.sync(token)) }
+  mutating func write(_ write: Write, to file: FileID) { pendingSteps.append(.write(write, file)) }
+  mutating func sync(_ token: WriteToken) { pendingSteps.append(.sync(token)) }
   func isDone(_ token: WriteToken) -> Bool { done.map { token <= $0 } ?? false }
 
-  /// Completes all writes up to the last sync under way.
+  /// Completes all writes up to the last pending sync.
   mutating func complete() -> WriteToken? {
-    guard let last = underWay.firstIndex(where: { if case .sync = $0 { true } else { false } }),
-      case .sync(let token) = underWay[last]
+    guard let last = pendingSteps.firstIndex(where: { if case .sync = $0 { true } else { false } }),
+      case .sync(let token) = pendingSteps[last]
     else { return nil }
-    for case .write(let write, let file) in underWay[..<last] { apply(write, to: Int(file.rawValue)) }
-    underWay.removeFirst(last + 1)
+    for case .write(let write, let file) in pendingSteps[..<last] { apply(write, to: Int(file.rawValue)) }
+    pendingSteps.removeFirst(last + 1)
     done = token
     return token
   }
 
-  /// Each file keeps a random prefix of its writes under way.
-  mutating func crash(_ random: inout Dice) {
+  /// Simulates a crash, in which each file keeps a random prefix of its pending writes.
+  mutating func crash(_ random: inout SeededRandom) {
     for file in 0..<StepLimits.files {
-      let writes = underWay.compactMap { step -> Write? in
+      let writes = pendingSteps.compactMap { step -> Write? in
         guard case .write(let write, let target) = step, Int(target.rawValue) == file else { return nil }
         return write
       }
       for write in writes.prefix(Int(random.below(UInt64(writes.count + 1)))) { apply(write, to: file) }
     }
-    underWay = []
+    pendingSteps = []
     done = nil
   }
 

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("The gossip checker")
 struct GossipCheckerTests {
-  struct Scene {
+  struct Fixture {
     var checker = GossipChecker(nodes: 2)
     var nodes: [Gossip]
     var now = Instant.zero
@@ -17,7 +17,7 @@ struct GossipCheckerTests {
       for node in 0..<2 { step(node, .started(Recovered(files: [], restarts: 0))) }
     }
 
-    var fired: [String] { checker.violations.map { "\($0.invariant)" } }
+    var violatedNames: [String] { checker.violations.map { "\($0.invariant)" } }
 
     @discardableResult
     mutating func step(
@@ -45,7 +45,7 @@ struct GossipCheckerTests {
       step(node, .request(RequestID(number), RumorSource().request(number: number, choices: Choices(seed: 1))))
     }
 
-    mutating func hear(_ node: Int, _ rumors: [UInt64]) {
+    mutating func deliver(_ node: Int, _ rumors: [UInt64]) {
       step(node, .message(GossipMessage(rumors: rumors), from: Endpoint(NodeID(1))))
     }
 
@@ -59,82 +59,82 @@ struct GossipCheckerTests {
 
   @Test("An acknowledged rumor that no node knows anymore counts as lost", arguments: [false, true])
   func lost(_ isTold: Bool) {
-    var scene = Scene()
-    scene.begin(0, 1)
-    scene.step(0, .writeCompleted(WriteToken(1)))
-    if isTold { scene.hear(1, [1]) }
-    #expect(scene.checker.lostRumors == 0)
-    scene.checker.observeDataLoss(process: 0)
-    scene.restart(0)
-    #expect(scene.checker.lostRumors == (isTold ? 0 : 1) && scene.fired == [])
+    var fixture = Fixture()
+    fixture.begin(0, 1)
+    fixture.step(0, .writeCompleted(WriteToken(1)))
+    if isTold { fixture.deliver(1, [1]) }
+    #expect(fixture.checker.lostRumors == 0)
+    fixture.checker.observeDataLoss(process: 0)
+    fixture.restart(0)
+    #expect(fixture.checker.lostRumors == (isTold ? 0 : 1) && fixture.violatedNames == [])
   }
 
-  @Test("A rumor that no client started violates nothing-invented", arguments: [1, 2])
+  @Test("A rumor that no client submitted violates nothing-invented", arguments: [1, 2])
   func invented(_ number: UInt64) {
-    var scene = Scene()
-    scene.begin(0, 1)
-    scene.hear(1, [number])
-    #expect(scene.fired == (number == 1 ? [] : ["nothing-invented"]))
+    var fixture = Fixture()
+    fixture.begin(0, 1)
+    fixture.deliver(1, [number])
+    #expect(fixture.violatedNames == (number == 1 ? [] : ["nothing-invented"]))
   }
 
   @Test("Losing a rumor after sending it to another node violates nothing-forgotten", arguments: [false, true])
   func forgotten(_ completed: Bool) {
-    var scene = Scene()
-    scene.begin(0, 1)
-    scene.step(0, .timerFired(TimerID(0)))
+    var fixture = Fixture()
+    fixture.begin(0, 1)
+    fixture.step(0, .timerFired(TimerID(0)))
     // Nothing is sent until the write completes.
-    if completed { scene.step(0, .writeCompleted(WriteToken(1))) }
-    scene.restart(0)
-    #expect(scene.fired == (completed ? ["nothing-forgotten"] : []))
+    if completed { fixture.step(0, .writeCompleted(WriteToken(1))) }
+    fixture.restart(0)
+    #expect(fixture.violatedNames == (completed ? ["nothing-forgotten"] : []))
   }
 
   @Test("Losing a rumor that was sent before it was stored violates nothing-forgotten", arguments: [false, true])
-  func hasty(_ hasty: Bool) {
-    var scene = Scene()
-    scene.begin(0, 1)
-    scene.step(0, .timerFired(TimerID(0)), withoutWaiting: hasty)
-    scene.restart(0)
-    #expect(scene.fired == (hasty ? ["nothing-forgotten"] : []))
+  func sentBeforeSync(_ respondEarly: Bool) {
+    var fixture = Fixture()
+    fixture.begin(0, 1)
+    fixture.step(0, .timerFired(TimerID(0)), withoutWaiting: respondEarly)
+    fixture.restart(0)
+    #expect(fixture.violatedNames == (respondEarly ? ["nothing-forgotten"] : []))
   }
 
   @Test("Losing a rumor that was acknowledged to its client violates nothing-forgotten", arguments: [false, true])
   func acknowledged(_ completed: Bool) {
-    var scene = Scene()
-    scene.begin(0, 1)
-    if completed { scene.step(0, .writeCompleted(WriteToken(1))) }
-    scene.restart(0)
-    #expect(scene.fired == (completed ? ["nothing-forgotten"] : []))
+    var fixture = Fixture()
+    fixture.begin(0, 1)
+    if completed { fixture.step(0, .writeCompleted(WriteToken(1))) }
+    fixture.restart(0)
+    #expect(fixture.violatedNames == (completed ? ["nothing-forgotten"] : []))
   }
 
   @Test("Losing a rumor without a restart violates knowledge-grows", arguments: [false, true])
   func shrinks(_ shrinks: Bool) {
-    var scene = Scene()
-    let early = scene.nodes[0]
-    scene.begin(0, 1)
-    scene.step(0, .connectionClosed(Endpoint(NodeID(1))), showing: shrinks ? early : nil)
-    #expect(scene.fired == (shrinks ? ["knowledge-grows"] : []))
+    var fixture = Fixture()
+    let early = fixture.nodes[0]
+    fixture.begin(0, 1)
+    fixture.step(0, .connectionClosed(Endpoint(NodeID(1))), showing: shrinks ? early : nil)
+    #expect(fixture.violatedNames == (shrinks ? ["knowledge-grows"] : []))
   }
 
   @Test("The checker records when each node learned each rumor, and forgets it when a node loses it")
   func spread() {
-    var scene = Scene()
-    scene.begin(0, 4)
-    let begun = scene.now
-    scene.begin(0, 2)
-    scene.hear(1, [4])
-    let heard = scene.now
-    #expect(scene.checker.rumors.map(\.number) == [2, 4])
-    #expect(scene.checker.rumors[1].spread.begunAt == begun)
-    #expect(scene.checker.rumors[1].knownAt == [begun, heard])
-    #expect(scene.checker.rumors[1].spread.time(to: [0, 1]) == heard - begun)
-    #expect(scene.checker.rumors[0].spread.time(to: [0, 1]) == nil)
-    scene.restart(1)
-    #expect(scene.checker.rumors[1].knownAt == [begun, nil])
-    #expect(scene.fired == [])
+    var fixture = Fixture()
+    fixture.begin(0, 4)
+    let begun = fixture.now
+    fixture.begin(0, 2)
+    fixture.deliver(1, [4])
+    let heard = fixture.now
+    #expect(fixture.checker.rumors.map(\.number) == [2, 4])
+    #expect(fixture.checker.rumors[1].spread.begunAt == begun)
+    #expect(fixture.checker.rumors[1].knownAt == [begun, heard])
+    #expect(fixture.checker.rumors[1].spread.time(to: [0, 1]) == heard - begun)
+    #expect(fixture.checker.rumors[0].spread.time(to: [0, 1]) == nil)
+    fixture.restart(1)
+    #expect(fixture.checker.rumors[1].knownAt == [begun, nil])
+    #expect(fixture.violatedNames == [])
   }
 
-  @Test("A gossip cluster on correct hosts violates nothing", arguments: 0..<20)
-  func honest(_ seed: UInt64) {
+  @Test("A gossip cluster on correct hosts causes no violation", arguments: 0..<20)
+  func noFalsePositives(_ seed: UInt64) {
     let settings = GossipSettings(nodes: 5, interval: .milliseconds(20), fanout: 2)
     var cluster = Cluster(
       5, checker: GossipChecker(nodes: 5), seed: seed, workload: RumorSource(), clients: 0..<5
@@ -145,7 +145,7 @@ struct GossipCheckerTests {
   }
 
   @Test("The checker detects a disk that loses rumors")
-  func disksLose() {
+  func lossyDisks() {
     let settings = GossipSettings(nodes: 5, interval: .milliseconds(20), fanout: 2)
     var cluster = Cluster(
       5, checker: GossipChecker(nodes: 5), seed: 1, workload: RumorSource(), clients: 0..<5

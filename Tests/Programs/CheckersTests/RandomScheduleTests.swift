@@ -32,12 +32,12 @@ struct RandomScheduleTests {
     }
   }
 
-  static func fired(_ cluster: Cluster<RaftChecker>) -> Set<String> {
+  static func violatedNames(_ cluster: Cluster<RaftChecker>) -> Set<String> {
     Set(cluster.checker.violations.map { "\($0.invariant)" })
   }
 
-  /// The expected invariants that no run of a broken cluster violates. Ends as soon as all were violated, which
-  /// takes some hundreds of runs for the rare ones.
+  /// Returns the expected invariants that no run of a faulty cluster violates. Stops once all have been violated,
+  /// which takes several hundred runs for the rare ones.
   static func unviolated(
     _ expected: Set<String>, _ breaking: (inout Cluster<RaftChecker>) -> Void
   ) -> Set<String> {
@@ -47,13 +47,13 @@ struct RandomScheduleTests {
       var cluster = cluster(seed: UInt64(2 * seed))
       breaking(&cluster)
       cluster.run(steps: 10_000)
-      missing.subtract(fired(cluster))
+      missing.subtract(violatedNames(cluster))
     }
     return missing
   }
 
-  @Test("A cluster on correct hosts violates nothing", arguments: 0..<50)
-  func honest(_ seed: UInt64) {
+  @Test("A cluster on correct hosts causes no violation", arguments: 0..<50)
+  func noFalsePositives(_ seed: UInt64) {
     var cluster = Self.cluster(seed: seed)
     cluster.run(steps: 20_000)
     #expect(cluster.checker.violations.first == nil)
@@ -82,7 +82,7 @@ struct RandomScheduleTests {
     #expect(missing.isEmpty)
   }
 
-  @Test("The checker detects a network that turns refusals into votes")
+  @Test("The checker detects a network that turns rejections into votes")
   func forgedVotes() {
     let missing = Self.unviolated(["election-safety"]) {
       $0.forge = { packet, _ in
@@ -118,7 +118,7 @@ struct RandomScheduleTests {
   }
 
   @Test("The checker detects a host that sends messages before its writes complete")
-  func hastyHosts() {
+  func sendsBeforeSync() {
     let missing = Self.unviolated(["promise-before-durable", "committed-is-durable"]) {
       $0.tamper = { effects, _ in withoutWaiting(&effects) }
     }
@@ -133,7 +133,7 @@ struct RandomScheduleTests {
     fork.damage = { disk, _ in disk.durable[1] = [] }
     fork.run(steps: 20_000)
     cluster.run(steps: 20_000)
-    #expect(!Self.fired(fork).isEmpty)
-    #expect(Self.fired(cluster).isEmpty)
+    #expect(!Self.violatedNames(fork).isEmpty)
+    #expect(Self.violatedNames(cluster).isEmpty)
   }
 }

@@ -5,7 +5,7 @@ import FaultlineRaftKVProgram
 import FaultlineWorkloads
 import Testing
 
-@Suite("The checker of read freshness")
+@Suite("Read freshness checker")
 struct ReadCheckerTests {
   typealias Change = (inout ContiguousArray<Effect<RaftKV>>) -> Void
 
@@ -29,39 +29,39 @@ struct ReadCheckerTests {
     "A linearizable read that misses an entry committed before it violates reads-are-current",
     arguments: [ReadMode.readIndex, .lease, .follower, .session, .stale], [0, 1] as [LogIndex])
   func staleRead(_ mode: ReadMode, _ index: LogIndex) {
-    var stage = Stage()
-    stage.elect(0)
-    stage.commitFirst()
-    stage.step(2, .message(Self.read(mode), from: Endpoint(NodeID(3))), changing: silenced)
-    stage.step(2, .connectionClosed(Endpoint(NodeID(1))), changing: Self.answering(index))
+    var harness = RaftHarness()
+    harness.elect(0)
+    harness.commitFirst()
+    harness.step(2, .message(Self.read(mode), from: Endpoint(NodeID(3))), changing: silenced)
+    harness.step(2, .connectionClosed(Endpoint(NodeID(1))), changing: Self.answering(index))
     let promises = mode != .session && mode != .stale
-    #expect(stage.fired == (promises && index == 0 ? ["reads-are-current"] : []))
+    #expect(harness.violatedNames == (promises && index == 0 ? ["reads-are-current"] : []))
   }
 
-  @Test("A duplicated read may be answered from what was committed when it first arrived")
+  @Test("A duplicated read may be served at the commit index of its first arrival")
   func copiedRead() {
-    var stage = Stage()
-    stage.elect(0)
-    stage.step(2, .message(Self.read(.follower), from: Endpoint(NodeID(3))), changing: silenced)
-    stage.commitFirst()
-    stage.step(2, .message(Self.read(.follower), from: Endpoint(NodeID(3))), changing: silenced)
-    for _ in 0..<2 { stage.step(2, .connectionClosed(Endpoint(NodeID(1))), changing: Self.answering(0)) }
-    #expect(stage.fired == [])
+    var harness = RaftHarness()
+    harness.elect(0)
+    harness.step(2, .message(Self.read(.follower), from: Endpoint(NodeID(3))), changing: silenced)
+    harness.commitFirst()
+    harness.step(2, .message(Self.read(.follower), from: Endpoint(NodeID(3))), changing: silenced)
+    for _ in 0..<2 { harness.step(2, .connectionClosed(Endpoint(NodeID(1))), changing: Self.answering(0)) }
+    #expect(harness.violatedNames == [])
   }
 
   @Test("A read need not include entries that are committed while it waits")
   func committedMeanwhile() {
-    var stage = Stage()
-    stage.elect(0)
-    stage.step(2, .message(Self.read(.follower), from: Endpoint(NodeID(3))), changing: silenced)
-    stage.commitFirst()
-    stage.step(2, .connectionClosed(Endpoint(NodeID(1))), changing: Self.answering(0))
-    #expect(stage.fired == [])
+    var harness = RaftHarness()
+    harness.elect(0)
+    harness.step(2, .message(Self.read(.follower), from: Endpoint(NodeID(3))), changing: silenced)
+    harness.commitFirst()
+    harness.step(2, .connectionClosed(Endpoint(NodeID(1))), changing: Self.answering(0))
+    #expect(harness.violatedNames == [])
   }
 }
 
-extension Stage {
-  /// The first entry of n1, the leader of term 1, is stored on a majority, and committed.
+extension RaftHarness {
+  /// Replicates and commits the first entry of n1, the leader of term 1.
   fileprivate mutating func commitFirst() {
     append([entry(1)], to: 1, from: 0, term: 1)
     complete(1)

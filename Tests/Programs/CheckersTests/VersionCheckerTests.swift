@@ -4,12 +4,12 @@ import FaultlineRaft
 import FaultlineRaftKVProgram
 import Testing
 
-@Suite("The checker of wire versions")
+@Suite("Wire version checker")
 struct VersionCheckerTests {
   static let one = WireVersion(rawValue: 1)
   static let two = WireVersion(rawValue: 2)
 
-  private static func stage() -> Stage { Stage(versions: [one, two, two]) }
+  private static func harness() -> RaftHarness { RaftHarness(versions: [one, two, two]) }
 
   private static func heartbeat(in version: WireVersion) -> Input<RaftKV> {
     let message = AppendEntries(term: 1, previousIndex: 0, previousTerm: 0, commit: 0, entries: [])
@@ -19,34 +19,34 @@ struct VersionCheckerTests {
 
   @Test("Acting on a message in an unsupported version violates speaks-what-is-understood", arguments: [0, 1, 2])
   func accepting(_ change: Int) {
-    var stage = Self.stage()
-    var other = Self.stage()
+    var harness = Self.harness()
+    var other = Self.harness()
     other.step(0, Self.heartbeat(in: Self.one))
     let obeyed = other.servers[0]
-    stage.step(0, Self.heartbeat(in: Self.two), showing: change == 1 ? obeyed : nil) { effects in
+    harness.step(0, Self.heartbeat(in: Self.two), showing: change == 1 ? obeyed : nil) { effects in
       if change == 2 { effects.append(.setTimer(TimerID(0), after: .zero)) }
     }
-    #expect(stage.fired == (change == 0 ? [] : ["speaks-what-is-understood"]))
-    #expect(stage.checker.versionRefusals == 1)
+    #expect(harness.violatedNames == (change == 0 ? [] : ["speaks-what-is-understood"]))
+    #expect(harness.checker.versionRefusals == 1)
   }
 
   @Test("A message in a supported version is checked as usual", arguments: [0, 2])
   func known(_ process: Int) {
-    var stage = Self.stage()
-    stage.step(process, Self.heartbeat(in: process == 0 ? Self.one : Self.two))
-    #expect(stage.servers[process].serverStatus.term == 1)
-    #expect(stage.fired.isEmpty && stage.checker.versionRefusals == 0)
+    var harness = Self.harness()
+    harness.step(process, Self.heartbeat(in: process == 0 ? Self.one : Self.two))
+    #expect(harness.servers[process].serverStatus.term == 1)
+    #expect(harness.violatedNames.isEmpty && harness.checker.versionRefusals == 0)
   }
 
   @Test(
     "Writing or announcing an unsupported version violates speaks-what-is-understood",
     arguments: [(1, 1), (1, 2), (2, 2)] as [(UInt8, UInt8)])
   func writing(_ version: UInt8, _ highest: UInt8) {
-    var stage = Self.stage()
-    stage.step(0, Self.heartbeat(in: Self.one)) { effects in
+    var harness = Self.harness()
+    harness.step(0, Self.heartbeat(in: Self.one)) { effects in
       effects = rewritten(effects, in: WireVersion(rawValue: version), announcing: WireVersion(rawValue: highest))
     }
-    #expect(stage.fired == (highest == 1 ? [] : ["speaks-what-is-understood"]))
+    #expect(harness.violatedNames == (highest == 1 ? [] : ["speaks-what-is-understood"]))
   }
 }
 
@@ -57,7 +57,7 @@ struct MixedVersionTests {
   }
 
   /// Runs three servers, of which only the last has version 1, and returns its last log index.
-  private static func told(_ seed: UInt64, always: Bool) -> (checker: RaftChecker, last: LogIndex) {
+  private static func runMixed(_ seed: UInt64, always: Bool) -> (checker: RaftChecker, last: LogIndex) {
     var cluster = cluster(seed: seed, versions: [2, 2, 1])
     if always {
       cluster.tamper = { effects, _ in
@@ -72,7 +72,7 @@ struct MixedVersionTests {
     "Servers with versions 1 and 2 elect leaders and replicate entries together", arguments: 0..<20 as Range<UInt64>
   )
   func mixed(_ seed: UInt64) {
-    let (checker, last) = Self.told(seed, always: false)
+    let (checker, last) = Self.runMixed(seed, always: false)
     #expect(checker.violations.first == nil)
     #expect(last > 20)
   }
@@ -80,14 +80,14 @@ struct MixedVersionTests {
   @Test(
     "If all servers always write version 2, a version 1 server receives no entries", arguments: [0, 1] as [UInt64])
   func always(_ seed: UInt64) {
-    let (checker, last) = Self.told(seed, always: true)
+    let (checker, last) = Self.runMixed(seed, always: true)
     #expect(last == 0)
     #expect(checker.versionRefusals > 0)
     #expect(Set(checker.violations.map { "\($0.invariant)" }) == ["speaks-what-is-understood"])
   }
 }
 
-/// The effects with the header of every message between servers replaced.
+/// Replaces the header of every server-to-server message in the effects.
 private func rewritten(
   _ effects: ContiguousArray<Effect<RaftKV>>, in version: WireVersion, announcing highest: WireVersion
 ) -> ContiguousArray<Effect<RaftKV>> {

@@ -85,7 +85,7 @@ struct CodecTests {
   }
 
   @Test(
-    "Every message is unchanged after encoding and decoding, and has the announced size",
+    "Every message round-trips through encoding, and has the declared size",
     arguments: 0..<messages.count)
   func roundTrip(_ number: Int) throws {
     let message = Self.messages[number]
@@ -111,12 +111,12 @@ struct CodecTests {
 
   @Test("Damaged and random bytes are either decoded or rejected, without a crash")
   func hostile() {
-    var dice = Dice(seed: 1)
+    var rng = SeededRandom(seed: 1)
     for round in 0..<20_000 {
       var bytes = Self.encoded(Self.messages[round % Self.messages.count])
-      if round % 3 == 0 { bytes = dice.bytes(upTo: 80) }
-      if round % 3 == 1 { bytes[Int(dice.below(UInt64(bytes.count)))] = UInt8(dice.below(256)) }
-      if round % 3 == 2 { bytes[Int(dice.below(UInt64(bytes.count)))] ^= 1 << UInt8(dice.below(8)) }
+      if round % 3 == 0 { bytes = rng.bytes(upTo: 80) }
+      if round % 3 == 1 { bytes[Int(rng.below(UInt64(bytes.count)))] = UInt8(rng.below(256)) }
+      if round % 3 == 2 { bytes[Int(rng.below(UInt64(bytes.count)))] ^= 1 << UInt8(rng.below(8)) }
       if let message = try? Self.decoded(bytes, as: KVMessage.self) {
         #expect(message.wireSize == Self.encoded(message).count)
       }
@@ -126,15 +126,16 @@ struct CodecTests {
 
   @Test("A server survives any message that can be decoded", arguments: 0..<8)
   func hostileToServers(_ seed: UInt64) {
-    var dice = Dice(seed: seed)
+    var rng = SeededRandom(seed: seed)
     let version = WireVersion(rawValue: UInt8(1 + seed % 2))
-    var server = Bench(RaftKV(server: NodeID(0), settings: RaftKVSettings(servers: 3, wireVersion: version)))
+    var server = ProgramHarness(
+      RaftKV(server: NodeID(0), settings: RaftKVSettings(servers: 3, wireVersion: version)))
     server.start()
     for round in 0..<5_000 {
-      var bytes = Self.encoded(Self.messages[Int(dice.below(UInt64(Self.messages.count)))])
-      for _ in 0..<dice.below(4) { bytes[Int(dice.below(UInt64(bytes.count)))] = UInt8(dice.below(256)) }
+      var bytes = Self.encoded(Self.messages[Int(rng.below(UInt64(Self.messages.count)))])
+      for _ in 0..<rng.below(4) { bytes[Int(rng.below(UInt64(bytes.count)))] = UInt8(rng.below(256)) }
       if let message = try? Self.decoded(bytes, as: KVMessage.self) {
-        server.hear(message, from: UInt32(dice.below(4)))
+        server.hear(message, from: UInt32(rng.below(4)))
       }
       if round % 50 == 0 { server.step(.timerFired(TimerID(0)), after: .milliseconds(400)) }
       if round % 3 == 0 { server.step(.timerFired(TimerID(2))) }
@@ -149,7 +150,7 @@ struct CodecTests {
     #expect(throws: WireError.self) { try Self.decoded(Self.encoded(message), as: KVMessage.self) }
   }
 
-  @Test("A gossip message is unchanged after encoding and decoding", arguments: [[], [1], [1, 5, UInt64.max]])
+  @Test("A gossip message round-trips through encoding", arguments: [[], [1], [1, 5, UInt64.max]])
   func gossip(_ rumors: [UInt64]) throws {
     let message = GossipMessage(rumors: rumors)
     let bytes = Self.encoded(message)

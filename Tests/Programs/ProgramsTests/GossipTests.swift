@@ -5,13 +5,13 @@ import Testing
 
 @Suite("A gossip node")
 struct GossipTests {
-  static func node(_ id: UInt32 = 0, nodes: Int = 4, fanout: Int = 2) -> Bench<Gossip> {
-    Bench(
+  static func node(_ id: UInt32 = 0, nodes: Int = 4, fanout: Int = 2) -> ProgramHarness<Gossip> {
+    ProgramHarness(
       Gossip(
         id: NodeID(id), settings: GossipSettings(nodes: nodes, interval: .milliseconds(100), fanout: fanout)))
   }
 
-  static func begin(_ node: inout Bench<Gossip>, _ number: UInt64) -> [Effect<Gossip>] {
+  static func begin(_ node: inout ProgramHarness<Gossip>, _ number: UInt64) -> [Effect<Gossip>] {
     node.step(.request(RequestID(number), RumorSource().request(number: number, choices: Choices(seed: 1))))
   }
 
@@ -26,10 +26,10 @@ struct GossipTests {
   }
 
   @Test("A node sends rumors to other nodes, never to itself, and only after writing them")
-  func tells() {
+  func propagates() {
     var node = Self.node(2)
     node.start()
-    #expect(sends(node.step(.timerFired(TimerID(0)))).isEmpty, "it knows nothing yet")
+    #expect(sends(node.step(.timerFired(TimerID(0)))).isEmpty, "the node has no rumors yet")
     node.hear(GossipMessage(rumors: [1]), from: 1)
     for _ in 0..<50 {
       let told = sends(node.step(.timerFired(TimerID(0))))
@@ -73,7 +73,7 @@ struct GossipTests {
   }
 
   @Test(
-    "If a crash has left the copies different, a node writes both again before it sends a rumor",
+    "If the two copies differ after a crash, a node rewrites both before it sends a rumor",
     arguments: [([7], [7, 8]), ([7, 8], [7]), ([], [7, 8])] as [([UInt64], [UInt64])])
   func differentCopies(first: [UInt64], second: [UInt64]) {
     var node = Self.node()
@@ -88,7 +88,7 @@ struct GossipTests {
     var node = Self.node()
     node.start()
     guard case .exit? = node.step(.writeFailed(WriteToken(1))).first else {
-      Issue.record("the node went on after a failed write")
+      Issue.record("the node continued after a failed write")
       return
     }
   }

@@ -4,12 +4,12 @@ import FaultlineRaftKVProgram
 import FaultlineWorkloads
 import Testing
 
-@Suite("The requests of the key-value store")
+@Suite("Key-value request generation")
 struct KVRequestsTests {
   static let mixed = KVRequests(Generator(Register(weights: [50_000, 40_000, 2_500, 7_500])))
 
   @Test("The same number and seed always give the same operation")
-  func repeatable() {
+  func deterministic() {
     for number in 0..<200 {
       let once = Self.mixed.request(number: UInt64(number), choices: Choices(seed: 4))
       #expect(once == Self.mixed.request(number: UInt64(number), choices: Choices(seed: 4)))
@@ -38,7 +38,8 @@ struct KVRequestsTests {
     let expected: [Int] =
       switch exponent {
       case 0: [5_000, 5_000, 5_000, 5_000]
-      // 1/kˢ over their sum: for s = 0.99, 1 + 0.5035 + 0.3370 + 0.2535; for 1.5, 1 + 0.3536 + 0.1925 + 0.125.
+      // The weights are 1/kˢ, normalized. Their sum is 1 + 0.5035 + 0.3370 + 0.2535 for s = 0.99, and 1 + 0.3536 +
+      // 0.1925 + 0.125 for s = 1.5.
       case 990: [9_551, 4_808, 3_219, 2_421]
       default: [11_969, 4_232, 2_303, 1_496]
       }
@@ -64,7 +65,7 @@ struct KVRequestsTests {
   func values() {
     let workload = KVRequests(Generator(Register(weights: [0, 100_000])), valueSize: 12)
     guard case .put(_, let value) = workload.request(number: 258, choices: Choices(seed: 1)) else {
-      Issue.record("a mix of puts gave another operation")
+      Issue.record("a put-only workload generated another operation")
       return
     }
     #expect(value == [2, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0])

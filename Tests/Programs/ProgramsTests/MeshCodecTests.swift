@@ -10,9 +10,9 @@ import Testing
 @Suite("Encoding of mesh messages")
 struct MeshCodecTests {
   static let sharedExperience: SharedExperience = {
-    var pupil = LessonsTests.Pupil(2)
-    for report in LessonsTests.reports { _ = pupil.learn(report) }
-    return pupil.sharedExperience
+    var learner = SharedExperienceTests.Learner(2)
+    for report in SharedExperienceTests.reports { _ = learner.learn(report) }
+    return learner.sharedExperience
   }()
 
   static let further: [MeshPacket.Content] = {
@@ -76,9 +76,11 @@ struct MeshCodecTests {
     + contents.map { .packet(MeshPacket(from: NodeID(1), to: NodeID(2), hops: 3, $0)) }
     + RegistryTests.registries.map { .registry($0) }
     + [
-      .sharedExperience(ExperienceParcel(.init(incarnation: 0, number: 0, receiver: nil, state: SharedExperience()))),
+      .sharedExperience(
+        ExperienceParcel(.init(incarnation: 0, number: 0, receiver: nil, state: SharedExperience()))),
       .sharedExperience(ExperienceParcel(.init(incarnation: 1, number: 2, receiver: 0, state: sharedExperience))),
-      .sharedExperience(ExperienceParcel(.init(incarnation: .max, number: .max, receiver: nil, state: sharedExperience))),
+      .sharedExperience(
+        ExperienceParcel(.init(incarnation: .max, number: .max, receiver: nil, state: sharedExperience))),
       .learned(number: 1, of: 2, in: 3), .learned(number: .max, of: .max, in: .max),
     ]
 
@@ -90,7 +92,7 @@ struct MeshCodecTests {
   }
 
   @Test(
-    "Every message is unchanged after encoding and decoding, and has the announced size",
+    "Every message round-trips through encoding, and has the declared size",
     arguments: messages.indices)
   func roundTrip(_ number: Int) throws {
     let message = Self.messages[number]
@@ -121,11 +123,11 @@ struct MeshCodecTests {
 
   @Test("Damaged and random bytes are either decoded or rejected, without a crash")
   func hostile() {
-    var dice = Dice(seed: 2)
+    var rng = SeededRandom(seed: 2)
     for round in 0..<20_000 {
       var bytes = CodecTests.encoded(Self.messages[round % Self.messages.count])
-      if round % 4 == 0 { bytes = [UInt8(dice.below(14))] + dice.bytes(upTo: 80) }
-      for _ in 0..<round % 4 { bytes[Int(dice.below(UInt64(bytes.count)))] = UInt8(dice.below(256)) }
+      if round % 4 == 0 { bytes = [UInt8(rng.below(14))] + rng.bytes(upTo: 80) }
+      for _ in 0..<round % 4 { bytes[Int(rng.below(UInt64(bytes.count)))] = UInt8(rng.below(256)) }
       guard let message = try? CodecTests.decoded(bytes, as: MeshMessage.self) else { continue }
       #expect(message.wireSize == CodecTests.encoded(message).count)
     }
@@ -139,12 +141,12 @@ struct MeshCodecTests {
       writer.write(work)
       return CodecTests.encoded(MeshMessage.packet(ask)).dropLast(8) + writer.bytes
     }
-    func isRefused(_ work: UInt64) -> Bool { (try? CodecTests.decoded(bytes(work), as: MeshMessage.self)) == nil }
-    #expect(!isRefused(315_576_000_000_000_000) && isRefused(315_576_000_000_000_001))
-    #expect(isRefused(.max) && isRefused(1 << 63))
+    func isRejected(_ work: UInt64) -> Bool { (try? CodecTests.decoded(bytes(work), as: MeshMessage.self)) == nil }
+    #expect(!isRejected(315_576_000_000_000_000) && isRejected(315_576_000_000_000_001))
+    #expect(isRejected(.max) && isRejected(1 << 63))
   }
 
-  @Test("Lessons with an invalid flag are rejected")
+  @Test("Shared experience with an invalid flag is rejected")
   func flag() {
     var bytes = CodecTests.encoded(Self.messages.first { $0.kind == 13 }!)
     bytes[1] = 2

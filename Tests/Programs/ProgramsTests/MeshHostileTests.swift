@@ -8,13 +8,13 @@ import Testing
 struct MeshHostileTests {
   /// A node with a simulated host: its timers, and the writes and work in progress.
   struct Hosted {
-    var bench: Bench<Mesh>
+    var harness: ProgramHarness<Mesh>
     var timers: Set<UInt8> = []
     var syncs: [WriteToken] = []
     var work: [WorkID] = []
     var reads = 0
     var restarts: UInt64 = 0
-    /// How many writes and pieces of work were completed.
+    /// The number of completed writes and work items.
     var done = 0
     let settings: Boxed<MeshSettings>
 
@@ -24,14 +24,15 @@ struct MeshHostileTests {
       settings.queue = 8
       var loop = LoopSettings.standard
       loop.healthyInterval = .seconds(3)
-      settings.healing = HealingSettings(coordinators: coordinators.map { NodeID($0) }, rules: .standard, loop: loop)
+      settings.healing = HealingSettings(
+        coordinators: coordinators.map { NodeID($0) }, rules: .standard, loop: loop)
       self.settings = Boxed(settings)
-      bench = Bench(Mesh(id: NodeID(1), settings: self.settings))
+      harness = ProgramHarness(Mesh(id: NodeID(1), settings: self.settings))
       start()
     }
 
     mutating func start() {
-      bench.program = Mesh(id: NodeID(1), settings: settings)
+      harness.program = Mesh(id: NodeID(1), settings: settings)
       timers = []
       syncs = []
       work = []
@@ -42,7 +43,7 @@ struct MeshHostileTests {
 
     mutating func step(_ input: Input<Mesh>, after pause: Nanoseconds = .milliseconds(1)) {
       var ends = false
-      for effect in bench.step(input, after: pause) {
+      for effect in harness.step(input, after: pause) {
         switch effect {
         case .setTimer(let timer, _): timers.insert(timer.rawValue)
         case .cancelTimer(let timer): timers.remove(timer.rawValue)
@@ -57,8 +58,8 @@ struct MeshHostileTests {
     }
 
     /// Gives the node one random input from its host.
-    mutating func goOn(_ dice: inout Dice) {
-      switch dice.below(5) {
+    mutating func stepRandomly(_ rng: inout SeededRandom) {
+      switch rng.below(5) {
       case 0 where !syncs.isEmpty:
         done += 1
         step(.writeCompleted(syncs.removeFirst()))
@@ -67,47 +68,47 @@ struct MeshHostileTests {
         step(.workDone(work.removeFirst()))
       case 2 where reads > 0:
         reads -= 1
-        let share = dice.below(1_000_001)
+        let share = rng.below(1_000_001)
         step(
           .resources(
             ResourceReading(
-              busy: share, own: dice.below(share + 1), memory: dice.word(), limit: dice.below(2) == 0 ? nil : 1)))
-      case 3: step(.request(RequestID(dice.word()), MeshOperation(key: dice.below(100))))
+              busy: share, own: rng.below(share + 1), memory: rng.word(), limit: rng.below(2) == 0 ? nil : 1)))
+      case 3: step(.request(RequestID(rng.word()), MeshOperation(key: rng.below(100))))
       default:
-        guard let timer = timers.sorted().dropFirst(Int(dice.below(UInt64(max(1, timers.count))))).first else {
+        guard let timer = timers.sorted().dropFirst(Int(rng.below(UInt64(max(1, timers.count))))).first else {
           return
         }
         timers.remove(timer)
-        step(.timerFired(TimerID(timer)), after: .milliseconds(Int64(dice.below(400))))
+        step(.timerFired(TimerID(timer)), after: .milliseconds(Int64(rng.below(400))))
       }
     }
   }
 
-  static func message(_ dice: inout Dice) -> MeshMessage? {
-    var bytes = CodecTests.encoded(MeshCodecTests.messages[Int(dice.below(UInt64(MeshCodecTests.messages.count)))])
-    for _ in 0..<dice.below(4) { bytes[Int(dice.below(UInt64(bytes.count)))] = UInt8(dice.below(256)) }
+  static func message(_ rng: inout SeededRandom) -> MeshMessage? {
+    var bytes = CodecTests.encoded(MeshCodecTests.messages[Int(rng.below(UInt64(MeshCodecTests.messages.count)))])
+    for _ in 0..<rng.below(4) { bytes[Int(rng.below(UInt64(bytes.count)))] = UInt8(rng.below(256)) }
     guard let message = try? CodecTests.decoded(bytes, as: MeshMessage.self) else { return nil }
-    guard case .packet(let packet) = message, dice.below(4) > 0 else { return message }
+    guard case .packet(let packet) = message, rng.below(4) > 0 else { return message }
     // Otherwise hardly any packet would be addressed to this node.
     return .packet(
-      MeshPacket(from: NodeID(UInt32(dice.below(5))), to: NodeID(1), hops: packet.hops, packet.content))
+      MeshPacket(from: NodeID(UInt32(rng.below(5))), to: NodeID(1), hops: packet.hops, packet.content))
   }
 
-  @Test("A node survives any message that can be decoded, whether or not it is in the council", arguments: 0..<8)
+  @Test("A node survives any decodable message, whether or not it is a coordinator", arguments: 0..<8)
   func survives(seed: UInt64) throws {
-    var dice = Dice(seed: seed)
+    var rng = SeededRandom(seed: seed)
     var node = try Hosted(coordinators: seed % 2 == 0 ? [0, 1, 2] : [0])
     for _ in 0..<6_000 {
-      if dice.below(3) > 0, let message = Self.message(&dice) {
-        node.step(.message(message, from: Endpoint(NodeID(UInt32(dice.below(4))))))
+      if rng.below(3) > 0, let message = Self.message(&rng) {
+        node.step(.message(message, from: Endpoint(NodeID(UInt32(rng.below(4))))))
       } else {
-        node.goOn(&dice)
+        node.stepRandomly(&rng)
       }
-      if dice.below(500) == 0 { node.start() }
+      if rng.below(500) == 0 { node.start() }
     }
-    #expect(node.done > 20 && !node.bench.program.details.isEmpty && !node.timers.isEmpty)
-    #expect(node.bench.now > .zero + .seconds(60), "its loop has turned")
-    let owner = node.bench.program.registry.owner(of: dice.word(), nodes: 4)
+    #expect(node.done > 20 && !node.harness.program.details.isEmpty && !node.timers.isEmpty)
+    #expect(node.harness.now > .zero + .seconds(60), "the control loop has run")
+    let owner = node.harness.program.registry.owner(of: rng.word(), nodes: 4)
     #expect(owner.index < 4)
   }
 }

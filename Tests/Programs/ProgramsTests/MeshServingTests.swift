@@ -7,18 +7,18 @@ import Testing
 @Suite("A mesh node whose requests take processing time")
 struct MeshServingTests {
   /// A node in the topology of `MeshTests` that serves at most two requests at once.
-  static func node(_ id: UInt32) throws -> Bench<Mesh> {
+  static func node(_ id: UInt32) throws -> ProgramHarness<Mesh> {
     var settings = try MeshTests.settings().value
     settings.work = .constant(.milliseconds(1))
     settings.queue = 2
     settings.memory = 100
-    var node = Bench(Mesh(id: NodeID(id), settings: Boxed(settings)))
+    var node = ProgramHarness(Mesh(id: NodeID(id), settings: Boxed(settings)))
     node.start()
     return node
   }
 
   static func ask(_ number: UInt64, _ owner: UInt32, from source: UInt32 = 0) -> MeshPacket {
-    let operation = MeshOperation(key: MeshTests.askedKey(of: owner), work: .milliseconds(7))
+    let operation = MeshOperation(key: MeshTests.requestedKey(of: owner), work: .milliseconds(7))
     return MeshPacket(from: NodeID(source), to: NodeID(owner), .ask(RequestID(number), operation))
   }
 
@@ -44,17 +44,17 @@ struct MeshServingTests {
     #expect(Self.works(effects).map(\.demand) == [Demand(time: .milliseconds(7), memory: 100)])
     let answer = MeshTests.packets(node.step(.workDone(WorkID(0))))
     #expect(answer.map(\.to) == [2] && answer[0].packet.content == .answer(RequestID(9)))
-    #expect(sends(node.step(.workDone(WorkID(0)))).isEmpty, "nobody is answered twice")
+    #expect(sends(node.step(.workDone(WorkID(0)))).isEmpty, "no request gets two responses")
   }
 
-  @Test("A node refuses requests beyond its capacity, and accepts more when one is done")
-  func refuses() throws {
+  @Test("A node rejects requests beyond its capacity, and accepts more when one is done")
+  func rejects() throws {
     var node = try Self.node(3)
     for number: UInt64 in 1...2 { node.hear(.packet(Self.ask(number, 3)), from: 2) }
     let rejection = MeshTests.packets(node.hear(.packet(Self.ask(3, 3)), from: 2))
     #expect(rejection.map(\.packet.content) == [.rejection(RequestID(3))])
     #expect(rejection[0].packet.destination == NodeID(0))
-    let operation = MeshOperation(key: MeshTests.askedKey(of: 3))
+    let operation = MeshOperation(key: MeshTests.requestedKey(of: 3))
     #expect(replies(node.step(.request(RequestID(4), operation))) == [.overloaded])
     node.step(.workDone(WorkID(0)))
     #expect(Self.works(node.hear(.packet(Self.ask(5, 3)), from: 2)).map(\.work) == [2])
@@ -65,7 +65,7 @@ struct MeshServingTests {
     arguments: [true, false])
   func own(inTime: Bool) throws {
     var node = try Self.node(3)
-    let operation = MeshOperation(key: MeshTests.askedKey(of: 3), work: .milliseconds(7))
+    let operation = MeshOperation(key: MeshTests.requestedKey(of: 3), work: .milliseconds(7))
     #expect(replies(node.step(.request(RequestID(1), operation))).isEmpty)
     if inTime {
       #expect(replies(node.step(.workDone(WorkID(0)))) == [.served(by: NodeID(3))])
@@ -76,10 +76,10 @@ struct MeshServingTests {
     }
   }
 
-  @Test("A request that its owner refuses fails as overloaded")
+  @Test("A request that its owner rejects fails as overloaded")
   func refused() throws {
     var node = try Self.node(0)
-    node.step(.request(RequestID(1), MeshOperation(key: MeshTests.askedKey(of: 3))))
+    node.step(.request(RequestID(1), MeshOperation(key: MeshTests.requestedKey(of: 3))))
     let rejection = MeshMessage.packet(MeshPacket(from: NodeID(3), to: NodeID(0), .rejection(RequestID(1))))
     #expect(replies(node.hear(rejection, from: 1)) == [.overloaded])
     #expect(replies(node.hear(rejection, from: 1)).isEmpty)
@@ -99,7 +99,7 @@ struct MeshServingTests {
   }
 
   @Test("A neighbor whose hello shows an older registry is sent the newer one", arguments: [UInt64(4), 5, 6])
-  func tells(version: UInt64) throws {
+  func propagates(version: UInt64) throws {
     var node = try Self.node(1)
     node.hear(.registry(Self.registry(5, without: 3)), from: 0)
     let hello = Hello(number: 1, heard: 0, ago: 0, missed: 0, registry: version)
@@ -114,7 +114,7 @@ struct MeshServingTests {
   @Test("Requests go to the current owner of their key, and a former owner forwards them")
   func newOwner() throws {
     let registry = Self.registry(1, without: 3)
-    let key = MeshTests.askedKey(of: 3)
+    let key = MeshTests.requestedKey(of: 3)
     let owner = registry.owner(of: key, nodes: 4)
     #expect(owner != NodeID(3))
     var former = try Self.node(3)
@@ -157,7 +157,7 @@ struct MeshServingTests {
     #expect(outcomes == [works && isFull ? .overloaded : .served(by: NodeID(0))])
   }
 
-  @Test("A node without healing ignores lessons, acknowledgements, proposals and council messages")
+  @Test("A node without healing ignores experience, acknowledgements, proposals and coordinator messages")
   func noHealing() throws {
     var node = try Self.node(1)
     for message in MeshCodecTests.messages where [9, 10, 13, 14].contains(message.kind) {

@@ -6,8 +6,8 @@ import Testing
 struct RegistryTests {
   static func registry(_ decisions: [(UInt32, Registry.ServiceState)]) -> Registry {
     var registry = Registry()
-    for (place, decision) in decisions.enumerated() {
-      registry.apply(Registry.Decision(NodeID(decision.0), decision.1), version: UInt64(place) + 1)
+    for (position, decision) in decisions.enumerated() {
+      registry.apply(Registry.Decision(NodeID(decision.0), decision.1), version: UInt64(position) + 1)
     }
     return registry
   }
@@ -49,7 +49,7 @@ struct RegistryTests {
     #expect([0, 1, 3, 4].allSatisfy { (1_500...1_850).contains(counts[$0]) }, "\(counts)")
   }
 
-  @Test("Keys return to a node that serves again, whatever the order of earlier changes")
+  @Test("Keys return to a node that serves again, regardless of the order of earlier changes")
   func back() {
     let one = Self.registry([(1, .drained), (3, .quarantined), (1, .quarantined), (1, .serving), (0, .drained)])
     let other = Self.registry([(0, .drained), (3, .quarantined)])
@@ -60,7 +60,7 @@ struct RegistryTests {
   }
 
   @Test("The description of a registry names nodes n1, n2 and so on")
-  func words() {
+  func descriptions() {
     #expect(Registry().summary == "version 0: all serve")
     let registry = Self.registry([(3, .quarantined), (0, .drained)])
     #expect(registry.summary == "version 2: n1 drained, n4 quarantined")
@@ -77,14 +77,14 @@ struct RegistryTests {
       out += 1
     }
     #expect(out == (nodes - 1) / 2)
-    // A node out of service can always change its standing or return to service.
+    // A node out of service can always change its service state or return to service.
     for deviation in registry.deviations {
       #expect(registry.admits(Registry.Decision(deviation.node, .quarantined), nodes: nodes))
       #expect(registry.admits(Registry.Decision(deviation.node, .serving), nodes: nodes))
     }
   }
 
-  @Test("A decision that changes nothing or names an unknown node is not admitted")
+  @Test("A decision that changes nothing or names an unknown node is rejected")
   func noChange() {
     let registry = Self.registry([(1, .drained)])
     #expect(!registry.admits(Registry.Decision(NodeID(1), .drained), nodes: 5))
@@ -100,7 +100,7 @@ struct RegistryTests {
     registry([(1, .drained), (1, .serving)]),
   ]
 
-  @Test("A registry is unchanged after encoding and decoding, and has the announced size", arguments: registries)
+  @Test("A registry round-trips through encoding, and has the declared size", arguments: registries)
   func roundTrip(registry: Registry) throws {
     let bytes = Self.encoded(registry)
     #expect(bytes.count == registry.wireSize)
@@ -112,7 +112,7 @@ struct RegistryTests {
     }
   }
 
-  @Test("Unsorted nodes, unknown standings and an excessive count are rejected")
+  @Test("Unsorted nodes, unknown service states and an excessive count are rejected")
   func damaged() {
     func refused(_ change: (inout [UInt8]) -> Void) -> Bool {
       var bytes = Self.encoded(Self.registry([(1, .drained), (2, .quarantined)]))
@@ -121,14 +121,14 @@ struct RegistryTests {
       return (try? Registry.decode(from: &reader)) == nil
     }
     #expect(!refused { _ in })
-    // The version, the count, and five bytes for each: the node, lowest byte first or last, and its standing.
+    // The layout is the version, the count, and five bytes per entry: the node ID and its service state.
     let nodes = [12..<16, 17..<21]
-    #expect(refused { bytes in for byte in nodes[1] { bytes[byte] = bytes[byte - 5] } }, "the same twice")
+    #expect(refused { bytes in for byte in nodes[1] { bytes[byte] = bytes[byte - 5] } }, "duplicate node")
     #expect(
       refused { bytes in for (one, other) in zip(nodes[0], nodes[1]) { bytes.swapAt(one, other) } }, "descending")
     for serviceState: UInt8 in [0, 4, 255] { #expect(refused { $0[16] = serviceState }) }
     #expect(!refused { $0[16] = 2 })
-    for byte in 8..<12 { #expect(refused { $0[byte] = 0xFF }, "more than there are bytes") }
+    for byte in 8..<12 { #expect(refused { $0[byte] = 0xFF }, "the count exceeds the message size") }
   }
 
   @Test("Spares do not count as nodes that are out of service")
@@ -141,7 +141,7 @@ struct RegistryTests {
     }
   }
 
-  @Test("A decision is five bytes long; other lengths and unknown standings are invalid")
+  @Test("A decision is five bytes long; other lengths and unknown service states are invalid")
   func decisions() {
     for serviceState in Registry.ServiceState.allCases {
       let decision = Registry.Decision(NodeID(.max), serviceState)

@@ -6,10 +6,10 @@ import Testing
 
 @Suite("A replica of shared objects")
 struct ReplicaTests {
-  static func node(_ id: UInt32 = 0, nodes: Int = 4, fanout: Int = 1, deltas: Int = 8) -> Bench<Replica> {
+  static func node(_ id: UInt32 = 0, nodes: Int = 4, fanout: Int = 1, deltas: Int = 8) -> ProgramHarness<Replica> {
     var settings = ReplicaSettings(nodes: nodes, interval: .milliseconds(100), fanout: fanout, deltas: deltas)
     settings.replication.catchUp = .state
-    return Bench(Replica(id: NodeID(id), settings: settings))
+    return ProgramHarness(Replica(id: NodeID(id), settings: settings))
   }
 
   static func message(_ content: SyncMessage<SharedObjects>.Content, from node: UInt32) -> ReplicaMessage {
@@ -17,8 +17,8 @@ struct ReplicaTests {
       SyncMessage(from: ReplicaID(NodeID(node)), to: NodeID(1 - node), known: VersionVector(), content))
   }
 
-  static func ask(
-    _ node: inout Bench<Replica>, _ number: UInt64, _ operation: ReplicaOperation
+  static func submit(
+    _ node: inout ProgramHarness<Replica>, _ number: UInt64, _ operation: ReplicaOperation
   ) -> [Effect<Replica>] {
     node.step(.request(RequestID(number), operation))
   }
@@ -41,38 +41,38 @@ struct ReplicaTests {
   }
 
   @Test("The description of a delta lists its changes and the versions that its sender knows")
-  func words() throws {
+  func descriptions() throws {
     var node = Self.node()
     node.start()
-    _ = Self.ask(&node, 1, .put(3, 40))
-    _ = Self.ask(&node, 2, .increment(2))
+    _ = Self.submit(&node, 1, .put(3, 40))
+    _ = Self.submit(&node, 2, .increment(2))
     _ = node.step(.writeCompleted(WriteToken(1)))
     let sent = sends(node.step(.timerFired(TimerID(0))))
     let words = try #require(sent.first).message.summary
     #expect(words == "up to 2 of incarnation 0, version n1 to 2, counter 2, map 3 is 40")
   }
 
-  @Test("A replica answers a request only after everything in the answer is on disk")
+  @Test("A replica answers a request only after everything in the response is on disk")
   func answers() {
     var node = Self.node()
     node.start()
-    #expect(replies(Self.ask(&node, 1, .increment(2))).isEmpty)
-    #expect(replies(Self.ask(&node, 2, .read)).isEmpty, "what it would tell may be lost")
+    #expect(replies(Self.submit(&node, 1, .increment(2))).isEmpty)
+    #expect(replies(Self.submit(&node, 2, .read)).isEmpty, "the value is not durable yet")
     let answers = replies(node.step(.writeCompleted(WriteToken(1))))
     guard answers.count == 2, case .read(let reading) = answers[1] else {
       Issue.record("a change and a read were not answered")
       return
     }
     #expect(answers[0] == .done && reading.counter == 2)
-    #expect(replies(Self.ask(&node, 4, .read)) == [.read(reading)], "nothing to wait for")
-    #expect(replies(Self.ask(&node, 3, .remove(1))) == [.done], "nothing to remove, and nothing to wait for")
+    #expect(replies(Self.submit(&node, 4, .read)) == [.read(reading)], "nothing to wait for")
+    #expect(replies(Self.submit(&node, 3, .remove(1))) == [.done], "nothing to remove, and nothing to wait for")
   }
 
   @Test("A replica sends deltas to other nodes, never to itself, and only after writing them")
-  func tells() {
+  func propagates() {
     var node = Self.node(2)
     node.start()
-    _ = Self.ask(&node, 1, .add(5))
+    _ = Self.submit(&node, 1, .add(5))
     for _ in 0..<50 {
       let told = sends(node.step(.timerFired(TimerID(0))))
       #expect(told.count == 1 && told.allSatisfy { $0.to != 2 && $0.to < 4 && $0.after == WriteToken(1) })
@@ -80,11 +80,11 @@ struct ReplicaTests {
   }
 
   @Test("A replica stores a received delta once, and acknowledges it after the write")
-  func hears() {
+  func receives() {
     var (source, node) = (Self.node(0), Self.node(1))
     source.start()
     node.start()
-    _ = Self.ask(&source, 1, .write(7))
+    _ = Self.submit(&source, 1, .write(7))
     let state = source.program.replicator.snapshot
     let parcel = Self.message(.parcel(.init(incarnation: 0, number: 1, receiver: nil, state: state)), from: 0)
     let first = node.hear(parcel, from: 0)
@@ -109,11 +109,11 @@ struct ReplicaTests {
   func deltas() {
     var node = Self.node(0, nodes: 2)
     node.start()
-    _ = Self.ask(&node, 1, .increment(1))
+    _ = Self.submit(&node, 1, .increment(1))
     var told = Self.parcels(node.step(.timerFired(TimerID(0))))
     #expect(told.map(\.parcel.receiver) == [nil])
     node.hear(Self.message(.acknowledgement(number: 1, of: 0), from: 1), from: 1)
-    _ = Self.ask(&node, 2, .add(9))
+    _ = Self.submit(&node, 2, .add(9))
     told = Self.parcels(node.step(.timerFired(TimerID(0))))
     #expect(told.map(\.parcel.receiver) == [0] && told[0].parcel.state.state.counter.value == 0)
     #expect(told[0].parcel.state.state.set.elements == [9])
@@ -123,13 +123,13 @@ struct ReplicaTests {
   func restarts() throws {
     var node = Self.node()
     node.start()
-    let written = Self.records(Self.ask(&node, 1, .write(3)) + Self.ask(&node, 2, .add(1)))
+    let written = Self.records(Self.submit(&node, 1, .write(3)) + Self.submit(&node, 2, .add(1)))
     let before = try #require(node.program.objects.register.written?.at)
     var next = Self.node()
     _ = next.step(.started(Recovered(files: [ContiguousArray(written)], restarts: 1)))
     #expect(next.program.objects == node.program.objects)
     #expect(next.program.replica != node.program.replica && next.program.replica.node == NodeID(0))
-    _ = Self.ask(&next, 3, .write(4))
+    _ = Self.submit(&next, 3, .write(4))
     #expect(try #require(next.program.objects.register.written?.at) > before)
   }
 
@@ -137,7 +137,7 @@ struct ReplicaTests {
   func torn() {
     var node = Self.node()
     node.start()
-    let written = Self.records(Self.ask(&node, 1, .add(1)) + Self.ask(&node, 2, .add(2)))
+    let written = Self.records(Self.submit(&node, 1, .add(1)) + Self.submit(&node, 2, .add(2)))
     var next = Self.node()
     let file = StoredFile(ContiguousArray(written), damagedRecords: [.init(position: 1, kind: .torn)])
     let effects = next.step(.started(Recovered(files: [file], restarts: 1)))
@@ -152,7 +152,7 @@ struct ReplicaTests {
     node.start()
     var kept: [ReplicaRecord] = []
     for number in 0..<500 {
-      for effect in Self.ask(&node, UInt64(number), .increment(1)) {
+      for effect in Self.submit(&node, UInt64(number), .increment(1)) {
         switch effect {
         case .append(let record, _): kept.append(record)
         case .replace(_, let record): kept = [record]
@@ -172,12 +172,12 @@ struct ReplicaTests {
     node.start()
     var replaced: [UInt64] = []
     for number in UInt64(1)...70 {
-      let effects = Self.ask(&node, number, .increment(1))
+      let effects = Self.submit(&node, number, .increment(1))
       if effects.contains(where: { if case .replace = $0 { true } else { false } }) { replaced.append(number) }
     }
     #expect(replaced == [65, 66, 67, 68, 69, 70])
     node.step(.writeCompleted(WriteToken(70)))
-    #expect(!Self.ask(&node, 71, .increment(1)).contains { if case .replace = $0 { true } else { false } })
+    #expect(!Self.submit(&node, 71, .increment(1)).contains { if case .replace = $0 { true } else { false } })
   }
 
   @Test("A replica sends deltas to as many different peers as its fanout")
@@ -192,7 +192,7 @@ struct ReplicaTests {
     var node = Self.node()
     node.start()
     guard case .exit? = node.step(.writeFailed(WriteToken(1))).first else {
-      Issue.record("the node went on after a failed write")
+      Issue.record("the node continued after a failed write")
       return
     }
   }
@@ -208,7 +208,7 @@ struct ReplicaTests {
     node.start()
     let source = ReplicaSource(objects: SharedObject.allCases)
     for number in UInt64(0)..<300 {
-      _ = Self.ask(&node, number, source.request(number: number, choices: Choices(seed: number)))
+      _ = Self.submit(&node, number, source.request(number: number, choices: Choices(seed: number)))
     }
     let objects = node.program.objects
     let counts = Mirror(reflecting: objects).children.compactMap { ($0.value as? any CRDT)?.tombstones }
@@ -217,14 +217,14 @@ struct ReplicaTests {
     #expect(objects.tombstones == counts.reduce(0, +))
   }
 
-  @Test("A message is unchanged after encoding and decoding, and truncated bytes are rejected", arguments: 0..<30)
+  @Test("A message round-trips through encoding, and truncated bytes are rejected", arguments: 0..<30)
   func codec(seed: UInt64) throws {
     var node = Self.node()
     node.start()
     for number in UInt64(0)..<20 {
       let operation = ReplicaSource(objects: SharedObject.allCases).request(
         number: number, choices: Choices(seed: seed))
-      _ = Self.ask(&node, number, operation)
+      _ = Self.submit(&node, number, operation)
     }
     let contents: [SyncMessage<SharedObjects>.Content] = [
       .parcel(.init(incarnation: 3, number: seed, receiver: 2, state: node.program.replicator.snapshot)),

@@ -26,13 +26,13 @@ struct ServerTests {
           entries: ContiguousArray(entries))))
   }
 
-  static func follower() -> Bench<RaftKV> {
-    var server = Bench(RaftKV(server: NodeID(0), settings: RaftKVSettings(servers: 3)))
+  static func follower() -> ProgramHarness<RaftKV> {
+    var server = ProgramHarness(RaftKV(server: NodeID(0), settings: RaftKVSettings(servers: 3)))
     server.start()
     return server
   }
 
-  static func leader() -> Bench<RaftKV> {
+  static func leader() -> ProgramHarness<RaftKV> {
     var server = follower()
     server.step(.timerFired(TimerID(0)), after: .milliseconds(400))
     server.hear(.raft(.voteReply(VoteReply(term: 1, granted: true, isPreVote: true))), from: 1)
@@ -46,9 +46,9 @@ struct ServerTests {
   }
 
   @Test(
-    "A server that is not the leader refuses requests, and names the leader if it knows it",
+    "A server that is not the leader rejects requests, and names the leader if it knows it",
     arguments: [false, true])
-  func refuses(_ knows: Bool) {
+  func rejects(_ knows: Bool) {
     var server = Self.follower()
     if knows { server.hear(Self.append([], term: 1, behind: (0, 0), commit: 0), from: 2) }
     let answers = Self.answers(server.hear(Self.request(1), from: 5))
@@ -71,7 +71,7 @@ struct ServerTests {
     #expect(answers == [KVResponse(request: RequestID(1), attempt: 3, answer: .expired)])
   }
 
-  @Test("A proposal that another leader's entry replaces is refused")
+  @Test("A proposal that another leader's entry replaces is rejected")
   func superseded() {
     var server = Self.leader()
     server.hear(Self.request(1), from: 5)
@@ -95,14 +95,14 @@ struct ServerTests {
     let effects = server.step(.writeFailed(WriteToken(2)))
     #expect(effects.count == 1)
     guard case .exit? = effects.first else {
-      Issue.record("the server went on after a failed write")
+      Issue.record("the server continued after a failed write")
       return
     }
   }
 
   @Test("A restarted server recovers its term, vote and log from disk")
   func recovers() {
-    var server = Bench(RaftKV(server: NodeID(0), settings: RaftKVSettings(servers: 3)))
+    var server = ProgramHarness(RaftKV(server: NodeID(0), settings: RaftKVSettings(servers: 3)))
     server.start([[.hardState(HardState(term: 4, vote: NodeID(2)))], [.entry(.noop(term: 3))]])
     let raft = server.program.server?.raft
     #expect(raft?.state == HardState(term: 4, vote: NodeID(2)))
@@ -121,7 +121,7 @@ struct ServerTests {
   }
 
   @Test("A leader ignores an acknowledgement of entries beyond its log")
-  func tooMuch() {
+  func acknowledgementBeyondLog() {
     var server = Self.leader()
     server.hear(.raft(.appendReply(AppendReply(term: 1, result: .matched(99)))), from: 1)
     #expect(server.program.serverStatus.commit == 0)
@@ -137,10 +137,11 @@ struct ServerTests {
   }
 
   /// A follower that has applied one entry, and has begun to build a snapshot of it.
-  private func building() -> Bench<RaftKV> {
+  private func building() -> ProgramHarness<RaftKV> {
     var settings = SnapshotSettings(entries: 1)
     settings.buildTime = .seconds(1)
-    var server = Bench(RaftKV(server: NodeID(0), settings: RaftKVSettings(servers: 3, snapshots: settings)))
+    var server = ProgramHarness(
+      RaftKV(server: NodeID(0), settings: RaftKVSettings(servers: 3, snapshots: settings)))
     server.start()
     let effects = server.hear(Self.append([Self.put(1)], term: 1, behind: (0, 0), commit: 1), from: 1)
     #expect(
@@ -149,7 +150,7 @@ struct ServerTests {
     return server
   }
 
-  @Test("Commands that are applied during a build count for the next snapshot")
+  @Test("Commands applied while a snapshot is being built count toward the next snapshot")
   func bytesDuringABuild() {
     var server = building()
     server.hear(Self.append((2...9).map(Self.put), term: 1, behind: (1, 1), commit: 9), from: 1)
@@ -170,7 +171,7 @@ struct ServerTests {
     effects.compactMap { if case .replace(_, .snapshot(let snapshot)) = $0 { snapshot } else { nil } }
   }
 
-  @Test("A server goes on applying entries while it builds a snapshot, which has the state of its beginning")
+  @Test("A server keeps applying entries while it builds a point-in-time snapshot")
   func backgroundSnapshot() throws {
     var server = building()
     let fingerprint = server.program.fingerprint

@@ -10,12 +10,12 @@ struct StoreSnapshotTests {
   static func key(_ number: Int) -> KVKey { KVKey(number: number) }
 
   /// A server that takes a snapshot after every `entries` entries, and then keeps none of them in its log.
-  static func server(entries: Int = 1, level: Int = 1) -> Bench<RaftKV> {
+  static func server(entries: Int = 1, level: Int = 1) -> ProgramHarness<RaftKV> {
     var rules = Rules.standard
     rules.limits.trailing = 0
     let settings = RaftKVSettings(
       servers: 1, rules: rules, sessions: 16, snapshots: SnapshotSettings(entries: entries, level: level))
-    return Bench(RaftKV(server: NodeID(0), settings: settings))
+    return ProgramHarness(RaftKV(server: NodeID(0), settings: settings))
   }
 
   /// The content of a server's disk according to its effects.
@@ -43,7 +43,7 @@ struct StoreSnapshotTests {
 
     var recovered: Recovered<RaftRecord> { recovered(damaged: false) }
 
-    /// - Parameter damaged: whether its snapshot is damaged.
+    /// Returns the state that a restart recovers, optionally with a damaged snapshot.
     func recovered(damaged: Bool) -> Recovered<RaftRecord> {
       let state = ContiguousArray(state.map { [RaftRecord.hardState($0)] } ?? [])
       return Recovered(
@@ -59,8 +59,8 @@ struct StoreSnapshotTests {
   /// A single server that has handled these operations, and its disk.
   static func asked(
     _ operations: [KVOperation], entries: Int = 3, level: Int = 1
-  ) -> (server: Bench<RaftKV>, disk: DiskImage) {
-    var bench = server(entries: entries, level: level)
+  ) -> (server: ProgramHarness<RaftKV>, disk: DiskImage) {
+    var harness = server(entries: entries, level: level)
     var disk = DiskImage()
     var written: UInt64 = 0
     func complete(_ effects: [Effect<RaftKV>]) -> [Effect<RaftKV>] {
@@ -68,13 +68,13 @@ struct StoreSnapshotTests {
       var pending = effects
       while pending.contains(where: { if case .sync = $0 { true } else { false } }) {
         written += 1
-        pending = bench.step(.writeCompleted(WriteToken(written)))
+        pending = harness.step(.writeCompleted(WriteToken(written)))
         all += pending
       }
       return all
     }
     func act(_ input: Input<RaftKV>, after time: Nanoseconds = .zero) -> [Effect<RaftKV>] {
-      let effects = complete(bench.step(input, after: time))
+      let effects = complete(harness.step(input, after: time))
       disk.take(effects)
       return effects
     }
@@ -91,7 +91,7 @@ struct StoreSnapshotTests {
       _ = act(.message(.request(request), from: Endpoint(NodeID(5))))
       _ = act(.timerFired(TimerID(2)))
     }
-    return (bench, disk)
+    return (harness, disk)
   }
 
   static let operations: [KVOperation] =
@@ -108,7 +108,7 @@ struct StoreSnapshotTests {
   func restarted(entries: Int) {
     let (before, disk) = Self.asked(Self.operations, entries: entries)
     #expect((disk.snapshot != nil) == (entries < 1_000))
-    #expect((disk.first > 0) == (disk.snapshot != nil), "the log is cut")
+    #expect((disk.first > 0) == (disk.snapshot != nil), "the log is compacted")
     var after = Self.server(entries: 1_000)
     after.step(.started(disk.recovered))
     // Entries in the snapshot are applied immediately, the others when they are committed again.
@@ -153,13 +153,13 @@ struct StoreSnapshotTests {
     var (_, disk) = Self.asked(Self.operations, entries: 3)
     let snapshot = try #require(disk.snapshot)
     var content = snapshot.content
-    // The version in its frame.
+    // Changes the version in the snapshot's frame header.
     content[4] ^= 4
     disk.snapshot = Snapshot(lastIndex: snapshot.lastIndex, lastTerm: snapshot.lastTerm, content: content)
     var after = Self.server()
     let effects = after.step(.started(disk.recovered))
     guard effects.count == 1, case .exit = effects[0] else {
-      Issue.record("expected nothing but an end, found \(effects)")
+      Issue.record("expected only an exit, found \(effects)")
       return
     }
   }

@@ -27,7 +27,7 @@ struct WireVersionTests {
   }
 
   @Test(
-    "In daring mode a version 4 server uses version 4 for a peer that it has not heard from",
+    "In optimistic mode a version 4 server uses version 4 for a peer that it has not heard from",
     arguments: [1, 2, 3, 4] as [UInt8])
   func optimistic(_ own: UInt8) {
     var versions = WireVersions(own: WireVersion(rawValue: own), members: 3)
@@ -59,7 +59,7 @@ struct WireVersionTests {
     #expect(versions.refusal == Self.header(1, 2))
   }
 
-  @Test("The version that a peer announced last counts, even if it is lower")
+  @Test("A peer's most recently announced version applies, even if it is lower")
   func last() {
     var versions = WireVersions(own: Self.two, members: 3)
     for (heard, written) in [(2, 2), (1, 1), (2, 2), (1, 1)] as [(UInt8, UInt8)] {
@@ -151,12 +151,12 @@ struct WireVersionTests {
 
 @Suite("Servers with different wire versions")
 struct MixedServerTests {
-  static func idle(_ version: UInt8, _ id: UInt32) -> Bench<RaftKV> {
+  static func idle(_ version: UInt8, _ id: UInt32) -> ProgramHarness<RaftKV> {
     let settings = RaftKVSettings(servers: 3, wireVersion: WireVersion(rawValue: version))
-    return Bench(RaftKV(server: NodeID(id), settings: settings))
+    return ProgramHarness(RaftKV(server: NodeID(id), settings: settings))
   }
 
-  static func server(_ version: UInt8) -> Bench<RaftKV> {
+  static func server(_ version: UInt8) -> ProgramHarness<RaftKV> {
     var server = idle(version, 0)
     server.start()
     return server
@@ -172,13 +172,13 @@ struct MixedServerTests {
     sends(effects).compactMap { if case .raft(_, let header) = $0.message { header } else { nil } }
   }
 
-  @Test("A server answers a message in an unsupported version with a version refusal")
-  func refuses() {
+  @Test("A server answers a message in an unsupported version with a version rejection")
+  func rejects() {
     var server = Self.server(1)
     let effects = server.hear(Self.heartbeat(2, 2), from: 2)
     #expect(effects.count == 1)
     guard case .versionRefused(let header)? = sends(effects).first?.message else {
-      Issue.record("there is no refusal")
+      Issue.record("expected a version rejection")
       return
     }
     #expect(header == WireVersionTests.header(1, 1))
@@ -217,13 +217,13 @@ struct MixedServerTests {
     other.hear(.versionRefused(WireVersionTests.header(1, 3)), from: 2)
     let older = requests(other.hear(asked, from: 1))
     #expect(older[2]?.0 == WireVersionTests.header(3, 4) && older[2]?.1 == false)
-    // A peer that refused the vote request is asked again, but only once.
+    // A vote request that a peer rejected is retried, but only once.
     let again = requests(server.hear(.versionRefused(WireVersionTests.header(1, 3)), from: 2))
     #expect(again.count == 1 && again[2]?.0 == WireVersionTests.header(3, 4) && again[2]?.1 == false)
     #expect(requests(server.hear(.versionRefused(WireVersionTests.header(1, 3)), from: 2)).isEmpty)
   }
 
-  @Test("After a version refusal the leader sends its entries again in the lower version")
+  @Test("After a version rejection the leader sends its entries again in the lower version")
   func recordVersion() throws {
     var server = ServerTests.leader()
     server.step(.writeCompleted(WriteToken(2)))
@@ -234,7 +234,7 @@ struct MixedServerTests {
     #expect(Self.entries(sent.map(\.message)) == [[WireVersionTests.four.rawValue: 1]])
     let again = sends(server.hear(.versionRefused(WireVersionTests.header(1, 1)), from: 1)).filter { $0.to == 1 }
     #expect(Self.entries(again.map(\.message)) == [[WireVersionTests.one.rawValue: 1]])
-    // A second refusal does not make the leader send anything again.
+    // A second rejection does not make the leader send anything again.
     server.hear(.versionRefused(WireVersionTests.header(1, 1)), from: 1)
     let third = sends(server.step(.timerFired(TimerID(1)))).filter { $0.to == 1 }
     #expect(Self.entries(third.map(\.message)) == [[WireVersionTests.one.rawValue: 0]])
@@ -252,27 +252,27 @@ struct MixedServerTests {
 
   /// Two of three servers; messages arrive and writes complete immediately.
   private struct Pair {
-    var servers: [Bench<RaftKV>]
+    var servers: [ProgramHarness<RaftKV>]
     var probes = 0
     var queue: [(to: Int, message: KVMessage)] = []
 
     init(leader: UInt8, follower: UInt8) {
       servers = [MixedServerTests.idle(leader, 0), MixedServerTests.idle(follower, 1)]
       let logs: [[Term]] = [[1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 3], [1, 1, 2, 2, 2, 2, 2, 2, 2, 2]]
-      for place in 0...1 {
+      for position in 0...1 {
         let state: ContiguousArray<RaftRecord> = [.hardState(HardState(term: 3))]
-        let log = ContiguousArray(logs[place].map { RaftRecord.entry(.noop(term: $0)) })
-        take(servers[place].start([state, log, state]), from: place)
+        let log = ContiguousArray(logs[position].map { RaftRecord.entry(.noop(term: $0)) })
+        take(servers[position].start([state, log, state]), from: position)
       }
     }
 
-    mutating func take(_ effects: [Effect<RaftKV>], from place: Int) {
+    mutating func take(_ effects: [Effect<RaftKV>], from position: Int) {
       for effect in effects {
         switch effect {
         case .send(let message, let peer, _, _) where peer.host.index <= 1:
           if case .raft(.appendEntries, _) = message { probes += 1 }
           queue.append((peer.host.index, message))
-        case .sync(let token, _): take(servers[place].step(.writeCompleted(token)), from: place)
+        case .sync(let token, _): take(servers[position].step(.writeCompleted(token)), from: position)
         default: break
         }
       }
@@ -292,7 +292,7 @@ struct MixedServerTests {
   @Test(
     "A leader finds where a follower's log diverges, faster if both support conflict hints",
     arguments: [1, 2] as [UInt8], [1, 2] as [UInt8])
-  func astray(_ leader: UInt8, _ follower: UInt8) {
+  func divergentLog(_ leader: UInt8, _ follower: UInt8) {
     var pair = Pair(leader: leader, follower: follower)
     pair.elect()
     #expect(pair.servers[0].program.serverStatus.role == .leader)

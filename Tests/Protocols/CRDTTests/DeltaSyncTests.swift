@@ -64,7 +64,7 @@ struct DeltaSyncTests {
   }
 
   @Test("Changes received from a peer's earlier incarnation are sent back, as it may have lost them")
-  func toldInAnotherLife() {
+  func receivedFromEarlierIncarnation() {
     var source = Source()
     source.count()
     source.sync.acknowledge(1, of: 0, by: peer, in: 1)
@@ -80,11 +80,11 @@ struct DeltaSyncTests {
     source.sync.acknowledge(1, of: 0, by: peer, in: 0)
     #expect(source.parcel(peer).state == GCounter())
     source.sync.acknowledge(9, of: 0, by: peer, in: 0)
-    #expect(source.parcel(peer).number == 3, "nor does one of what was never sent")
+    #expect(source.parcel(peer).number == 3, "an acknowledgement of unsent changes is ignored")
   }
 
   @Test("A restarted peer is sent the full state, as it may have lost everything")
-  func newLife() {
+  func newIncarnation() {
     var source = Source()
     source.count()
     source.sync.acknowledge(1, of: 0, by: peer, in: 0)
@@ -93,11 +93,11 @@ struct DeltaSyncTests {
     source.sync.acknowledge(1, of: 0, by: peer, in: 1)
     source.sync.acknowledge(1, of: 0, by: peer, in: 0)
     source.sync.observe(peer, in: 0)
-    #expect(source.parcel(peer).receiver == 1, "messages of its last life come late")
+    #expect(source.parcel(peer).receiver == 1, "messages from the previous incarnation are ignored")
   }
 
   @Test("Acknowledgements for a replica's own earlier incarnation are ignored")
-  func ownLife() {
+  func ownEarlierIncarnation() {
     var source = Source(incarnation: 2)
     source.count()
     source.sync.acknowledge(1, of: 1, by: peer, in: 0)
@@ -105,7 +105,7 @@ struct DeltaSyncTests {
   }
 
   @Test("A replica merges only deltas for its current incarnation, but any full state")
-  func fitting() {
+  func incarnationMatch() {
     let sync = DeltaSync<GCounter>(incarnation: 4, capacity: 1)
     #expect(sync.canMerge(.init(incarnation: 0, number: 1, receiver: nil, state: GCounter())))
     #expect(sync.canMerge(.init(incarnation: 0, number: 1, receiver: 4, state: GCounter())))
@@ -113,7 +113,7 @@ struct DeltaSyncTests {
   }
 
   /// A replica that records which changes it has, so that missing earlier changes show as a gap.
-  private struct Knower {
+  private struct TrackingReplica {
     let id: NodeID
     var state = CausalContext()
     var sync: DeltaSync<CausalContext>
@@ -133,7 +133,7 @@ struct DeltaSyncTests {
     var hasGap: Bool { state.ranges.contains { $0.numbers.lowerBound != 1 } }
   }
 
-  private struct Letter {
+  private struct InFlightDelta {
     let from: NodeID
     let to: Int
     let parcel: DeltaSync<CausalContext>.Parcel
@@ -150,20 +150,20 @@ struct DeltaSyncTests {
     "No replica receives a change before earlier ones, despite network faults and restarts",
     arguments: 1...200)
   func noGaps(seed: Int) {
-    var numbers = Numbers(seed)
-    var knowers = (0..<3).map { Knower($0, incarnation: 0) }
-    var letters: [Letter] = []
+    var numbers = SeededRandom(seed)
+    var knowers = (0..<3).map { TrackingReplica($0, incarnation: 0) }
+    var letters: [InFlightDelta] = []
     var receipts: [Receipt] = []
     for _ in 0..<400 {
       let who = numbers.next(below: 3)
       switch numbers.next(below: 16) {
-      case 0: knowers[who] = Knower(who, incarnation: knowers[who].sync.incarnation + 1)
+      case 0: knowers[who] = TrackingReplica(who, incarnation: knowers[who].sync.incarnation + 1)
       case 1...3: knowers[who].change()
       case 4...7:
         let to = (who + 1 + numbers.next(below: 2)) % 3
         let parcel = knowers[who].sync.parcel(for: NodeID(UInt32(to)), of: knowers[who].state)
         for _ in 0..<numbers.next(below: 3) {
-          letters.append(Letter(from: knowers[who].id, to: to, parcel: parcel))
+          letters.append(InFlightDelta(from: knowers[who].id, to: to, parcel: parcel))
         }
       case 8...11 where !letters.isEmpty:
         let letter = letters.remove(at: numbers.next(below: letters.count))
@@ -201,7 +201,7 @@ struct DeltaSyncTests {
     #expect(knowers[0].state == knowers[1].state && knowers[1].state == knowers[2].state)
   }
 
-  /// Counts how many changes were copied to create it.
+  /// A CRDT that counts how many changes were copied to build it.
   private struct Copied: CRDT {
     var changes = 0
     var copies = 0

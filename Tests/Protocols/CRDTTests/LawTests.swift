@@ -7,18 +7,18 @@ struct LawTests {
   /// Checks all laws of a semilattice for every pair and many triples of the states.
   ///
   /// - Parameter states: states of one history; other histories use the same IDs for different changes.
-  private func check<State: Subject>(_ states: [State], triples: Int, _ numbers: inout Numbers) {
+  private func check<State: TestableCRDT>(_ states: [State], triples: Int, _ numbers: inout SeededRandom) {
     let bottom = State()
     for one in states {
       #expect(one.merged(with: one) == one, "merging is idempotent")
-      #expect(one.merged(with: bottom) == one && bottom.merged(with: one) == one, "the bottom adds nothing")
+      #expect(one.merged(with: bottom) == one && bottom.merged(with: one) == one, "bottom is the identity")
       for other in states {
         let both = one.merged(with: other)
         #expect(both == other.merged(with: one), "merging is commutative")
-        #expect(both.merged(with: one) == both && both.merged(with: other) == both, "what is merged is above both")
+        #expect(both.merged(with: one) == both && both.merged(with: other) == both, "a merge is an upper bound")
         if numbers.next(below: 4) == 0 { checkDigest(of: one, at: other) }
         var changed = one
-        #expect(changed.merge(other) == (both != one), "whether something came by it is told")
+        #expect(changed.merge(other) == (both != one), "merge reports whether the state changed")
       }
     }
     for _ in 0..<triples {
@@ -30,45 +30,47 @@ struct LawTests {
     }
   }
 
-  private func checkDigest<State: Subject>(of one: State, at other: State) {
+  private func checkDigest<State: TestableCRDT>(of one: State, at other: State) {
     var writer = WireWriter()
     one.encodeDigest(into: &writer)
     var reader = WireReader(writer.bytes)
     let difference = try? other.difference(fromDigest: &reader)
-    #expect(difference.map(one.merged) == one.merged(with: other), "the difference adds what the whole state would")
+    #expect(
+      difference.map(one.merged) == one.merged(with: other), "the difference has the same effect as the full state")
     #expect(one != other || difference == State(), "equal states have no difference")
   }
 
   /// Checks that merging all deltas in any order, and twice, gives the merged state of all replicas.
-  private func checkDeltas<State: Subject>(_ company: Company<State>, _ numbers: inout Numbers) {
-    let full = company.states.reduce(State()) { $0.merged(with: $1) }
+  private func checkDeltas<State: TestableCRDT>(_ replicaGroup: ReplicaGroup<State>, _ numbers: inout SeededRandom)
+  {
+    let full = replicaGroup.states.reduce(State()) { $0.merged(with: $1) }
     var fromDeltas = State()
-    var waiting = company.deltas + company.deltas
+    var waiting = replicaGroup.deltas + replicaGroup.deltas
     while !waiting.isEmpty { fromDeltas.merge(waiting.remove(at: numbers.next(below: waiting.count))) }
-    #expect(fromDeltas == full, "the deltas are the full state")
+    #expect(fromDeltas == full, "the merged deltas equal the full state")
   }
 
-  private func random<State: Subject>(_: State.Type, seed: Int) {
-    var numbers = Numbers(seed)
-    var company = Company<State>(2 + seed % 3)
-    let moves = Company<State>.moves(company.states.count)
+  private func random<State: TestableCRDT>(_: State.Type, seed: Int) {
+    var numbers = SeededRandom(seed)
+    var replicaGroup = ReplicaGroup<State>(2 + seed % 3)
+    let moves = ReplicaGroup<State>.moves(replicaGroup.states.count)
     for _ in 0..<30 {
-      let before = company
-      company.move(numbers.next(below: moves))
-      for (old, new) in zip(before.states, company.states) {
-        #expect(old.merged(with: new) == new, "a change goes upwards")
+      let before = replicaGroup
+      replicaGroup.move(numbers.next(below: moves))
+      for (old, new) in zip(before.states, replicaGroup.states) {
+        #expect(old.merged(with: new) == new, "changes are inflationary")
       }
-      if company.deltas.count > before.deltas.count {
-        let actor = company.states.indices.first { company.states[$0] != before.states[$0] }
+      if replicaGroup.deltas.count > before.deltas.count {
+        let actor = replicaGroup.states.indices.first { replicaGroup.states[$0] != before.states[$0] }
         if let actor {
           #expect(
-            before.states[actor].merged(with: company.deltas.last!) == company.states[actor],
-            "a delta does what the change did")
+            before.states[actor].merged(with: replicaGroup.deltas.last!) == replicaGroup.states[actor],
+            "a delta has the same effect as its change")
         }
       }
     }
-    check(Array(company.reached), triples: 200, &numbers)
-    checkDeltas(company, &numbers)
+    check(Array(replicaGroup.reached), triples: 200, &numbers)
+    checkDeltas(replicaGroup, &numbers)
   }
 
   @Test("The laws hold in random histories of two to four replicas", arguments: 1...60)
@@ -76,21 +78,21 @@ struct LawTests {
     for subject in subjects { random(subject, seed: seed) }
   }
 
-  private func exhaustive<State: Subject>(_: State.Type, length: Int) {
-    let moves = Company<State>.moves(2)
-    var numbers = Numbers(1)
-    func go(_ company: Company<State>, _ left: Int) {
+  private func exhaustive<State: TestableCRDT>(_: State.Type, length: Int) {
+    let moves = ReplicaGroup<State>.moves(2)
+    var numbers = SeededRandom(1)
+    func go(_ replicaGroup: ReplicaGroup<State>, _ left: Int) {
       guard left > 0 else {
-        check(Array(company.reached), triples: 3, &numbers)
-        return checkDeltas(company, &numbers)
+        check(Array(replicaGroup.reached), triples: 3, &numbers)
+        return checkDeltas(replicaGroup, &numbers)
       }
       for move in 0..<moves {
-        var next = company
+        var next = replicaGroup
         next.move(move)
         go(next, left - 1)
       }
     }
-    go(Company(2), length)
+    go(ReplicaGroup(2), length)
   }
 
   @Test("The laws hold in every history of two replicas and a few changes", arguments: subjects.indices)
@@ -99,11 +101,11 @@ struct LawTests {
       subjects[subject], length: subjects[subject].changes == 1 ? 5 : subjects[subject].changes <= 4 ? 4 : 3)
   }
 
-  private func survives<State: Subject>(_: State.Type, seed: Int) throws {
-    var numbers = Numbers(seed)
-    var company = Company<State>(3)
-    for _ in 0..<25 { company.move(numbers.next(below: Company<State>.moves(3))) }
-    for state in company.states + company.deltas {
+  private func survives<State: TestableCRDT>(_: State.Type, seed: Int) throws {
+    var numbers = SeededRandom(seed)
+    var replicaGroup = ReplicaGroup<State>(3)
+    for _ in 0..<25 { replicaGroup.move(numbers.next(below: ReplicaGroup<State>.moves(3))) }
+    for state in replicaGroup.states + replicaGroup.deltas {
       var writer = WireWriter()
       state.encode(into: &writer)
       #expect(writer.bytes.count == state.wireSize)
@@ -117,7 +119,8 @@ struct LawTests {
         var reader = WireReader(damaged)
         guard let other = try? State.decode(from: &reader) else { continue }
         let both = other.merged(with: state)
-        #expect(both.merged(with: other) == both && both.merged(with: state) == both, "what is read keeps the laws")
+        #expect(
+          both.merged(with: other) == both && both.merged(with: state) == both, "decoded values obey the laws")
         #expect(other.merged(with: State()) == other && other.merged(with: other) == other)
       }
     }

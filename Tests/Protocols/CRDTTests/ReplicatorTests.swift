@@ -32,7 +32,7 @@ struct ReplicatorTests {
       }
     }
 
-    /// Lets these nodes talk and collect, once in each second.
+    /// Synchronizes these nodes and collects garbage once per second.
     mutating func run(_ nodes: [Int], seconds: Range<Int64>) throws {
       for second in seconds {
         for from in nodes { replicas[from].collect(at: .zero + .seconds(second)) }
@@ -41,7 +41,7 @@ struct ReplicatorTests {
     }
   }
 
-  @Test("A tombstone waits for a member that is away, and then wins over its addition")
+  @Test("A tombstone is kept for an offline member, and then wins over that member's addition")
   func waits() throws {
     var group = Group()
     group.remove(1, at: 0)
@@ -62,7 +62,7 @@ struct ReplicatorTests {
     #expect(group.replicas[0].collect(at: .zero) == nil && group.replicas[0].unconfirmed == [NodeID(2)])
   }
 
-  @Test("An evicted member keeps its changes, and brings back nothing that was removed")
+  @Test("An evicted member keeps its changes, and does not resurrect removed elements")
   func eviction() throws {
     var group = Group(evictAfter: .seconds(10))
     for element in 1...2 { group.add(element, at: 0) }
@@ -77,7 +77,7 @@ struct ReplicatorTests {
     #expect(group.replicas.allSatisfy { $0.state.elements == [2, 3] })
   }
 
-  @Test("A minority evicts nobody, and the time for an eviction begins when it has a majority again")
+  @Test("A minority evicts no member, and the eviction timeout starts once it regains a majority")
   func minority() throws {
     var group = Group(evictAfter: .seconds(10))
     group.remove(1, at: 0)

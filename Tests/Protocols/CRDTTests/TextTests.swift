@@ -1,13 +1,13 @@
 import FaultlineCRDT
 import Testing
 
-@Suite("A replicated text")
+@Suite("Replicated text")
 struct TextTests {
   let a = ReplicaID(NodeID(0)), b = ReplicaID(NodeID(1))
 
-  @Test("Each edit does what it does to an array, whatever other replicas have done before", arguments: 1...200)
+  @Test("Local edits behave like array edits, regardless of earlier remote edits", arguments: 1...200)
   func edits(seed: Int) throws {
-    var numbers = Numbers(seed)
+    var numbers = SeededRandom(seed)
     var (texts, deltas): ([Text], [Text]) = ([Text(), Text(), Text()], [])
     for step in 0..<150 {
       let place = numbers.next(below: 3)
@@ -40,7 +40,7 @@ struct TextTests {
       deltas.reversed().reduce(Text()) { $0.merged(with: $1) } == texts.reduce(Text()) { $0.merged(with: $1) })
   }
 
-  @Test("Words that are typed concurrently at one place are not interleaved", arguments: 0...2, [false, true])
+  @Test("Words typed concurrently at the same position are not interleaved", arguments: 0...2, [false, true])
   func interleaving(place: Int, isOwnText: Bool) {
     var one = Text()
     one.insert("..", at: 0, by: isOwnText ? a : ReplicaID(NodeID(7)))
@@ -53,7 +53,7 @@ struct TextTests {
     #expect(merged == "leftRITE" || merged == "RITEleft")
   }
 
-  @Test("An insertion into a passage that was removed concurrently stays at its place")
+  @Test("An insertion into a concurrently removed range keeps its position")
   func removedNeighbors() {
     var one = Text()
     one.insert("[remove this]", at: 0, by: a)
@@ -73,7 +73,7 @@ struct TextTests {
   }
 
   @Test(
-    "Deltas stay small while two people take turns at either end and correct themselves", arguments: [false, true])
+    "Deltas stay small while two users alternately insert and delete at either end", arguments: [false, true])
   func shortPositions(atStart: Bool) {
     var text = Text()
     var largest = 0

@@ -18,7 +18,7 @@ struct TypeTests {
     two.merge(one)
     #expect(one.value == -4 && two.value == -4)
     _ = one.add(.min, by: a)
-    #expect(one.value == .min, "and stand still where there are no more numbers")
+    #expect(one.value == .min, "the value saturates")
     var grows = GCounter()
     _ = grows.add(.max, by: a)
     _ = grows.add(1, by: a)
@@ -28,7 +28,7 @@ struct TypeTests {
 
   @Test("Merging two causal contexts with many gaps gives the union of their dots", arguments: 1...20)
   func manyGaps(seed: Int) {
-    var numbers = Numbers(seed)
+    var numbers = SeededRandom(seed)
     var one = CausalContext()
     var two = CausalContext()
     var union = CausalContext()
@@ -50,11 +50,11 @@ struct TypeTests {
     two.merge(one)
     _ = two.remove(1)
     _ = one.add(1, by: a)
-    #expect(one.merged(with: two).contains(1), "added again meanwhile")
+    #expect(one.merged(with: two).contains(1), "the element was added again concurrently")
     one.merge(two)
     two.merge(one)
     _ = two.remove(1)
-    #expect(!one.merged(with: two).contains(1), "removed by who knew all additions")
+    #expect(!one.merged(with: two).contains(1), "the removal observed all additions")
   }
 
   @Test("A set does not grow when elements are repeatedly added and removed")
@@ -146,7 +146,7 @@ struct TypeTests {
     _ = map.write(nil, under: 1, at: HybridTimestamp(wall: 2, logical: 0, replica: a))
     #expect(map[1] == nil && map.keys.isEmpty && map.timestamp(of: 1) != nil)
     map.merge(old)
-    #expect(map[1] == nil, "what is older does not come back")
+    #expect(map[1] == nil, "an older write does not restore the value")
   }
 
   @Test("A removal from a remove-wins set wins over a concurrent addition, and loses to a later one")
@@ -161,7 +161,7 @@ struct TypeTests {
     #expect(one.merged(with: two).elements == ["x"])
   }
 
-  @Test("A two-phase set never takes a removed element back")
+  @Test("A removed element cannot be added to a two-phase set again")
   func twoPhases() {
     var set = TwoPhaseSet<Int>()
     set.add(1)
@@ -183,7 +183,7 @@ struct TypeTests {
     #expect(register.values == ["both"])
   }
 
-  @Test("A rule combines concurrent writes, but not a write with those that it has replaced")
+  @Test("A merge rule combines concurrent writes, but not overwritten ones")
   func customRule() {
     var one = CustomRegister<Lowest>()
     var two = CustomRegister<Lowest>()
@@ -195,7 +195,7 @@ struct TypeTests {
     #expect(one.merged(with: two).value == 9)
   }
 
-  @Test("Different concurrent writes wait for a person, whose choice resolves them everywhere")
+  @Test("Conflicting concurrent writes await manual review, which resolves them on all replicas")
   func review() {
     var one = Card()
     var two = Card()
@@ -212,7 +212,7 @@ struct TypeTests {
     #expect(two.conflicts.isEmpty && two.comments["first"].value == 8)
   }
 
-  @Test("Removing a key of a map leaves what was added to its value concurrently")
+  @Test("Removing a map key preserves concurrent additions to its value")
   func nested() {
     var one = ORMap<String, ORSet<Int>>()
     one.update("k") { $0.add(1, by: a) }
@@ -222,7 +222,7 @@ struct TypeTests {
     #expect(one.keys.isEmpty && one.merged(with: two)["k"].elements == [2])
   }
 
-  @Test("A tombstone stays as long as an addition that has lost to it is not stable")
+  @Test("A tombstone is kept until every addition that it overrides is stable")
   func unstableLoser() {
     var one = RemoveWinsSet<Int>()
     var two = RemoveWinsSet<Int>()
@@ -282,7 +282,7 @@ struct HybridClockTests {
     early.receive(cause)
     #expect(early.tick(at(0), a) > cause)
     late.receive(HybridTimestamp(wall: 0, logical: 9, replica: a))
-    #expect(late.tick(at(7_200), b) > cause, "what is older changes nothing")
+    #expect(late.tick(at(7_200), b) > cause, "an older timestamp does not move the clock back")
   }
 
   @Test("A logical counter that overflows advances the wall time instead")

@@ -2,7 +2,7 @@ import FaultlineControlLoop
 import FaultlinePrimitives
 import Testing
 
-/// Invariants that a control loop's orders must satisfy.
+/// Checks the invariants that a control loop's effects must satisfy.
 private struct Audit {
   struct Action: Hashable {
     let remedy: Remedy
@@ -60,7 +60,7 @@ private struct Audit {
   func check(_ loop: StandardLoop, at now: Instant) {
     #expect(Set(loop.incidents.map(\.id)) == Set(open.keys))
     #expect((loop.mode == .healthy) == loop.incidents.isEmpty)
-    #expect(running.isEmpty || loop.nextWake != nil, "an action runs without a limit")
+    #expect(running.isEmpty || loop.nextWake != nil, "an action runs without a timeout")
     if let wake = loop.nextWake { #expect(wake == timer && wake >= now) }
     for incident in loop.incidents {
       switch incident.state {
@@ -68,7 +68,7 @@ private struct Audit {
       case .open, .verifying, .contained, .exhausted: break
       }
     }
-    // Every remedy in force belongs to an open incident.
+    // Every active remediation belongs to an open incident.
     for action in inForce {
       #expect(loop.incidents.contains { $0.subject == action.subject && $0.inForce.contains(action.remedy) })
     }
@@ -76,18 +76,18 @@ private struct Audit {
 }
 
 private struct Walk {
-  var draws: Draws
-  var loop = StandardLoop(id: me, settings: Boxed(.brisk))
+  var draws: SeededRandom
+  var loop = StandardLoop(id: me, settings: Boxed(.everySecond))
   var audit = Audit()
   var context = LoopContext()
   var now = Instant.zero
-  var orders = Outbox<LoopEffect>()
-  var ill: Set<Series> = []
+  var loopEffects = Outbox<LoopEffect>()
+  var unhealthy: Set<Series> = []
   var asked: [(ticket: Ticket, attempt: Int)] = []
   let series: [Series]
 
   init(seed: UInt64) {
-    draws = Draws(seed)
+    draws = SeededRandom(seed)
     var series = [cpu, ownCPU, memory, queue, service, Series(.latency, me)]
     for peer in UInt32(1)...4 { series += [loss(peer), latency(peer), liveness(peer)] }
     self.series = series
@@ -98,24 +98,24 @@ private struct Walk {
     fireTimer()
     if draws.chance(8) {
       let one = series[Int(draws.draw(below: UInt64(series.count)))]
-      if ill.remove(one) == nil { ill.insert(one) }
+      if unhealthy.remove(one) == nil { unhealthy.insert(one) }
     }
     if draws.chance(1) { context.isDecider.toggle() }
     if draws.chance(1) { context.isOutOfService.toggle() }
     if draws.chance(1) { context.outOfService = draws.chance(50) ? [n(1), n(3)] : [] }
     if draws.chance(1) { loop.forget(series[Int(draws.draw(below: UInt64(series.count)))]) }
-    if draws.chance(1) { loop.missed(Metric.allCases[Int(draws.draw(below: 8))], &orders) }
+    if draws.chance(1) { loop.missed(Metric.allCases[Int(draws.draw(below: 8))], &loopEffects) }
     answer()
     if draws.chance(80) {
       for one in series where draws.chance(85) { loop.observe(Sample(one, value(one), at: now)) }
-      loop.cycle(at: now, context, &orders)
+      loop.cycle(at: now, context, &loopEffects)
     }
-    carryOut()
+    executeEffects()
   }
 
   mutating func recover() {
     for _ in 0..<1_000 where !loop.incidents.isEmpty {
-      ill = []
+      unhealthy = []
       context = LoopContext(experience: context.experience)
       step()
     }
@@ -124,22 +124,22 @@ private struct Walk {
   private mutating func fireTimer() {
     while let due = audit.timer, due <= now {
       audit.timer = nil
-      loop.wake(at: now, context, &orders)
-      carryOut()
+      loop.wake(at: now, context, &loopEffects)
+      executeEffects()
     }
   }
 
   private mutating func answer() {
     guard !asked.isEmpty, draws.chance(60) else { return }
-    let place = Int(draws.draw(below: UInt64(asked.count)))
+    let index = Int(draws.draw(below: UInt64(asked.count)))
     let outcome = ActionOutcome.allCases[Int(draws.draw(below: 3))]
-    // Some answers come twice or late.
-    let one = draws.chance(20) ? asked[place] : asked.remove(at: place)
-    loop.completed(one.ticket, attempt: one.attempt, outcome, at: now, &orders)
+    // Some responses come twice or late.
+    let one = draws.chance(20) ? asked[index] : asked.remove(at: index)
+    loop.completed(one.ticket, attempt: one.attempt, outcome, at: now, &loopEffects)
   }
 
   private mutating func value(_ series: Series) -> Int64 {
-    let isIll = ill.contains(series)
+    let isIll = unhealthy.contains(series)
     switch series.metric {
     case .latency: return (isIll ? 400_000_000 : 5_000_000) + Int64(draws.draw(below: 2_000_000))
     case .liveness, .validity, .attestation, .trust, .demand: return isIll ? 0 : 1
@@ -149,8 +149,8 @@ private struct Walk {
     }
   }
 
-  private mutating func carryOut() {
-    while let order = orders.popFirst() {
+  private mutating func executeEffects() {
+    while let order = loopEffects.popFirst() {
       audit.take(order, at: now)
       if case .perform(let ticket, _, _, let attempt) = order { asked.append((ticket, attempt)) }
       if case .report(.threshold(let metric, let share)) = order { context.experience.thresholds[metric] = share }
@@ -167,8 +167,8 @@ struct RandomWalkTests {
   func walk(seed: Int) {
     var walk = Walk(seed: UInt64(seed))
     for _ in 0..<3_000 { walk.step() }
-    #expect(walk.audit.ended.count > 50 && walk.audit.reports > 500, "the walk saw little")
-    // Once all faults are gone and the host answers, every incident and action must end.
+    #expect(walk.audit.ended.count > 50 && walk.audit.reports > 500, "the walk covered too few events")
+    // Once all faults are gone and the host responds, every incident and action must end.
     walk.recover()
     #expect(walk.audit.open.isEmpty && walk.audit.running.isEmpty && walk.audit.inForce.isEmpty)
   }

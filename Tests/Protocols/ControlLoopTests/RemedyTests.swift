@@ -2,288 +2,288 @@ import FaultlineControlLoop
 import FaultlinePrimitives
 import Testing
 
-@Suite("Remedies")
+@Suite("Remediations")
 struct RemedyTests {
-  private func escalations(_ stage: StandardStage) -> [Int] {
-    stage.reports.compactMap { report in
+  private func escalations(_ harness: DefaultHarness) -> [Int] {
+    harness.reports.compactMap { report in
       guard case .escalated(_, let level) = report else { return nil }
       return level
     }
   }
 
-  private func ill(_ settings: LoopSettings = .brisk) -> StandardStage {
-    var stage = StandardStage(settings)
-    stage.levels = [cpu: 990_000]
-    return stage
+  private func unhealthy(_ settings: LoopSettings = .everySecond) -> DefaultHarness {
+    var harness = DefaultHarness(settings)
+    harness.levels = [cpu: 990_000]
+    return harness
   }
 
-  @Test("A successful remedy closes the incident, and its result is reported")
+  @Test("A successful remediation closes the incident, and its result is reported")
   func heals() {
-    var stage = ill()
-    stage.effect = { stage, _, _ in stage.levels = [cpu: 100_000, service: 1_000_000] }
-    stage.run(for: s(10))
-    #expect(stage.actions == [.restart] && stage.closed == [.runaway] && stage.loop.mode == .healthy)
-    let checked = stage.reports.filter { if case .checked = $0 { true } else { false } }
-    // It began with the second breach and ended after two samples below the limit.
+    var harness = unhealthy()
+    harness.effect = { harness, _, _ in harness.levels = [cpu: 100_000, service: 1_000_000] }
+    harness.run(for: s(10))
+    #expect(harness.actions == [.restart] && harness.closed == [.runaway] && harness.loop.mode == .healthy)
+    let checked = harness.reports.filter { if case .checked = $0 { true } else { false } }
+    // The duration runs from the second breach to the second sample below the limit.
     #expect(checked == [.checked(.runaway, .restart, success: true, took: s(2))])
-    #expect(stage.count { if case .changedMode = $0 { true } else { false } } == 4)
+    #expect(harness.count { if case .changedMode = $0 { true } else { false } } == 4)
   }
 
   @Test("A completed action does not close the incident until the service has recovered")
   func serviceBack() {
-    var stage = ill()
-    stage.levels[service] = 600_000
-    stage.effect = { stage, remedy, _ in
-      stage.levels[cpu] = 100_000
-      if remedy == .failover { stage.levels[service] = 950_000 }
+    var harness = unhealthy()
+    harness.levels[service] = 600_000
+    harness.effect = { harness, remedy, _ in
+      harness.levels[cpu] = 100_000
+      if remedy == .failover { harness.levels[service] = 950_000 }
     }
-    stage.run(for: s(15))
-    #expect(stage.actions == [.restart] && stage.closed.isEmpty && stage.loop.mode == .recovering)
-    stage.run(for: s(10))
-    #expect(stage.actions == [.restart, .failover] && stage.closed == [.runaway])
-    #expect(escalations(stage) == [1])
+    harness.run(for: s(15))
+    #expect(harness.actions == [.restart] && harness.closed.isEmpty && harness.loop.mode == .recovering)
+    harness.run(for: s(10))
+    #expect(harness.actions == [.restart, .failover] && harness.closed == [.runaway])
+    #expect(escalations(harness) == [1])
   }
 
   @Test("Poor service caused by another incident does not keep an incident open")
   func sharedService() {
-    var stage = ill()
-    stage.levels = [cpu: 990_000, memory: 990_000, service: 300_000]
-    stage.answer = { remedy, _, _ in remedy == .restart ? .done : .failed }
-    stage.effect = { stage, _, _ in stage.levels[cpu] = 100_000 }
-    stage.run(for: s(25))
-    #expect(!stage.actions.contains(.failover) && stage.loop.incidents.count == 2)
-    stage.levels[memory] = 100_000
-    stage.levels[service] = 990_000
-    stage.run(for: s(5))
-    #expect(stage.loop.incidents.isEmpty && stage.closed.count == 2)
+    var harness = unhealthy()
+    harness.levels = [cpu: 990_000, memory: 990_000, service: 300_000]
+    harness.answer = { remedy, _, _ in remedy == .restart ? .done : .failed }
+    harness.effect = { harness, _, _ in harness.levels[cpu] = 100_000 }
+    harness.run(for: s(25))
+    #expect(!harness.actions.contains(.failover) && harness.loop.incidents.count == 2)
+    harness.levels[memory] = 100_000
+    harness.levels[service] = 990_000
+    harness.run(for: s(5))
+    #expect(harness.loop.incidents.isEmpty && harness.closed.count == 2)
   }
 
   @Test("An incident closes without any action if its symptom disappears")
-  func byItself() {
-    var stage = ill(.with(remedies: []))
-    stage.run(for: s(3))
-    #expect(stage.count { if case .handedOver(_, .exhausted) = $0 { true } else { false } } == 1)
-    stage.levels[cpu] = 100_000
-    stage.run(for: s(3))
-    #expect(stage.closed == [.runaway] && stage.actions.isEmpty)
+  func selfResolving() {
+    var harness = unhealthy(.with(remedies: []))
+    harness.run(for: s(3))
+    #expect(harness.count { if case .handedOver(_, .exhausted) = $0 { true } else { false } } == 1)
+    harness.levels[cpu] = 100_000
+    harness.run(for: s(3))
+    #expect(harness.closed == [.runaway] && harness.actions.isEmpty)
   }
 
   @Test("An incident without a completed action closes with its symptom, even if service is poor")
-  func byItselfWithoutService() {
-    // The only remedy failed and is in its cool-down.
-    var stage = ill(.with(remedies: .restart))
-    stage.levels[service] = 100_000
-    stage.answer = { _, _, _ in .failed }
-    stage.run(for: s(8))
-    stage.levels[cpu] = 100_000
-    stage.run(for: s(3))
-    #expect(stage.closed == [.runaway])
+  func selfResolvingWithPoorService() {
+    // The only remediation failed and is in its cooldown.
+    var harness = unhealthy(.with(remedies: .restart))
+    harness.levels[service] = 100_000
+    harness.answer = { _, _, _ in .failed }
+    harness.run(for: s(8))
+    harness.levels[cpu] = 100_000
+    harness.run(for: s(3))
+    #expect(harness.closed == [.runaway])
   }
 
-  @Test("An action is judged only by samples taken after it")
+  @Test("An action is evaluated only on samples taken after it")
   func samplesAfter() {
-    var stage = ill()
-    stage.answer = { _, _, _ in Answer(outcome: .done, after: ms(3_500)) }
-    stage.run(for: ms(1_500))
-    stage.levels = [cpu: 100_000]
-    stage.run(for: s(2))
-    stage.levels = [:]
-    stage.run(for: s(3))
-    #expect(stage.actions == [.restart] && !stage.loop.analyzer.isSymptom(cpu) && stage.closed.isEmpty)
-    stage.levels = [cpu: 100_000]
-    stage.run(for: s(1))
-    #expect(stage.closed == [.runaway])
+    var harness = unhealthy()
+    harness.answer = { _, _, _ in ActionResponse(outcome: .done, after: ms(3_500)) }
+    harness.run(for: ms(1_500))
+    harness.levels = [cpu: 100_000]
+    harness.run(for: s(2))
+    harness.levels = [:]
+    harness.run(for: s(3))
+    #expect(harness.actions == [.restart] && !harness.loop.analyzer.isSymptom(cpu) && harness.closed.isEmpty)
+    harness.levels = [cpu: 100_000]
+    harness.run(for: s(1))
+    #expect(harness.closed == [.runaway])
   }
 
   @Test("The loop waits for a service sample taken after the action, until the old one is stale")
   func serviceAfter() {
-    var stage = ill()
-    stage.levels[service] = 990_000
-    stage.effect = { stage, _, _ in stage.levels = [cpu: 100_000] }
-    stage.run(for: s(5))
-    #expect(stage.actions == [.restart] && !stage.loop.analyzer.isSymptom(cpu) && stage.closed.isEmpty)
-    stage.run(for: s(2))
-    #expect(stage.closed == [.runaway])
+    var harness = unhealthy()
+    harness.levels[service] = 990_000
+    harness.effect = { harness, _, _ in harness.levels = [cpu: 100_000] }
+    harness.run(for: s(5))
+    #expect(harness.actions == [.restart] && !harness.loop.analyzer.isSymptom(cpu) && harness.closed.isEmpty)
+    harness.run(for: s(2))
+    #expect(harness.closed == [.runaway])
   }
 
-  @Test("X12: if the first remedy fails, the next one is tried without waiting for a cool-down")
+  @Test("X12: if the first remediation fails, the next one is tried without waiting for a cooldown")
   func failedFirst() {
-    var stage = ill()
-    stage.answer = { remedy, _, _ in remedy == .restart ? .failed : .done }
-    stage.run(for: s(10))
-    #expect(stage.actions == [.restart, .failover])
-    let (first, next) = (stage.tries[0].at, stage.tries.first { $0.remedy == .failover }!.at)
-    #expect(next - first < s(4) && escalations(stage) == [1])
+    var harness = unhealthy()
+    harness.answer = { remedy, _, _ in remedy == .restart ? .failed : .done }
+    harness.run(for: s(10))
+    #expect(harness.actions == [.restart, .failover])
+    let (first, next) = (harness.tries[0].at, harness.tries.first { $0.remedy == .failover }!.at)
+    #expect(next - first < s(4) && escalations(harness) == [1])
   }
 
-  @Test("X12: the only remedy is retried when its cool-down ends, without waiting for a cycle")
+  @Test("X12: the only remediation is retried when its cooldown ends, without waiting for a cycle")
   func cooldown() {
-    var stage = ill(.with(interval: s(300)))
-    stage.levels = [memory: 990_000]
-    stage.answer = { _, _, _ in .failed }
-    stage.cycle()
-    stage.now = t(1)
-    stage.cycle()
-    stage.run(for: s(10))
-    #expect(stage.actions == [.restart] && stage.tries.count == 3)
-    let ended = stage.log.last { if case .report(.ended) = $0.order { true } else { false } }!.at
-    #expect(stage.loop.nextWake == ended + s(30) && stage.nextCycle == t(301))
-    stage.run(for: s(60))
-    #expect(stage.tries[3].at == ended + s(30) && stage.tries[3].attempt == 1)
+    var harness = unhealthy(.with(interval: s(300)))
+    harness.levels = [memory: 990_000]
+    harness.answer = { _, _, _ in .failed }
+    harness.cycle()
+    harness.now = t(1)
+    harness.cycle()
+    harness.run(for: s(10))
+    #expect(harness.actions == [.restart] && harness.tries.count == 3)
+    let ended = harness.log.last { if case .report(.ended) = $0.order { true } else { false } }!.at
+    #expect(harness.loop.nextWake == ended + s(30) && harness.nextCycle == t(301))
+    harness.run(for: s(60))
+    #expect(harness.tries[3].at == ended + s(30) && harness.tries[3].attempt == 1)
   }
 
-  @Test("A remedy's cool-down does not delay the same remedy for another subject")
+  @Test("A remediation's cooldown does not delay the same remediation for another subject")
   func cooldownElsewhere() {
-    var stage = StandardStage()
-    stage.levels = [loss(1): 300_000, loss(2): 0, loss(3): 0, loss(4): 0, loss(5): 0]
-    stage.run(for: s(3))
-    stage.levels[loss(2)] = 300_000
-    stage.run(for: s(3))
-    #expect(stage.actions == [.reroute, .reroute])
+    var harness = DefaultHarness()
+    harness.levels = [loss(1): 300_000, loss(2): 0, loss(3): 0, loss(4): 0, loss(5): 0]
+    harness.run(for: s(3))
+    harness.levels[loss(2)] = 300_000
+    harness.run(for: s(3))
+    #expect(harness.actions == [.reroute, .reroute])
   }
 
-  @Test("If a remedy is refused, the next one is tried at once, and the refused one not again")
-  func refused() {
-    var stage = ill()
-    stage.answer = { remedy, _, _ in remedy == .restart ? .refused : .done }
-    stage.run(for: s(100))
-    #expect(stage.actions == [.restart, .failover, .failover])
-    #expect(stage.tries[1].at - stage.tries[0].at == ms(10))
-    let isRefusalChecked = stage.reports.contains {
+  @Test("A rejected remediation is not retried, and the next one is tried immediately")
+  func rejection() {
+    var harness = unhealthy()
+    harness.answer = { remedy, _, _ in remedy == .restart ? .refused : .done }
+    harness.run(for: s(100))
+    #expect(harness.actions == [.restart, .failover, .failover])
+    #expect(harness.tries[1].at - harness.tries[0].at == ms(10))
+    let isRefusalChecked = harness.reports.contains {
       if case .checked(_, .restart, _, _) = $0 { true } else { false }
     }
     #expect(!isRefusalChecked)
   }
 
-  @Test("A refused remedy has no cool-down for other incidents")
-  func refusedElsewhere() {
-    var stage = ill()
-    stage.answer = { remedy, _, _ in remedy == .restart ? .refused : nil }
-    stage.run(for: s(2))
-    stage.levels[memory] = 990_000
-    stage.run(for: s(2))
-    #expect(stage.actions == [.restart, .failover, .restart])
+  @Test("A rejected remediation has no cooldown for other incidents")
+  func rejectedElsewhere() {
+    var harness = unhealthy()
+    harness.answer = { remedy, _, _ in remedy == .restart ? .refused : nil }
+    harness.run(for: s(2))
+    harness.levels[memory] = 990_000
+    harness.run(for: s(2))
+    #expect(harness.actions == [.restart, .failover, .restart])
   }
 
-  @Test("After two failed tries of each remedy the loop notifies once and retries after 120 s")
+  @Test("After each remediation fails twice, the loop notifies once and retries after 120 s")
   func exhaustion() {
-    var stage = ill()
-    stage.run(for: s(75))
-    #expect(stage.actions == [.restart, .failover, .restart, .failover])
-    #expect(escalations(stage) == [1, 2, 3, 4])
-    #expect(stage.count { if case .handedOver(_, .exhausted) = $0 { true } else { false } } == 1)
-    guard case .exhausted(let since) = stage.loop.incidents[0].state else {
-      Issue.record("not exhausted: \(stage.loop.incidents)")
+    var harness = unhealthy()
+    harness.run(for: s(75))
+    #expect(harness.actions == [.restart, .failover, .restart, .failover])
+    #expect(escalations(harness) == [1, 2, 3, 4])
+    #expect(harness.count { if case .handedOver(_, .exhausted) = $0 { true } else { false } } == 1)
+    guard case .exhausted(let since) = harness.loop.incidents[0].state else {
+      Issue.record("not exhausted: \(harness.loop.incidents)")
       return
     }
-    stage.run(for: s(170))
-    #expect(stage.actions.count == 6 && stage.tries[4].at == since + s(120))
-    #expect(stage.count { if case .handedOver(_, .exhausted) = $0 { true } else { false } } == 1)
-    #expect(stage.loop.incidents.count == 1)
-    stage.levels[cpu] = 100_000
-    stage.run(for: s(20))
-    #expect(stage.closed == [.runaway])
+    harness.run(for: s(170))
+    #expect(harness.actions.count == 6 && harness.tries[4].at == since + s(120))
+    #expect(harness.count { if case .handedOver(_, .exhausted) = $0 { true } else { false } } == 1)
+    #expect(harness.loop.incidents.count == 1)
+    harness.levels[cpu] = 100_000
+    harness.run(for: s(20))
+    #expect(harness.closed == [.runaway])
   }
 
   @Test("An exhausted incident closes when its symptom is gone, even if service is poor")
   func exhaustedCloses() {
-    var stage = ill(.with(remedies: .restart))
-    stage.levels[service] = 100_000
-    stage.run(for: s(100))
-    #expect(stage.actions.count == 2)
-    stage.levels[cpu] = 100_000
-    stage.run(for: s(3))
-    #expect(stage.closed == [.runaway])
+    var harness = unhealthy(.with(remedies: .restart))
+    harness.levels[service] = 100_000
+    harness.run(for: s(100))
+    #expect(harness.actions.count == 2)
+    harness.levels[cpu] = 100_000
+    harness.run(for: s(3))
+    #expect(harness.closed == [.runaway])
   }
 
-  @Test("A rerouted lossy link is contained: the reroute stays in force until the link recovers")
+  @Test("A rerouted lossy link is contained: the reroute stays active until the link recovers")
   func contained() {
-    var stage = StandardStage()
-    stage.levels = [loss(1): 300_000, loss(2): 0, loss(3): 0, service: 800_000]
-    stage.effect = { stage, _, _ in stage.levels[service] = 990_000 }
-    stage.run(for: s(300))
-    #expect(stage.actions == [.reroute] && stage.closed.isEmpty && stage.revoked.isEmpty)
-    #expect(stage.count { if case .contained(_, .linkLoss, n(1), _) = $0 { true } else { false } } == 1)
-    #expect(stage.loop.mode == .degraded)
-    stage.levels[loss(1)] = 0
-    stage.run(for: s(3))
-    #expect(stage.closed == [.linkLoss] && stage.revoked == [.reroute])
+    var harness = DefaultHarness()
+    harness.levels = [loss(1): 300_000, loss(2): 0, loss(3): 0, service: 800_000]
+    harness.effect = { harness, _, _ in harness.levels[service] = 990_000 }
+    harness.run(for: s(300))
+    #expect(harness.actions == [.reroute] && harness.closed.isEmpty && harness.revoked.isEmpty)
+    #expect(harness.count { if case .contained(_, .linkLoss, n(1), _) = $0 { true } else { false } } == 1)
+    #expect(harness.loop.mode == .degraded)
+    harness.levels[loss(1)] = 0
+    harness.run(for: s(3))
+    #expect(harness.closed == [.linkLoss] && harness.revoked == [.reroute])
   }
 
-  @Test("A reroute that does not help is tried again and then given up")
+  @Test("An ineffective reroute is retried and then abandoned")
   func notContained() {
-    var stage = StandardStage()
-    stage.levels = [loss(1): 300_000, loss(2): 0, loss(3): 0, service: 800_000]
-    stage.run(for: s(100))
-    #expect(stage.actions == [.reroute, .reroute] && escalations(stage) == [1, 2])
+    var harness = DefaultHarness()
+    harness.levels = [loss(1): 300_000, loss(2): 0, loss(3): 0, service: 800_000]
+    harness.run(for: s(100))
+    #expect(harness.actions == [.reroute, .reroute] && escalations(harness) == [1, 2])
   }
 
   @Test("Two contained links are rerouted again, one after the other, if the service degrades")
-  func containedNoMore() {
-    var stage = StandardStage()
-    for peer in UInt32(1)...5 { stage.levels[loss(peer)] = peer < 3 ? 300_000 : 0 }
-    stage.levels[service] = 990_000
-    stage.run(for: s(60))
-    #expect(stage.actions == [.reroute, .reroute] && stage.loop.mode == .degraded)
-    stage.levels[service] = 500_000
-    stage.run(for: s(3))
-    #expect(stage.actions.count == 3)
-    stage.run(for: s(200))
+  func containmentLost() {
+    var harness = DefaultHarness()
+    for peer in UInt32(1)...5 { harness.levels[loss(peer)] = peer < 3 ? 300_000 : 0 }
+    harness.levels[service] = 990_000
+    harness.run(for: s(60))
+    #expect(harness.actions == [.reroute, .reroute] && harness.loop.mode == .degraded)
+    harness.levels[service] = 500_000
+    harness.run(for: s(3))
+    #expect(harness.actions.count == 3)
+    harness.run(for: s(200))
     // Neither incident blocks the other.
-    #expect(stage.count { if case .handedOver(_, .exhausted) = $0 { true } else { false } } == 2)
+    #expect(harness.count { if case .handedOver(_, .exhausted) = $0 { true } else { false } } == 2)
   }
 
   @Test("A reroute is not considered failed while another incident may explain the poor service")
-  func innocentWay() {
-    var stage = StandardStage()
-    stage.levels = [loss(1): 300_000, loss(2): 0, loss(3): 0, memory: 990_000, service: 500_000]
-    stage.answer = { remedy, _, _ in remedy == .reroute ? .done : .failed }
-    stage.run(for: s(25))
-    #expect(stage.actions.count { $0 == .reroute } == 1)
+  func rerouteNotBlamed() {
+    var harness = DefaultHarness()
+    harness.levels = [loss(1): 300_000, loss(2): 0, loss(3): 0, memory: 990_000, service: 500_000]
+    harness.answer = { remedy, _, _ in remedy == .reroute ? .done : .failed }
+    harness.run(for: s(25))
+    #expect(harness.actions.count { $0 == .reroute } == 1)
   }
 
   @Test("A throttle is revoked once when its incident closes")
   func revoked() {
-    var stage = StandardStage()
-    stage.levels = [cpu: 990_000, ownCPU: 990_000]
-    stage.effect = { stage, _, _ in stage.levels = [cpu: 500_000, ownCPU: 500_000] }
-    stage.run(for: s(20))
-    #expect(stage.actions == [.throttle] && stage.revoked == [.throttle])
+    var harness = DefaultHarness()
+    harness.levels = [cpu: 990_000, ownCPU: 990_000]
+    harness.effect = { harness, _, _ in harness.levels = [cpu: 500_000, ownCPU: 500_000] }
+    harness.run(for: s(20))
+    #expect(harness.actions == [.throttle] && harness.revoked == [.throttle])
   }
 
   @Test("Loss and latency incidents of one link share one reroute, revoked when both have closed")
   func shared() {
-    var stage = StandardStage()
-    stage.levels = [loss(1): 0, latency(1): 1_000_000, loss(2): 0, loss(3): 0, service: 990_000]
-    stage.run(for: s(10))
-    stage.levels[loss(1)] = 300_000
-    stage.levels[latency(1)] = 300_000_000
-    stage.run(for: s(60))
-    #expect(stage.causes.count == 2 && stage.actions == [.reroute])
-    stage.levels[loss(1)] = 0
-    stage.run(for: s(5))
-    #expect(stage.closed == [.linkLoss] && stage.revoked.isEmpty)
-    stage.levels[latency(1)] = 1_000_000
-    stage.run(for: s(5))
-    #expect(stage.closed == [.linkLoss, .linkLatency] && stage.revoked == [.reroute])
+    var harness = DefaultHarness()
+    harness.levels = [loss(1): 0, latency(1): 1_000_000, loss(2): 0, loss(3): 0, service: 990_000]
+    harness.run(for: s(10))
+    harness.levels[loss(1)] = 300_000
+    harness.levels[latency(1)] = 300_000_000
+    harness.run(for: s(60))
+    #expect(harness.causes.count == 2 && harness.actions == [.reroute])
+    harness.levels[loss(1)] = 0
+    harness.run(for: s(5))
+    #expect(harness.closed == [.linkLoss] && harness.revoked.isEmpty)
+    harness.levels[latency(1)] = 1_000_000
+    harness.run(for: s(5))
+    #expect(harness.closed == [.linkLoss, .linkLatency] && harness.revoked == [.reroute])
   }
 
-  @Test("A quarantined node gets no further remedies and is released when it has recovered")
+  @Test("A quarantined node gets no further remediations and is released when it has recovered")
   func quarantine() {
-    var stage = StandardStage()
-    stage.levels = [loss(1): 300_000, loss(2): 300_000, cpu: 100_000, service: 500_000]
-    stage.effect = { stage, remedy, _ in stage.context.isOutOfService = remedy == .quarantine }
-    stage.run(for: s(120))
-    #expect(stage.actions == [.quarantine] && stage.loop.mode == .degraded)
-    stage.levels = [loss(1): 0, loss(2): 0, cpu: 100_000]
-    stage.run(for: s(60))
-    #expect(stage.actions == [.quarantine, .release] && stage.loop.mode == .healthy)
+    var harness = DefaultHarness()
+    harness.levels = [loss(1): 300_000, loss(2): 300_000, cpu: 100_000, service: 500_000]
+    harness.effect = { harness, remedy, _ in harness.context.isOutOfService = remedy == .quarantine }
+    harness.run(for: s(120))
+    #expect(harness.actions == [.quarantine] && harness.loop.mode == .degraded)
+    harness.levels = [loss(1): 0, loss(2): 0, cpu: 100_000]
+    harness.run(for: s(60))
+    #expect(harness.actions == [.quarantine, .release] && harness.loop.mode == .healthy)
   }
 
-  @Test("Disabled remedies are skipped")
-  func switchedOff() {
-    var stage = ill(.with(remedies: .failover))
-    stage.run(for: s(10))
-    #expect(stage.actions == [.failover])
+  @Test("Disabled remediations are skipped")
+  func disabledRemediations() {
+    var harness = unhealthy(.with(remedies: .failover))
+    harness.run(for: s(10))
+    #expect(harness.actions == [.failover])
   }
 }

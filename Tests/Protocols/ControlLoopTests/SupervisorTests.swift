@@ -2,14 +2,15 @@ import FaultlineControlLoop
 import FaultlinePrimitives
 import Testing
 
-/// One node with an agent, and its supervisor. The node measures once a second, and each action succeeds at once.
+/// One node with an agent, and its supervisor. The node measures once a second, and each action succeeds
+/// immediately.
 private struct Pair {
-  var agent = LoopAgent(incarnation: 0, .brisk)
+  var agent = LoopAgent(incarnation: 0, .everySecond)
   var supervisor: Supervisor
   var host = n(9)
   var now = Instant.zero
   var levels: [Series: Int64] = [cpu: 100_000, ownCPU: 100_000, loss(1): 0, loss(2): 0, loss(3): 0]
-  /// How often the next message in each direction arrives.
+  /// The number of delivered copies of the next message, for each direction.
   var up: () -> Int = { 1 }
   var down: () -> Int = { 1 }
   var performed: [Remedy] = []
@@ -18,7 +19,9 @@ private struct Pair {
   var directives: [Directive] = []
   private var incarnation: UInt32 = 0
 
-  init(_ settings: LoopSettings = .brisk) { supervisor = Supervisor(incarnation: 0, settings: Boxed(settings)) }
+  init(_ settings: LoopSettings = .everySecond) {
+    supervisor = Supervisor(incarnation: 0, settings: Boxed(settings))
+  }
 
   var causes: [Cause] { supervisor.incidents.map(\.cause) }
 
@@ -38,13 +41,13 @@ private struct Pair {
 
   mutating func restartNode() {
     incarnation += 1
-    agent = LoopAgent(incarnation: incarnation, .brisk)
+    agent = LoopAgent(incarnation: incarnation, .everySecond)
   }
 
   mutating func deliver(_ directive: Directive, from source: NodeID) {
-    var orders = Outbox<LoopEffect>()
-    agent.receive(directive, from: source, &orders)
-    while let order = orders.popFirst() {
+    var loopEffects = Outbox<LoopEffect>()
+    agent.receive(directive, from: source, &loopEffects)
+    while let order = loopEffects.popFirst() {
       if case .revoke(let remedy, _) = order { revoked.append(remedy) }
       guard case .perform(let ticket, let remedy, _, let attempt) = order else { continue }
       performed.append(remedy)
@@ -77,8 +80,8 @@ struct SupervisorTests {
     return pair
   }
 
-  @Test("The supervisor diagnoses a lossy link, has it avoided, and revokes this when the loss is gone")
-  func story() {
+  @Test("The supervisor diagnoses a lossy link, reroutes around it, and revokes the reroute on recovery")
+  func rerouteLifecycle() {
     var pair = rerouted()
     #expect(pair.causes == [.linkLoss] && pair.performed == [.reroute] && pair.agent.isInForce(.reroute))
     pair.levels[loss(1)] = 0
@@ -93,8 +96,8 @@ struct SupervisorTests {
     #expect(pair.directives.count == 1 && pair.supervisor.nextWake == nil)
   }
 
-  @Test("A supervisor tries no further remedy on a silent node, and learns nothing from the silence")
-  func cutOff() {
+  @Test("A supervisor tries no further remediation on a silent node, and learns nothing from the silence")
+  func partitioned() {
     var pair = Pair()
     (pair.levels[cpu], pair.down) = (990_000, { 0 })
     pair.run(seconds: 5)
@@ -104,7 +107,7 @@ struct SupervisorTests {
     #expect(!pair.reports.contains { if case .checked = $0 { true } else { false } })
   }
 
-  @Test("A node that returns to its supervisor does not carry out what was ordered before it left")
+  @Test("A node that reconnects to its supervisor ignores directives issued before it left")
   func returning() throws {
     var pair = Pair()
     (pair.levels[cpu], pair.down) = (990_000, { 0 })
@@ -120,11 +123,11 @@ struct SupervisorTests {
   }
 
   @Test(
-    "A restart happens once and is verified, although messages are lost and repeated",
+    "A restart happens once and is verified, despite lost and duplicated messages",
     arguments: 1...50 as ClosedRange<UInt64>)
   func restart(seed: UInt64) {
     var pair = Pair()
-    var draws = Draws(seed)
+    var draws = SeededRandom(seed)
     (pair.up, pair.down) = ({ Int(draws.draw(below: 3)) }, { Int(draws.draw(below: 3)) })
     pair.levels[cpu] = 990_000
     for _ in 0..<60 where pair.performed.isEmpty { pair.run(seconds: 1) }
@@ -134,7 +137,7 @@ struct SupervisorTests {
     #expect(pair.reports.contains { if case .checked(.runaway, .restart, true, _) = $0 { true } else { false } })
   }
 
-  @Test("A node that has crashed applies the remedies again that are in force")
+  @Test("After a crash, a node reapplies the active remediations")
   func restored() {
     var pair = rerouted()
     pair.restartNode()
@@ -155,11 +158,11 @@ struct SupervisorTests {
   }
 
   @Test(
-    "Another supervisor, or a restarted one, revokes the remedies and diagnoses the fault again",
+    "Another supervisor, or a restarted one, revokes the remediations and diagnoses the fault again",
     arguments: [8, 9] as [UInt32])
   func takeover(host: UInt32) {
     var pair = rerouted()
-    (pair.host, pair.supervisor) = (n(host), Supervisor(incarnation: host - 8, settings: Boxed(.brisk)))
+    (pair.host, pair.supervisor) = (n(host), Supervisor(incarnation: host - 8, settings: Boxed(.everySecond)))
     pair.run(seconds: 5)
     #expect(pair.revoked == [.reroute] && pair.performed == [.reroute, .reroute])
   }
@@ -188,9 +191,9 @@ struct SupervisorTests {
     #expect(pair.performed == [.failover])
   }
 
-  @Test("The limit counts the restarts that the node remembers")
+  @Test("The restart limit includes restarts that the node recorded")
   func limit() {
-    var settings = LoopSettings.brisk
+    var settings = LoopSettings.everySecond
     var limit = RemedyLimit()
     limit.remedies = 1
     settings.limit = limit

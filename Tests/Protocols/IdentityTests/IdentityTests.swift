@@ -8,11 +8,13 @@ private func id(_ path: String) -> SPIFFEID { try! SPIFFEID(domain, path: path) 
 
 @Suite("SPIFFE IDs")
 struct NameTests {
-  @Test("A valid ID is written as it was read", arguments: ["spiffe://a", "spiffe://a-b_c.1/A/.../x.y"])
+  @Test(
+    "A valid ID round-trips through parsing and formatting",
+    arguments: ["spiffe://a", "spiffe://a-b_c.1/A/.../x.y"])
   func valid(text: String) throws { #expect(try SPIFFEID(text).description == text) }
 
   @Test(
-    "Nothing is normalized",
+    "Invalid IDs are rejected, not normalized",
     arguments: ["", "SPIFFE://a/b"]
       + [
         "", "/b", "A/b", "a/", "a//b", "a/.", "a/../b", "a:1/b", "u@a/b", "a/b?c", "a/%41", "a/é", "a/\u{212A}",
@@ -23,7 +25,7 @@ struct NameTests {
 
 @Suite("Rotation")
 struct RotationTests {
-  @Test("The renewal follows from the certificate's own lifetime, and is never at once")
+  @Test("The renewal time depends on the certificate's lifetime, and is never immediate")
   func renewal() {
     #expect(RenewalPolicy().window(for: Validity(from: 0, through: 1_000), receivedAt: 0) == 400...500)
     #expect(RenewalPolicy().window(for: Validity(from: 0, through: 100), receivedAt: 0) == 40...50)
@@ -65,7 +67,7 @@ struct RegistryTests {
     #expect(admits(token(1)) == false)
   }
 
-  @Test("A challenge has to be answered rightly, in time, and at the first try")
+  @Test("A challenge must be answered correctly, in time, and on the first attempt")
   mutating func challenge() {
     func answered(_ answers: UInt8..., at now: UnixTime = 30) -> NodeAttestation {
       var attestation = NodeAttestation(.x509pop, claim: "f", key: [], nonce: [7], at: 0)
@@ -90,7 +92,7 @@ struct RegistryTests {
     #expect(registry.entries(of: id("/other"), matching: all, at: 0).isEmpty)
   }
 
-  @Test("Neither an older bundle nor one of the own trust domain is federated")
+  @Test("Federation rejects older bundles and bundles of the local trust domain")
   mutating func federation() throws {
     let partner = try TrustDomain("partner.org")
     try registry.federate(TrustBundle(partner, x509Authorities: [], sequence: 2))

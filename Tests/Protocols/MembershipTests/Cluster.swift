@@ -2,7 +2,7 @@ import FaultlineMembership
 import FaultlinePrimitives
 
 /// SplitMix64: reproducible random numbers for tests.
-struct Draws: DrawSource {
+struct SeededRandom: DrawSource {
   var state: UInt64
 
   init(_ seed: UInt64) { state = seed }
@@ -17,7 +17,7 @@ struct Draws: DrawSource {
 
 /// A group of members in one thread: messages take a fixed time or are lost, and timers are exact.
 struct Cluster {
-  enum Happening {
+  enum EventKind {
     case message(Membership.Message, from: NodeID, to: NodeID)
     case timer(NodeID, Membership.Timer, setting: UInt32)
   }
@@ -25,7 +25,7 @@ struct Cluster {
   struct Event {
     let at: Instant
     let number: UInt64
-    let happening: Happening
+    let eventKind: EventKind
 
     static func < (left: Event, right: Event) -> Bool { (left.at, left.number) < (right.at, right.number) }
   }
@@ -41,8 +41,8 @@ struct Cluster {
   let settings: Membership.Settings
   var members: [Membership]
   var now = Instant.zero
-  var draws: Draws
-  /// How many of a thousand messages are lost.
+  var draws: SeededRandom
+  /// The message loss rate, per thousand.
   var lossPerThousand: UInt64 = 0
   var crashed: [Bool]
   var paused: [Bool]
@@ -52,18 +52,18 @@ struct Cluster {
   var messages = 0
   private var heap: [Event] = []
   private var events: UInt64 = 0
-  private var settingOfTimer: [UInt32]
-  private var waiting: [[Happening]]
+  private var timerGenerations: [UInt32]
+  private var waiting: [[EventKind]]
   private var actions = Outbox<Membership.Action>()
 
   init(_ count: Int, seed: UInt64, _ settings: Membership.Settings = .standard) {
     self.settings = settings
-    draws = Draws(seed)
+    draws = SeededRandom(seed)
     members = (0..<count).map { Membership(id: NodeID(UInt32($0)), members: count, settings: settings) }
     crashed = Array(repeating: false, count: count)
     paused = crashed
     waiting = Array(repeating: [], count: count)
-    settingOfTimer = Array(repeating: 0, count: count * 3)
+    timerGenerations = Array(repeating: 0, count: count * 3)
     for node in members.indices { start(NodeID(UInt32(node))) }
   }
 
@@ -71,11 +71,11 @@ struct Cluster {
 
   mutating func crash(_ node: NodeID) { crashed[node.index] = true }
 
-  /// Restarts a member without its memory.
+  /// Restarts a member with empty state.
   mutating func restart(_ node: NodeID) {
     crashed[node.index] = false
     members[node.index] = Membership(id: node, members: members.count, settings: settings)
-    for timer in Membership.Timer.allCases { settingOfTimer[place(node, timer)] += 1 }
+    for timer in Membership.Timer.allCases { timerGenerations[position(node, timer)] += 1 }
     start(node)
   }
 
@@ -86,21 +86,21 @@ struct Cluster {
     paused[node.index] = false
     let late = waiting[node.index]
     waiting[node.index] = []
-    for happening in late { handle(happening) }
+    for eventKind in late { handle(eventKind) }
   }
 
   // MARK: Running
 
   mutating func run(for length: Nanoseconds) { run(until: now + length) }
 
-  /// Returns whether `end` became true by `limit`.
+  /// Runs until `end` returns true or `limit` is reached, and returns whether `end` returned true.
   @discardableResult
   mutating func run(until limit: Instant, orUntil end: (Cluster) -> Bool = { _ in false }) -> Bool {
     while let first = heap.first, first.at <= limit {
       if end(self) { return true }
       now = first.at
       popFirst()
-      handle(first.happening)
+      handle(first.eventKind)
     }
     now = limit
     return end(self)
@@ -111,37 +111,37 @@ struct Cluster {
     guard let first = heap.first else { return false }
     now = first.at
     popFirst()
-    handle(first.happening)
+    handle(first.eventKind)
     return true
   }
 
   private mutating func start(_ node: NodeID) {
     members[node.index].start(at: now, &draws, &actions)
-    carryOut(node)
+    executeActions(node)
   }
 
-  private mutating func handle(_ happening: Happening) {
+  private mutating func handle(_ eventKind: EventKind) {
     let node: NodeID
-    switch happening {
+    switch eventKind {
     case .message(_, _, let receiver): node = receiver
     case .timer(let owner, let timer, let setting):
-      guard settingOfTimer[place(owner, timer)] == setting else { return }
+      guard timerGenerations[position(owner, timer)] == setting else { return }
       node = owner
     }
     guard !crashed[node.index] else { return }
     if paused[node.index] {
-      waiting[node.index].append(happening)
+      waiting[node.index].append(eventKind)
       return
     }
-    switch happening {
+    switch eventKind {
     case .message(let message, let sender, _):
       members[node.index].receive(message, from: sender, at: now, &actions)
     case .timer(_, let timer, _): members[node.index].fired(timer, at: now, &draws, &actions)
     }
-    carryOut(node)
+    executeActions(node)
   }
 
-  private mutating func carryOut(_ node: NodeID) {
+  private mutating func executeActions(_ node: NodeID) {
     while let action = actions.popFirst() {
       switch action {
       case .send(let message, let receiver):
@@ -149,9 +149,9 @@ struct Cluster {
         if isLost(node, receiver) { continue }
         push(now + Self.delay, .message(message, from: node, to: receiver))
       case .setTimer(let timer, let after):
-        settingOfTimer[place(node, timer)] += 1
-        push(now + after, .timer(node, timer, setting: settingOfTimer[place(node, timer)]))
-      case .cancelTimer(let timer): settingOfTimer[place(node, timer)] += 1
+        timerGenerations[position(node, timer)] += 1
+        push(now + after, .timer(node, timer, setting: timerGenerations[position(node, timer)]))
+      case .cancelTimer(let timer): timerGenerations[position(node, timer)] += 1
       default: observations.append(Observation(at: now, by: node, action: action))
       }
     }
@@ -162,18 +162,18 @@ struct Cluster {
     return lossPerThousand > 0 && draws.draw(below: 1_000) < lossPerThousand
   }
 
-  private func place(_ node: NodeID, _ timer: Membership.Timer) -> Int { node.index * 3 + Int(timer.rawValue) }
+  private func position(_ node: NodeID, _ timer: Membership.Timer) -> Int { node.index * 3 + Int(timer.rawValue) }
 
   // MARK: Results
 
   var alive: [Membership] { members.filter { !crashed[$0.id.index] } }
 
   /// Whether every running member considers `node` to have this status.
-  func allHold(_ node: NodeID, _ status: Membership.Status) -> Bool {
+  func allConsider(_ node: NodeID, _ status: Membership.Status) -> Bool {
     alive.allSatisfy { $0.id == node || $0.status(of: node) == status }
   }
 
-  var allHoldAllAlive: Bool { alive.allSatisfy { $0.suspectCount == 0 && $0.deadCount == 0 } }
+  var allConsiderAllAlive: Bool { alive.allSatisfy { $0.suspectCount == 0 && $0.deadCount == 0 } }
 
   var suspicions: Int { observations.count { if case .suspected = $0.action { true } else { false } } }
   var confirmations: Int { observations.count { if case .confirmed = $0.action { true } else { false } } }
@@ -187,28 +187,28 @@ struct Cluster {
 
   // MARK: The event queue, a binary heap
 
-  private mutating func push(_ at: Instant, _ happening: Happening) {
+  private mutating func push(_ at: Instant, _ eventKind: EventKind) {
     events += 1
-    heap.append(Event(at: at, number: events, happening: happening))
-    var place = heap.count - 1
-    while place > 0, heap[place] < heap[(place - 1) / 2] {
-      heap.swapAt(place, (place - 1) / 2)
-      place = (place - 1) / 2
+    heap.append(Event(at: at, number: events, eventKind: eventKind))
+    var position = heap.count - 1
+    while position > 0, heap[position] < heap[(position - 1) / 2] {
+      heap.swapAt(position, (position - 1) / 2)
+      position = (position - 1) / 2
     }
   }
 
   private mutating func popFirst() {
     heap.swapAt(0, heap.count - 1)
     heap.removeLast()
-    var place = 0
+    var position = 0
     while true {
-      var least = place
-      for child in [2 * place + 1, 2 * place + 2] where child < heap.count && heap[child] < heap[least] {
+      var least = position
+      for child in [2 * position + 1, 2 * position + 2] where child < heap.count && heap[child] < heap[least] {
         least = child
       }
-      if least == place { return }
-      heap.swapAt(place, least)
-      place = least
+      if least == position { return }
+      heap.swapAt(position, least)
+      position = least
     }
   }
 }
@@ -216,7 +216,7 @@ struct Cluster {
 func n(_ number: UInt32) -> NodeID { NodeID(number) }
 
 extension Membership.Settings {
-  /// The standard settings with a change.
+  /// Returns the default settings with `change` applied.
   static func with(_ change: (inout Membership.Settings) -> Void) -> Membership.Settings {
     var settings = standard
     change(&settings)

@@ -33,13 +33,13 @@ struct DetectionTests {
       let victim = n(UInt32(count / 2))
       cluster.crash(victim)
       // The first failed probe is practically certain within twenty periods: each has a chance of at least 0.63.
-      // Then follow the suspicion timeout, and as many periods as an update is sent.
+      // Add the suspicion timeout, and one period for each retransmission of an update.
       let limit =
         cluster.now + settings.period * 20 + settings.suspicionTimeout(members: count)
         + settings.period * Int64(settings.transmissions(members: count))
-      #expect(cluster.run(until: limit) { $0.allHold(victim, .dead) })
+      #expect(cluster.run(until: limit) { $0.allConsider(victim, .dead) })
       cluster.run(for: .seconds(60))
-      #expect(cluster.allHold(victim, .dead))
+      #expect(cluster.allConsider(victim, .dead))
       for member in cluster.alive { #expect(member.deadCount == 1 && member.suspectCount == 0) }
       // With two members, the survivor has no other member to inform.
       for member in cluster.alive {
@@ -62,15 +62,16 @@ struct DetectionTests {
     #expect(settings.suspicionTimeout(members: 8) == .seconds(12))
   }
 
-  @Test("With suspicion disabled a failed probe declares the member dead at once")
+  @Test("With suspicion disabled a failed probe declares the member dead immediately")
   func withoutSuspicion() throws {
     var cluster = Cluster(10, seed: 1, .with { $0.suspicionMultiplier = 0 })
     cluster.crash(n(4))
-    #expect(cluster.run(until: Instant.zero + .seconds(20)) { $0.allHold(n(4), .dead) })
+    #expect(cluster.run(until: Instant.zero + .seconds(20)) { $0.allConsider(n(4), .dead) })
     #expect(cluster.suspicions == 0 && cluster.confirmations == 9)
   }
 
-  @Test("Proxies reach a member whose direct link is cut; without proxies it is suspected", arguments: [0, 1, 3])
+  @Test(
+    "Indirect probes reach a member whose direct link is cut; without them it is suspected", arguments: [0, 1, 3])
   func proxies(count: Int) throws {
     var cluster = Cluster(8, seed: 5, settings(.roundRobin, proxies: count))
     cluster.cut = [(n(0), n(1))]
@@ -80,7 +81,7 @@ struct DetectionTests {
 
   @Test("An ack relayed by a proxy counts only for the probe that it belongs to")
   func attribution() throws {
-    var draws = Draws(1)
+    var draws = SeededRandom(1)
     var actions = Outbox<Membership.Action>()
     var prober = Membership(id: n(0), members: 3, settings: settings(.roundRobin))
     prober.start(at: .zero, &draws, &actions)
@@ -102,7 +103,7 @@ struct DetectionTests {
     let ack = try #require(actions.popFirst()?.message)
     relay.receive(ack, from: target, at: .zero, &actions)
     guard case .send(let answer, n(0)) = actions.popFirst() else {
-      Issue.record("the proxy relays the ack to the initiator")
+      Issue.record("expected the proxy to relay the ack to the initiator")
       return
     }
 
@@ -132,7 +133,7 @@ struct DetectionTests {
     for node in UInt32(0)..<25 { cluster.crash(n(node * 2)) }
     cluster.run(for: .seconds(150))
     for member in cluster.alive { #expect(member.deadCount == 25 && member.suspectCount == 0) }
-    #expect((UInt32(0)..<25).allSatisfy { cluster.allHold(n($0 * 2), .dead) })
+    #expect((UInt32(0)..<25).allSatisfy { cluster.allConsider(n($0 * 2), .dead) })
   }
 }
 

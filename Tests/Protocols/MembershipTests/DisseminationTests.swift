@@ -6,7 +6,7 @@ import Testing
 struct DisseminationTests {
   @Test("Updates that were sent least often are sent first")
   func leastSentFirst() {
-    var draws = Draws(3)
+    var draws = SeededRandom(3)
     var news = Dissemination()
     var sends: [UInt32: UInt16] = [:]
     for _ in 0..<5_000 {
@@ -30,7 +30,7 @@ struct DisseminationTests {
     }
   }
 
-  @Test("Each update is sent as often as the limit says and then removed")
+  @Test("Each update is removed once it reaches the retransmission limit")
   func limit() {
     var news = Dissemination()
     for node in UInt32(0)..<20 { news.add(Membership.Update(n(node), .dead, incarnation: 0), first: false) }
@@ -70,7 +70,7 @@ struct DisseminationTests {
       member.receive(
         Membership.Message(.ping, sequence: 7, initiator: n(16), target: n(0)), from: n(16), at: .zero, &actions)
       guard case .send(let ack, n(16)) = actions.popFirst() else {
-        Issue.record("a ping is answered")
+        Issue.record("expected an ack for the ping")
         return
       }
       #expect(ack.form == .ack && ack.sequence == 7)

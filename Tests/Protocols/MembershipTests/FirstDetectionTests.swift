@@ -8,7 +8,8 @@ import Testing
 /// (c + (K − 1)T, c + KT]. Members' periods are not synchronized: each has a phase of its own. Every live member
 /// still sends exactly one probe in any window of length T, and every probe arrives after the same delay, so that in
 /// each such window n − 1 independent probes arrive somewhere, each at the crashed member with probability 1/(n − 1).
-/// K is therefore geometric with p = 1 − (1 − 1/(n − 1))^(n − 1), whatever the phases, and its mean is 1/p; for large
+/// K is therefore geometric with p = 1 − (1 − 1/(n − 1))^(n − 1), regardless of the phases, and its mean is 1/p;
+/// for large
 /// n that is the paper's e/(e − 1).
 ///
 /// A probe that began at s is seen to fail at s + T, when the first member suspects its target.
@@ -20,11 +21,11 @@ struct FirstDetectionTests {
     let settings = settings(selection)
     var base = Cluster(members, seed: seed, settings)
     base.run(for: .seconds(5))
-    var draws = Draws(~seed)
+    var draws = SeededRandom(~seed)
     var periods: [Int64] = []
     for _ in 0..<trials {
       var cluster = base
-      cluster.draws = Draws(draws.next())
+      cluster.draws = SeededRandom(draws.next())
       // Runs for more than a period, so that every probe that arrives after the crash was sent with the new seed.
       cluster.run(for: settings.period + Nanoseconds(Int64(1 + draws.draw(below: UInt64(settings.period.count)))))
       let victim = n(UInt32(draws.draw(below: UInt64(members))))
@@ -33,7 +34,7 @@ struct FirstDetectionTests {
       while cluster.observations.isEmpty, cluster.step() {}
       let first = try #require(cluster.observations.first)
       guard first.action == .suspected(victim, .own) else {
-        Issue.record("the first to be seen is the crash")
+        Issue.record("expected the crash to be the first observation")
         continue
       }
       let arrival = first.at - settings.period + Cluster.delay - crash

@@ -2,19 +2,20 @@ import FaultlineMembership
 import FaultlinePrimitives
 import Testing
 
-@Suite("Lifeguard's suspicions, and φ accrual")
+@Suite("Lifeguard suspicion and φ accrual")
 struct LifeguardTests {
   let settings = Membership.Settings.with { ($0.suspicionFormula, $0.suspicionMultiplier) = (.memberlist, 4) }
 
-  @Test("A suspicion falls from six times its minimum to the minimum, which grows with log₁₀ n")
+  @Test("The suspicion timeout decays from six times its minimum to the minimum, which grows with log₁₀ n")
   func formula() {
     let times = (0...3).map { (settings.suspicionTimeout(members: 100, confirmations: $0).seconds * 100).rounded() }
     #expect(times == [4_800, 2_276, 800, 800])
-    #expect(settings.suspicionTimeout(members: 3, confirmations: 0) == .seconds(4), "too few could confirm it")
+    #expect(settings.suspicionTimeout(members: 3, confirmations: 0) == .seconds(4), "too few members could confirm")
   }
 
   @Test(
-    "Only different accusers shorten a suspicion", arguments: [[2, 2, 2], [2, 3, 2], [2, 3, 4]] as [[UInt32]])
+    "Only independent confirmations shorten the suspicion timeout",
+    arguments: [[2, 2, 2], [2, 3, 2], [2, 3, 4]] as [[UInt32]])
   func confirmations(accusers: [UInt32]) {
     var member = Membership(id: n(0), members: 100, settings: settings)
     var actions = Outbox<Membership.Action>()
@@ -32,16 +33,17 @@ struct LifeguardTests {
   }
 
   @Test(
-    "A crash is confirmed by the probes of others, long before the longest timeout",
+    "Other members' probes confirm a crash well before the maximum timeout",
     arguments: 1...10 as ClosedRange<UInt64>)
   func crash(seed: UInt64) {
     var cluster = Cluster(20, seed: seed, settings)
     cluster.crash(n(7))
     cluster.run(for: .seconds(22))
-    #expect(cluster.allHold(n(7), .dead) && settings.suspicionTimeout(members: 20, confirmations: 0) > .seconds(30))
+    #expect(
+      cluster.allConsider(n(7), .dead) && settings.suspicionTimeout(members: 20, confirmations: 0) > .seconds(30))
   }
 
-  @Test("φ is 1 where a tenth of the heartbeats would be later, and grows more slowly if they have been irregular")
+  @Test("φ is 1 at the 90th percentile of heartbeat intervals, and grows more slowly with jitter")
   func phi() {
     var regular = PhiAccrual(
       interval: .seconds(1), minDeviation: .milliseconds(500), acceptablePause: .zero, at: .zero)
@@ -55,7 +57,7 @@ struct LifeguardTests {
   }
 
   @Test(
-    "A regular sender is suspected soon, unless the least deviation or the acceptable pause is long",
+    "A regular sender is suspected quickly, unless the minimum deviation or acceptable pause is large",
     arguments: [(10, 0, true), (500, 0, false), (10, 3_000, false)] as [(Int64, Int64, Bool)])
   func phiKeys(deviation: Int64, pause: Int64, isSuspected: Bool) {
     var detector = PhiAccrual(

@@ -24,7 +24,7 @@ struct PermutationTests {
     let count = 9
     let keys = 20_000
     var cells = [Int](repeating: 0, count: count * count)
-    var draws = Draws(4)
+    var draws = SeededRandom(4)
     for _ in 0..<keys {
       let order = Permutation(count: UInt32(count), key: draws.next())
       for position in 0..<count { cells[position * count + Int(order[UInt32(position)])] += 1 }

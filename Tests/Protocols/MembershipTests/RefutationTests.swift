@@ -13,7 +13,7 @@ struct RefutationTests {
     #expect(cluster.confirmations == 0)
     cluster.lossPerThousand = 0
     cluster.run(for: .seconds(60))
-    #expect(cluster.allHoldAllAlive)
+    #expect(cluster.allConsiderAllAlive)
     #expect(cluster.members.allSatisfy { $0.updatesInFlight == 0 })
   }
 
@@ -27,11 +27,11 @@ struct RefutationTests {
     cluster.run(for: .seconds(90))
     #expect(cluster.members.allSatisfy { $0.id == n(1) || $0.status(of: n(1)) == .dead })
     cluster.resume(n(1))
-    #expect(cluster.run(until: cluster.now + .seconds(30)) { $0.allHoldAllAlive })
+    #expect(cluster.run(until: cluster.now + .seconds(30)) { $0.allConsiderAllAlive })
     #expect(cluster.members[1].incarnation >= 1)
     #expect(cluster.members.allSatisfy { $0.claim(about: n(1)).incarnation == cluster.members[1].incarnation })
     cluster.run(for: .seconds(60))
-    #expect(cluster.allHoldAllAlive)
+    #expect(cluster.allConsiderAllAlive)
   }
 
   @Test("A restarted member learns its old incarnation and rejoins with the next one")
@@ -41,10 +41,10 @@ struct RefutationTests {
       cluster.run(for: .seconds(3))
       cluster.crash(n(5))
       cluster.run(for: .seconds(60))
-      #expect(cluster.allHold(n(5), .dead))
+      #expect(cluster.allConsider(n(5), .dead))
       cluster.restart(n(5))
       #expect(cluster.members[5].incarnation == 0)
-      #expect(cluster.run(until: cluster.now + .seconds(30)) { $0.allHoldAllAlive })
+      #expect(cluster.run(until: cluster.now + .seconds(30)) { $0.allConsiderAllAlive })
       #expect(cluster.members[5].incarnation == incarnation)
     }
     let returned = cluster.observations.filter { $0.action == .alive(n(5), after: .dead) }
@@ -59,12 +59,12 @@ struct RefutationTests {
     cluster.resume(n(2))
     cluster.run(for: .seconds(30))
     let incarnation = cluster.members[2].incarnation
-    #expect(incarnation >= 1 && cluster.allHoldAllAlive)
+    #expect(incarnation >= 1 && cluster.allConsiderAllAlive)
     cluster.crash(n(2))
     cluster.restart(n(2))
     cluster.run(for: .seconds(30))
     // No member had sent its old incarnation; a suspicion of that incarnation is still refuted.
-    #expect(cluster.allHoldAllAlive)
+    #expect(cluster.allConsiderAllAlive)
     var actions = Outbox<Membership.Action>()
     let suspicion = Membership.Update(n(2), .suspect, incarnation: incarnation)
     cluster.members[2].receive(
@@ -89,7 +89,7 @@ struct RefutationTests {
     #expect(member.incarnation == 5 && member.updatesInFlight == 1)
   }
 
-  @Test("The answer to a ping with an outdated claim contains the later one, which is no longer spreading")
+  @Test("The ack of a ping with an outdated claim carries the newer claim, even after dissemination ends")
   func correction() throws {
     var member = Membership(id: n(0), members: 8)
     var actions = Outbox<Membership.Action>()
@@ -109,7 +109,7 @@ struct RefutationTests {
   }
 
   @Test(
-    "A member that has missed a refutation does not declare the other one dead, even if it cannot reach that one",
+    "A member that missed a refutation does not declare the peer dead, even if it is unreachable",
     arguments: UInt64(1)...5)
   func missedRefutation(seed: UInt64) {
     var cluster = Cluster(12, seed: seed, .with { $0.proxies = 0 })
@@ -117,7 +117,7 @@ struct RefutationTests {
     cluster.run(until: .zero + .seconds(30)) { $0.suspicions > 0 }
     cluster.resume(n(1))
     cluster.run(for: .seconds(60))
-    #expect(cluster.allHoldAllAlive && cluster.members[1].incarnation > 0)
+    #expect(cluster.allConsiderAllAlive && cluster.members[1].incarnation > 0)
     #expect(cluster.members.allSatisfy { $0.updatesInFlight == 0 })
     // Without its memory the member considers the other one to be in incarnation 0 again.
     cluster.crash(n(0))
@@ -131,7 +131,7 @@ struct RefutationTests {
   @Test("A suspicion of a later incarnation restarts the suspicion timeout")
   func renewed() {
     var member = Membership(id: n(0), members: 2)
-    var draws = Draws(1)
+    var draws = SeededRandom(1)
     var actions = Outbox<Membership.Action>()
     for (second, incarnation) in [(Int64(0), UInt32(0)), (4, 1)] {
       let claim = Membership.Update(n(1), .suspect, incarnation: incarnation)
@@ -160,14 +160,14 @@ struct RefutationTests {
     #expect(cluster.members.allSatisfy { $0.deadCount == 4 && $0.suspectCount == 0 })
     cluster.cut = []
     cluster.run(for: .seconds(60))
-    #expect(cluster.allHoldAllAlive == (interval > 0))
+    #expect(cluster.allConsiderAllAlive == (interval > 0))
   }
 
   @Test(
-    "A dead member is contacted in every fifth period, or in the next one if the last contact was alive after all")
+    "A dead member is contacted every fifth period, or in the next one if the last contact was alive")
   func contacts() throws {
     var member = Membership(id: n(0), members: 9, settings: .with { $0.deadContactInterval = 5 })
-    var draws = Draws(1)
+    var draws = SeededRandom(1)
     var actions = Outbox<Membership.Action>()
     func tell(_ claims: [Membership.Update], from sender: NodeID) {
       member.receive(
@@ -182,7 +182,7 @@ struct RefutationTests {
       let targets = actions.compactMap(\.message).map(\.target)
       guard let target = targets.first(where: { member.status(of: $0) == .dead }) else { continue }
       periods.append(period)
-      // The first two answer.
+      // The first two targets respond.
       if periods.count <= 2 { tell([Membership.Update(target, .alive, incarnation: 1)], from: target) }
     }
     #expect(periods == [5, 6, 7, 12, 17])
@@ -206,7 +206,7 @@ struct RefutationTests {
   @Test("Each failed probe raises the local health counter by one, and each successful one lowers it")
   func healthSteps() throws {
     var member = Membership(id: n(0), members: 9, settings: .with { $0.localHealthLimit = 2 })
-    var draws = Draws(1)
+    var draws = SeededRandom(1)
     var actions = Outbox<Membership.Action>()
     func period(answered: Bool) throws -> [Membership.Action] {
       actions.removeAll()
@@ -235,7 +235,7 @@ struct RefutationTests {
     }
   }
 
-  @Test("A member that hears of a higher incarnation of its own adopts it")
+  @Test("A member that learns of a higher incarnation of itself adopts it")
   func forgotten() {
     var member = Membership(id: n(0), members: 4)
     var actions = Outbox<Membership.Action>()

@@ -4,12 +4,12 @@ import Testing
 
 @Suite("Selection of probe targets (sections 3.1 and 4.3)")
 struct TargetTests {
-  /// The targets that member `id` probes in so many periods; all of them answer.
+  /// Returns the targets that member `id` probes in the given number of periods. All targets respond.
   static func targets(
     _ periods: Int, id: UInt32, members: Int, _ selection: Membership.TargetSelection, seed: UInt64,
     dead: [UInt32] = []
   ) throws -> [NodeID] {
-    var draws = Draws(seed)
+    var draws = SeededRandom(seed)
     var actions = Outbox<Membership.Action>()
     var member = Membership(id: n(id), members: members, settings: settings(selection))
     member.start(at: .zero, &draws, &actions)
@@ -48,7 +48,7 @@ struct TargetTests {
         longest = max(longest, zip(turns, turns.dropFirst()).map { $1 - $0 }.max() ?? 0)
       }
     }
-    // The paper counts by the length m of the list, here n − 1: at most 2m − 1, which is reached.
+    // The paper's bound is 2m − 1 for a list of length m, here n − 1. The bound is tight.
     #expect(longest <= 2 * (members - 1) - 1)
     if members < 10 { #expect(longest == 2 * (members - 1) - 1) }
   }
@@ -88,7 +88,7 @@ struct TargetTests {
   func proxies() throws {
     for members in 2...7 {
       for seed in UInt64(0)..<50 {
-        var draws = Draws(seed)
+        var draws = SeededRandom(seed)
         var actions = Outbox<Membership.Action>()
         var member = Membership(id: n(1), members: members)
         member.start(at: .zero, &draws, &actions)
@@ -107,7 +107,7 @@ struct TargetTests {
 
   @Test("Members that start together spread the start of their periods over one period")
   func phases() {
-    var draws = Draws(1)
+    var draws = SeededRandom(1)
     var phases: [Nanoseconds] = []
     for id in UInt32(0)..<200 {
       var actions = Outbox<Membership.Action>()

@@ -60,7 +60,7 @@ struct UpdateTests {
 
   @Test("Updates in any order lead to the same result")
   func order() {
-    var draws = Draws(1)
+    var draws = SeededRandom(1)
     for _ in 0..<200 {
       var claims = Self.claims
       var roster = Roster()
@@ -75,7 +75,7 @@ struct UpdateTests {
 struct RosterTests {
   @Test("The roster's counts and records match those of a plain array")
   func table() {
-    var draws = Draws(2)
+    var draws = SeededRandom(2)
     var roster = Roster()
     var table: [Membership.Update] = (0..<20).map { Membership.Update(n($0), .alive, incarnation: 0) }
     for _ in 0..<500 {

@@ -2,7 +2,7 @@ import FaultlinePrimitives
 import FaultlineRPC
 import Testing
 
-/// How a call reacts to one failure after another.
+/// Tests how a call handles successive failures.
 @Suite("Remote calls")
 struct CallTests {
   static let now = Instant.zero + .seconds(1)
@@ -15,12 +15,14 @@ struct CallTests {
   }
 
   /// The next step after a first attempt that fails in this way.
-  static func next(_ failure: Call.Failure, _ idempotency: Call.Idempotency, _ policy: CallPolicy = policy) -> Call.Next {
+  static func next(_ failure: Call.Failure, _ idempotency: Call.Idempotency, _ policy: CallPolicy = policy)
+    -> Call.Next
+  {
     var call = begun(policy)
     return call.fail(failure, idempotency, policy)
   }
 
-  @Test("A call waits for its first attempt until the deadline, then for each answer up to a timeout")
+  @Test("A call waits for its first attempt until the deadline, then for each response up to a timeout")
   func attemptTimeout() {
     var call = Call(deadline: Self.now + .seconds(1))
     #expect(call.phase == .waiting && call.due == call.deadline && call.attempt == 0)
@@ -28,18 +30,18 @@ struct CallTests {
     #expect(call.phase == .inFlight && call.due == Self.now + .milliseconds(100) && call.attempt == 1)
     #expect(call.isInFlight(1) && !call.isInFlight(2))
     call.backOff(until: Self.now + .milliseconds(150))
-    #expect(call.phase == .backingOff && !call.isInFlight(1), "an answer that comes while it rests is late")
+    #expect(call.phase == .backingOff && !call.isInFlight(1), "a response during backoff is late")
   }
 
   @Test(
-    "A request that is safe to repeat is always retried",
+    "A request that is safe to retry is always retried",
     arguments: Call.Failure.allCases, [Call.Idempotency.readOnly, .deduplicated])
   func safe(_ failure: Call.Failure, _ idempotency: Call.Idempotency) {
     #expect(Self.next(failure, idempotency) == .backOff)
   }
 
   @Test(
-    "A risky call is retried only if the first attempt was certainly not executed",
+    "A non-idempotent call is retried only if the first attempt was definitely not executed",
     arguments: [
       (Call.Failure.refused, Call.Next.backOff), (.unreachable, .backOff), (.closed, .giveUp), (.timedOut, .giveUp),
     ])
@@ -47,12 +49,12 @@ struct CallTests {
     #expect(Self.next(failure, .nonIdempotent) == next)
   }
 
-  @Test("If the network may duplicate messages, a refused call may still have been executed")
+  @Test("If the network may duplicate messages, a rejected call may still have been executed")
   func copies() {
     var policy = Self.policy
     policy.deliversOnce = false
     #expect(Self.next(.refused, .nonIdempotent, policy) == .giveUp)
-    #expect(Self.next(.unreachable, .nonIdempotent, policy) == .backOff, "what never left has no copy")
+    #expect(Self.next(.unreachable, .nonIdempotent, policy) == .backOff, "an unsent request has no duplicates")
     var call = Self.begun(policy)
     _ = call.fail(.refused, .deduplicated, policy)
     #expect(call.isUncertain)
@@ -68,14 +70,14 @@ struct CallTests {
     #expect(call.isUncertain && call.phase == .finished)
   }
 
-  @Test("A call that changes nothing never has an uncertain outcome", arguments: Call.Failure.allCases)
+  @Test("A read-only call never has an uncertain outcome", arguments: Call.Failure.allCases)
   func readOnly(_ failure: Call.Failure) {
     var call = Self.begun()
     _ = call.fail(failure, .readOnly, Self.policy)
     #expect(!call.isUncertain)
   }
 
-  @Test("With the policy `always` even risky calls are retried", arguments: Call.Failure.allCases)
+  @Test("With the policy `always`, even non-idempotent calls are retried", arguments: Call.Failure.allCases)
   func always(_ failure: Call.Failure) {
     var policy = Self.policy
     policy.repeats = .always
@@ -107,7 +109,7 @@ struct CallTests {
     #expect(ends == [.backOff, .backOff, .giveUp])
   }
 
-  @Test("Redirects are followed at once, but every third one in a row is followed by a pause")
+  @Test("Redirects are followed immediately, with a backoff after every third in a row")
   func redirects() {
     var call = Self.begun()
     var ends: [Call.Next] = []
@@ -120,8 +122,8 @@ struct CallTests {
     #expect(call.fail(.refused, .deduplicated, canRetryNow: false, Self.policy) == .backOff)
   }
 
-  @Test("Each pause is longer than the one before, and redirects do not lengthen it")
-  func rests() {
+  @Test("Each backoff is longer than the previous one, and redirects do not lengthen it")
+  func backsOff() {
     var call = Self.begun()
     #expect(call.pause(Self.policy) == Backoff.callDefault.pause(after: 0))
     _ = call.fail(.refused, .deduplicated, canRetryNow: true, Self.policy)
@@ -135,7 +137,7 @@ struct CallTests {
     }
   }
 
-  @Test("The default answer timeout is a quarter of the available time, at most 250 ms")
+  @Test("The default attempt timeout is a quarter of the available time, at most 250 ms")
   func defaultAttemptTimeout() {
     #expect(CallPolicy.attemptTimeout(within: Nanoseconds(1)) == Nanoseconds(1))
     #expect(CallPolicy.attemptTimeout(within: .milliseconds(400)) == .milliseconds(100))
@@ -144,28 +146,28 @@ struct CallTests {
 }
 
 @Suite("Dialing")
-struct DiallingTests {
+struct DialStateTests {
   static func at(_ milliseconds: Int64) -> Instant { .zero + .milliseconds(milliseconds) }
 
-  @Test("A failed connection attempt is followed by a pause, after which another one is allowed")
+  @Test("After a failed connection attempt, the next one is allowed only after a backoff")
   func failing() {
-    var dialling = DialState()
-    #expect(dialling.state(at: Self.at(0)) == .idle)
-    dialling.fail(at: Self.at(10), backingOffFor: .milliseconds(100))
+    var dialState = DialState()
+    #expect(dialState.state(at: Self.at(0)) == .idle)
+    dialState.fail(at: Self.at(10), backingOffFor: .milliseconds(100))
     #expect(
-      [0, 9, 10, 109, 110].map { dialling.state(at: Self.at($0)) } == [
+      [0, 9, 10, 109, 110].map { dialState.state(at: Self.at($0)) } == [
         .failing, .failing, .backingOff, .backingOff, .idle,
       ])
-    #expect(dialling.failures == 1)
+    #expect(dialState.failures == 1)
   }
 
   @Test("A successful connection attempt resets the failure count")
   func succeeding() {
-    var dialling = DialState()
-    dialling.fail(at: Self.at(1), backingOffFor: .milliseconds(100))
+    var dialState = DialState()
+    dialState.fail(at: Self.at(1), backingOffFor: .milliseconds(100))
     // The peer has connected in the meantime.
-    dialling.succeed(at: Self.at(20))
-    #expect(dialling.state(at: Self.at(20)) == .idle)
-    #expect(dialling.failures == 0 && dialling.readyAt == Self.at(20))
+    dialState.succeed(at: Self.at(20))
+    #expect(dialState.state(at: Self.at(20)) == .idle)
+    #expect(dialState.failures == 0 && dialState.readyAt == Self.at(20))
   }
 }

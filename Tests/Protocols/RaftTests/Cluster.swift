@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 import FaultlineRaft
 
-/// A server with a disk whose writes complete only when the test says so.
+/// A Raft server whose disk writes are completed explicitly by the test.
 struct Server {
   var raft: Raft
   var actions: [Action] = []
@@ -25,7 +25,7 @@ struct Server {
     first = raft.log.base + 1
   }
 
-  /// Handles one event and carries out its actions in order.
+  /// Handles one event and executes its actions in order.
   @discardableResult
   mutating func step(_ event: (inout Raft, inout Outbox<Action>) -> Void) -> [Action] {
     var made = Outbox<Action>()
@@ -76,7 +76,7 @@ struct Server {
     return step { $0.receive(message, from: NodeID(UInt32(sender)), at: now, &$1) }
   }
 
-  /// Loses everything in memory and everything that was not durable.
+  /// Restarts the server, discarding its volatile state and unsynced writes.
   mutating func crashAndRestart() {
     incarnations += 1
     let now = now
@@ -91,12 +91,12 @@ struct Server {
   }
 }
 
-/// Servers and a network that is a list of messages.
+/// A set of Raft servers connected by a list of in-flight messages.
 struct Cluster {
   var servers: [Server]
   var network: [(from: Int, to: Int, message: Message)] = []
   /// Whether every write completes immediately.
-  var promptDisks = true
+  var completesWritesImmediately = true
 
   init(_ count: Int, rules: Rules = .paper, batch: Int = 100, logs: [[Term]] = [], terms: [Term] = []) {
     let members = (0..<count).map { NodeID(UInt32($0)) }
@@ -117,7 +117,7 @@ struct Cluster {
 
   mutating func collect() {
     for node in servers.indices {
-      if promptDisks { servers[node].completeWrites() }
+      if completesWritesImmediately { servers[node].completeWrites() }
       network += servers[node].outbox.map { (node, $0.to.index, $0.message) }
       servers[node].outbox = []
     }
@@ -140,7 +140,7 @@ struct Cluster {
     var index: LogIndex?
     let now = servers[node].now
     servers[node].step {
-      if case .accepted(let place) = $0.propose(command, &$1) { index = place }
+      if case .accepted(let position) = $0.propose(command, &$1) { index = position }
       $0.replicate(at: now, &$1)
     }
     collect()
@@ -159,7 +159,7 @@ struct Cluster {
     var steps = 0
     while !network.isEmpty {
       steps += 1
-      precondition(steps < 100_000, "the servers never fall silent")
+      precondition(steps < 100_000, "the cluster never becomes idle")
       if isCut(network[0].from, network[0].to) { network.removeFirst() } else { deliver(0) }
     }
   }
@@ -177,7 +177,7 @@ func entries(_ terms: [Term]) -> ContiguousArray<Entry> {
 }
 
 /// Server 0 of a cluster of `count` servers, without the others.
-func lone(_ count: Int, term: Term = 0, log: [Term] = []) -> Server {
+func standaloneServer(_ count: Int, term: Term = 0, log: [Term] = []) -> Server {
   Cluster(count, logs: [log], terms: [max(term, log.last ?? 0)]).servers[0]
 }
 

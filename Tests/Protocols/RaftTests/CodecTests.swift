@@ -123,7 +123,7 @@ struct CodecTests {
     #expect(Set(digests).count == variants.count)
   }
 
-  @Test("A timing needs an election timeout range and a shorter, positive heartbeat interval")
+  @Test("Timing settings require an election timeout range and a shorter, positive heartbeat interval")
   func timing() throws {
     let timing = try Timing(electionTimeout: .milliseconds(100), .milliseconds(200), heartbeat: .milliseconds(99))
     #expect(timing.electionTimeout == .uniform(.milliseconds(100), .milliseconds(200)))

@@ -47,7 +47,7 @@ struct ConfigurationTests {
   }
 
   @Test("A second concurrent membership change is rejected; one without effect appends no entry")
-  func refusals() throws {
+  func rejections() throws {
     var raft = Self.leader()
     try Self.change(&raft, .become(adding: Self.nodes([2, 3])))
     #expect(raft.log.lastIndex == 1 && raft.isMembershipSettled)

@@ -6,7 +6,7 @@ import Testing
 struct DurabilityTests {
   @Test("A server sends its vote only after the write that stores it")
   func vote() {
-    var server = lone(3)
+    var server = standaloneServer(3)
     let actions = server.receive(voteRequest(1), from: 1)
     #expect(actions.contains(.save(HardState(term: 1, vote: NodeID(1)))))
     #expect(sent(actions).map(\.after) == [syncs(actions).first])
@@ -22,7 +22,7 @@ struct DurabilityTests {
 
   @Test("A repeated vote reply waits for the pending write of that vote")
   func repeatedVote() {
-    var server = lone(3)
+    var server = standaloneServer(3)
     let first = server.receive(voteRequest(1), from: 1)
     let again = server.receive(voteRequest(1), from: 1)
     #expect(syncs(again) == [])
@@ -30,8 +30,8 @@ struct DurabilityTests {
   }
 
   @Test("A server rejects a vote request of a newer term only after storing that term")
-  func refusal() {
-    var server = lone(3, log: [1])
+  func rejectionReply() {
+    var server = standaloneServer(3, log: [1])
     let actions = server.receive(voteRequest(4), from: 1)
     #expect(sent(actions).map(\.message) == [.voteReply(VoteReply(term: 4, granted: false))])
     #expect(syncs(actions).count == 1 && sent(actions).map(\.after) == [syncs(actions)[0]])
@@ -39,7 +39,7 @@ struct DurabilityTests {
 
   @Test("A candidate requests votes and counts its own vote only once that vote is durable")
   func candidate() {
-    var server = lone(3)
+    var server = standaloneServer(3)
     let actions = server.step { $0.electionTimerFired(at: .zero, &$1) }
     #expect(sent(actions).count == 2)
     #expect(sent(actions).allSatisfy { $0.after == syncs(actions)[0] })
@@ -52,7 +52,7 @@ struct DurabilityTests {
 
   @Test("A completed write of an earlier term does not count as the candidate's own vote")
   func earlierCandidacy() {
-    var server = lone(1 + 2)
+    var server = standaloneServer(1 + 2)
     server.step { $0.electionTimerFired(at: .zero, &$1) }
     server.step { $0.electionTimerFired(at: .zero, &$1) }
     _ = server.receive(.voteReply(VoteReply(term: 2, granted: true)), from: 1)
@@ -64,7 +64,7 @@ struct DurabilityTests {
 
   @Test("A follower acknowledges entries only once they are durable")
   func acknowledgement() {
-    var server = lone(3)
+    var server = standaloneServer(3)
     let actions = server.receive(append(1, [entry(1, 1), entry(1, 2)]), from: 1)
     #expect(sent(actions).map(\.message) == [.appendReply(AppendReply(term: 1, result: .matched(2)))])
     #expect(sent(actions).map(\.after) == [syncs(actions)[0]])
@@ -75,7 +75,7 @@ struct DurabilityTests {
 
   @Test("The only server of a cluster leads and commits only after its writes are durable")
   func singleNode() {
-    var server = lone(1)
+    var server = standaloneServer(1)
     server.step { $0.electionTimerFired(at: .zero, &$1) }
     #expect(server.raft.role == .candidate)
     server.completeWrite()
@@ -98,7 +98,7 @@ struct DurabilityTests {
 
   @Test("A leader counts its own copy of an entry only once it is durable")
   func leadersOwnEntry() {
-    var server = lone(3)
+    var server = standaloneServer(3)
     server.step { $0.electionTimerFired(at: .zero, &$1) }
     server.completeWrites()
     _ = server.receive(.voteReply(VoteReply(term: 1, granted: true)), from: 1)
@@ -110,7 +110,7 @@ struct DurabilityTests {
 
   @Test("A leader's durable index goes back when entries in its log are overwritten")
   func overwrittenDurableEntries() {
-    var server = lone(3, term: 2, log: [1, 1, 1])
+    var server = standaloneServer(3, term: 2, log: [1, 1, 1])
     _ = server.receive(append(2, after: (1, 1), [entry(2, 2)]), from: 1)
     #expect(terms(server.raft) == [1, 2])
     server.completeWrites()
@@ -127,7 +127,7 @@ struct DurabilityTests {
 
   @Test("A completed write of an overwritten entry does not make its replacement durable")
   func overwrittenEntry() {
-    var server = lone(5, term: 1)
+    var server = standaloneServer(5, term: 1)
     _ = server.receive(append(1, [entry(1, 1), entry(1, 2)]), from: 1)
     _ = server.receive(append(2, [entry(2, 1)]), from: 2)
     #expect(terms(server.raft) == [2])
@@ -145,7 +145,7 @@ struct DurabilityTests {
 
   @Test("New writes wait for the one in progress and are then grouped into one")
   func groupedWrites() {
-    var server = lone(3, term: 1)
+    var server = standaloneServer(3, term: 1)
     _ = server.receive(append(1, [entry(1, 1)]), from: 1)
     _ = server.receive(append(1, after: (1, 1), [entry(1, 2)]), from: 1)
     _ = server.receive(append(1, after: (2, 1), [entry(1, 3)]), from: 1)

@@ -43,7 +43,7 @@ struct ElectionTests {
 
   @Test("A server votes for only one candidate per term, and repeats that vote on request")
   func oneVote() {
-    var server = lone(3)
+    var server = standaloneServer(3)
     for (sender, granted) in [(1, true), (2, false), (1, true)] {
       let actions = server.receive(voteRequest(1), from: sender)
       server.completeWrites()
@@ -58,7 +58,7 @@ struct ElectionTests {
 
   @Test("A candidate counts repeated vote replies from one server as one vote")
   func repeatedReply() {
-    var server = lone(5)
+    var server = standaloneServer(5)
     server.step { $0.electionTimerFired(at: .zero, &$1) }
     server.completeWrites()
     for _ in 0..<4 { _ = server.receive(.voteReply(VoteReply(term: 1, granted: true)), from: 1) }
@@ -72,7 +72,7 @@ struct ElectionTests {
 
   @Test("A candidate steps down for a leader of its own term; a leader does not")
   func candidateYields() {
-    var server = lone(3)
+    var server = standaloneServer(3)
     server.step { $0.electionTimerFired(at: .zero, &$1) }
     server.completeWrites()
     let actions = server.receive(append(1), from: 2)
@@ -80,7 +80,7 @@ struct ElectionTests {
     #expect(server.raft.role == .follower && server.raft.leader == NodeID(2) && server.raft.term == 1)
     #expect(server.raft.state.vote == NodeID(0))
 
-    var leader = lone(1 + 2)
+    var leader = standaloneServer(1 + 2)
     leader.step { $0.electionTimerFired(at: .zero, &$1) }
     leader.completeWrites()
     _ = leader.receive(.voteReply(VoteReply(term: 1, granted: true)), from: 1)
@@ -90,7 +90,7 @@ struct ElectionTests {
 
   @Test("A candidate that gets no votes starts a new term; a leader ignores its election timer")
   func retries() {
-    var server = lone(3)
+    var server = standaloneServer(3)
     for term in 1...3 as ClosedRange<Term> {
       let actions = server.step { $0.electionTimerFired(at: .zero, &$1) }
       #expect(server.raft.state == HardState(term: term, vote: NodeID(0)))

@@ -147,7 +147,7 @@ struct LeafTests {
     #expect(progress.maySend(.standard))
     progress.sent(upTo: 10, bytes: 6, in: 1)
     #expect(!progress.maySend(.standard))
-    // The follower lacks entry 7, and says to try from 4.
+    // The follower lacks entry 7, and hints to retry from 4.
     #expect(progress.reject(previous: 7, retry: 4) == true)
     #expect(progress.next == 4 && progress.maySend(.standard))
     // The same rejection again is stale.
@@ -172,7 +172,8 @@ struct LeafTests {
     #expect(progress.next == 4 && progress.maySend(limits) && progress.maxBatchSize(limits) == 1)
     progress.sent(upTo: 4, bytes: 10, in: 1)
     #expect(!progress.maySend(limits) && progress.entriesInFlight == 4)
-    #expect(progress.acknowledge(upTo: 2, bytes: 20) && progress.maySend(limits) && progress.maxBatchSize(limits) == 2)
+    #expect(
+      progress.acknowledge(upTo: 2, bytes: 20) && progress.maySend(limits) && progress.maxBatchSize(limits) == 2)
     progress.sent(upTo: 5, bytes: 80, in: 1)
     #expect(!progress.maySend(limits) && progress.bytesInFlight == 100)
     // After a rejection the leader probes again, one message at a time.
@@ -199,7 +200,7 @@ struct LeafTests {
   }
 
   @Test("After a rejection with a bad hint the leader goes back one entry, never below the match")
-  func badGuesses() {
+  func badHints() {
     var progress = Progress(next: 5, match: 2)
     #expect(progress.reject(previous: 4, retry: 99) && progress.next == 4)
     #expect(progress.reject(previous: 3, retry: 0) && progress.next == 3)
@@ -213,7 +214,7 @@ struct LeafTests {
     #expect(progress.reject(previous: 5, retry: 3, round: 1) && progress.match == 0 && progress.next == 3)
   }
 
-  @Test("A probe without an answer for two full rounds is considered lost")
+  @Test("A probe without a response for two full rounds is considered lost")
   func lostEntries() {
     var progress = Progress(next: 1)
     progress.sent(upTo: 3, bytes: 3, in: 1)

@@ -8,7 +8,7 @@ struct NaiveRaftTests {
   // MARK: Votes
 
   @Test("A candidate that receives no votes never becomes leader")
-  func noDice() {
+  func noVotes() {
     var cluster = Cluster(5)
     for _ in 0..<100 { cluster.elect(0) { _, _ in true } }
     #expect(cluster.leaders == [])
@@ -25,15 +25,15 @@ struct NaiveRaftTests {
   }
 
   @Test("A candidate sends all vote requests at once")
-  func askedTogether() {
-    var server = lone(5)
+  func parallelVoteRequests() {
+    var server = standaloneServer(5)
     let actions = server.step { $0.electionTimerFired(at: .zero, &$1) }
     #expect(sent(actions).map(\.to) == [1, 2, 3, 4].map { NodeID($0) })
   }
 
   @Test("A vote that arrives after its election has ended is ignored")
-  func stateIsLookedAtAgain() {
-    var server = lone(3)
+  func lateVote() {
+    var server = standaloneServer(3)
     server.step { $0.electionTimerFired(at: .zero, &$1) }
     server.completeWrites()
     _ = server.receive(append(1), from: 1)
@@ -48,7 +48,7 @@ struct NaiveRaftTests {
 
   @Test("Candidates and leaders step down when a reply has a higher term", arguments: [false, true])
   func stepsDownOnReply(_ leads: Bool) {
-    var server = lone(3)
+    var server = standaloneServer(3)
     server.step { $0.electionTimerFired(at: .zero, &$1) }
     server.completeWrites()
     if leads { _ = server.receive(.voteReply(VoteReply(term: 1, granted: true)), from: 1) }
@@ -64,7 +64,7 @@ struct NaiveRaftTests {
 
   @Test("A delayed, shorter AppendEntries message removes no entries")
   func noUnconditionalTruncation() {
-    var server = lone(3, log: [1, 1])
+    var server = standaloneServer(3, log: [1, 1])
     _ = server.receive(append(1, [entry(1, 1), entry(1, 2), entry(1, 3)]), from: 1)
     _ = server.receive(append(1, [entry(1, 1)]), from: 1)
     _ = server.receive(append(1), from: 1)
@@ -73,7 +73,7 @@ struct NaiveRaftTests {
 
   @Test("Log indices start at 1: the entry after index 2 has index 3")
   func indices() {
-    var server = lone(3, log: [1, 1])
+    var server = standaloneServer(3, log: [1, 1])
     let actions = server.receive(append(1, after: (2, 1), [entry(1, 3)]), from: 1)
     #expect(actions.contains(.append(first: 3, count: 1)))
     #expect(server.raft.log[3] == entry(1, 3))
@@ -84,7 +84,7 @@ struct NaiveRaftTests {
 
   @Test("A server replies only after its term, vote and entries are durable")
   func storedFirst() {
-    var server = lone(3)
+    var server = standaloneServer(3)
     _ = server.receive(voteRequest(4), from: 1)
     #expect(server.outbox.isEmpty)
     server.completeWrites()
@@ -99,7 +99,7 @@ struct NaiveRaftTests {
 
   @Test("A sync follows every change of the stored state")
   func synced() {
-    var server = lone(3)
+    var server = standaloneServer(3)
     let actions = server.receive(append(2, [entry(2, 1)]), from: 1)
     #expect(syncs(actions).count == 1)
     #expect(actions.last.map { if case .sync = $0 { true } else { false } } == true)

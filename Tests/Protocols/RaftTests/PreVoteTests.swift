@@ -30,7 +30,7 @@ struct PreVoteTests {
     #expect(sent(actions).map(\.message) == [Self.request, Self.request])
   }
 
-  @Test("A server rejects pre-votes if it heard from a leader within the shortest election timeout")
+  @Test("A server rejects pre-votes if it heard from a leader within the minimum election timeout")
   func whileHeard() {
     var server = Self.follower()
     let shortest = server.raft.rules.timing.minElectionTimeout
@@ -99,7 +99,7 @@ struct CheckQuorumTests {
   @Test("A leader whose disk hangs does not count itself toward the quorum", arguments: [true, false])
   func hangingDisk(_ hearsBoth: Bool) {
     var cluster = Self.cluster(checkQuorum: true)
-    cluster.promptDisks = false
+    cluster.completesWritesImmediately = false
     let shortest = cluster[0].rules.timing.minElectionTimeout
     cluster.propose(0, [1])
     for node in [1, 2] { cluster.servers[node].completeWrites() }
@@ -129,7 +129,7 @@ struct CheckQuorumTests {
   }
 
   @Test("A restarted server ignores vote requests as if it had just heard from a leader")
-  func newLife() {
+  func newIncarnation() {
     var cluster = Self.cluster(checkQuorum: true)
     cluster.servers[1].now = cluster.servers[1].now + .seconds(5)
     cluster.servers[1].crashAndRestart()

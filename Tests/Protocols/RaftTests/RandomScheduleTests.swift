@@ -28,7 +28,7 @@ struct RandomScheduleTests {
       return Int(choices.choose(Purpose(901, "schedule"), Entities(0), draws, below: UInt64(bound)))
     }
     var outcome = Outcome(cluster: Cluster(size, rules: rules, batch: 2))
-    outcome.cluster.promptDisks = false
+    outcome.cluster.completesWritesImmediately = false
     var reads: [Read] = []
     for step in 0..<1500 {
       let node = roll(size)
@@ -121,7 +121,7 @@ struct RandomScheduleTests {
     var committed = outcome.committed
     #expect(!leaders.isEmpty)
     // Without further faults the cluster must make progress.
-    cluster.promptDisks = true
+    cluster.completesWritesImmediately = true
     cluster.network = []
     // A stale leader learns of the newer term.
     for node in cluster.leaders { cluster.heartbeat(node) }
@@ -141,7 +141,7 @@ struct RandomScheduleTests {
   }
 
   @Test("Random schedules cause leader changes, commits and confirmed reads")
-  func worth() {
+  func coverage() {
     let runs = (0..<20).map { Self.run(size: 3, seed: $0) }
     #expect(runs.map(\.leaders.count).reduce(0, +) > 100)
     #expect(runs.map(\.committed.count).reduce(0, +) > 250)
@@ -155,7 +155,7 @@ struct RandomScheduleTests {
   }
 
   @Test("With all rules enabled, leaders still change, entries commit and reads are confirmed")
-  func worthWithEveryRule() {
+  func coverageWithEveryRule() {
     let runs = (100..<120).map { Self.run(size: 3, seed: $0, rules: .standard) }
     #expect(runs.map(\.leaders.count).reduce(0, +) > 40)
     #expect(runs.map(\.committed.count).reduce(0, +) > 100)

@@ -33,15 +33,15 @@ struct ReadTests {
     cluster.heartbeat(0)
     // The round in progress does not count: it began before the read.
     guard case .waiting = Self.ask(&cluster, 0) else {
-      Issue.record("the leader does not take the read")
+      Issue.record("the leader did not accept the read")
       return
     }
     cluster.settle { from, to in !(from == 0 || to == 0) }
     #expect(Self.readable(cluster.servers[0]) == [1])
   }
 
-  @Test("A leader that is cut off from the others never confirms a read")
-  func cutOff() {
+  @Test("A partitioned leader never confirms a read")
+  func partitioned() {
     var cluster = Self.cluster()
     _ = Self.ask(&cluster, 0)
     cluster.settle { _, _ in true }
@@ -66,7 +66,7 @@ struct ReadTests {
   func follower() {
     var cluster = Self.cluster()
     guard case .waiting = Self.ask(&cluster, 1) else {
-      Issue.record("the follower does not take the read")
+      Issue.record("the follower did not accept the read")
       return
     }
     cluster.settle()

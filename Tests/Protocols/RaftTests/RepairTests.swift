@@ -2,7 +2,7 @@ import FaultlinePrimitives
 import FaultlineRaft
 import Testing
 
-/// Servers that have lost data on disk.
+/// Tests the recovery of servers that lost data on disk.
 @Suite("Repair after data loss")
 struct RepairTests {
   /// One of three servers, restarted with only the entries `intact` left on its disk.
@@ -37,7 +37,7 @@ struct RepairTests {
     var server = Self.damaged([1], term: 2)
     #expect(server.actions.contains(.save(HardState(term: 2, lost: .entries))))
     #expect(!server.actions.contains(.truncate(after: 1)))
-    #expect(sent(server.receive(append(2), from: 1)).isEmpty, "it does not even answer yet")
+    #expect(sent(server.receive(append(2), from: 1)).isEmpty, "the server does not reply yet")
     #expect(server.completeWrite().contains(.truncate(after: 1)))
     #expect(!sent(server.receive(append(2, after: (1, 1)), from: 1)).isEmpty)
   }
@@ -75,7 +75,7 @@ struct RepairTests {
     _ = server.receive(Self.entriesFrom(2, after: (2, 2), commit: 2, repaired: 1), from: 1)
     #expect(server.raft.state.lost == .entries)
     _ = server.receive(Self.entriesFrom(2, after: (2, 2), commit: 3, repaired: 2), from: 1)
-    #expect(server.raft.state.lost == .entries, "entry 3 is committed and not here")
+    #expect(server.raft.state.lost == .entries, "entry 3 is committed but still missing")
     _ = server.receive(Self.entriesFrom(2, after: (2, 2), commit: 3, repaired: 2, [entry(2, 3)]), from: 1)
     #expect(server.raft.state.lost == .entries, "entry 3 is not durable")
     server.completeWrites()

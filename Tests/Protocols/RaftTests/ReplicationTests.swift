@@ -96,7 +96,7 @@ struct ReplicationTests {
   @Test("A follower's reply says up to where its log matches, or where the leader should retry")
   func consistencyCheck() {
     for (previous, expected) in Self.checks {
-      var server = lone(3, term: 3, log: [1, 1, 2, 2])
+      var server = standaloneServer(3, term: 3, log: [1, 1, 2, 2])
       let actions = server.receive(append(3, after: previous), from: 1)
       #expect(sent(actions).map(\.message) == [.appendReply(AppendReply(term: 3, result: expected))])
       #expect(actions.contains(.setElectionTimer))
@@ -106,7 +106,7 @@ struct ReplicationTests {
 
   @Test("A follower replaces only the entries that conflict with the leader's log")
   func conflict() {
-    var server = lone(3, term: 3, log: [1, 1, 2, 2])
+    var server = standaloneServer(3, term: 3, log: [1, 1, 2, 2])
     let fresh = [entry(1, 2), entry(3, 3)]
     let actions = server.receive(append(3, after: (1, 1), fresh), from: 1)
     #expect(terms(server.raft) == [1, 1, 3])
@@ -117,7 +117,7 @@ struct ReplicationTests {
 
   @Test("A delayed AppendEntries message removes no later entries")
   func lateDuplicate() {
-    var server = lone(3)
+    var server = standaloneServer(3)
     let first = append(1, [entry(1, 1)])
     _ = server.receive(first, from: 1)
     _ = server.receive(append(1, after: (1, 1), [entry(1, 2), entry(1, 3)]), from: 1)
@@ -130,7 +130,7 @@ struct ReplicationTests {
 
   @Test("A follower commits only entries known to match the leader's, and never moves back")
   func followersCommit() {
-    var server = lone(3, term: 2, log: [1, 1, 1])
+    var server = standaloneServer(3, term: 2, log: [1, 1, 1])
     // The leader has committed 9, but only entry 1 is known to be the same.
     _ = server.receive(append(2, after: (1, 1), commit: 9), from: 1)
     #expect(server.raft.commit == 1)

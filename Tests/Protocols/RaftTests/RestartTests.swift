@@ -20,7 +20,7 @@ struct RestartTests {
 
   @Test("A server that voted before a crash rejects other candidates of that term")
   func voteSurvives() {
-    var server = lone(3)
+    var server = standaloneServer(3)
     _ = server.receive(voteRequest(1), from: 1)
     server.completeWrites()
     server.crashAndRestart()
@@ -30,7 +30,7 @@ struct RestartTests {
 
   @Test("A vote that is lost in a crash was never sent")
   func unsyncedVote() {
-    var server = lone(3)
+    var server = standaloneServer(3)
     _ = server.receive(voteRequest(1), from: 1)
     #expect(server.outbox.isEmpty)
     server.crashAndRestart()

@@ -13,18 +13,18 @@ struct RestrictionTests {
   @Test("A server votes only for logs that are at least as up-to-date: last term first, then length")
   func upToDate() {
     for (own, candidate, granted) in Self.cases {
-      var server = lone(3, log: own)
+      var server = standaloneServer(3, log: own)
       let actions = server.receive(voteRequest(9, last: candidate), from: 1)
       #expect(
         sent(actions).map(\.message) == [.voteReply(VoteReply(term: 9, granted: granted))],
-        "\(own) asked by \(candidate)")
+        "voter log \(own), candidate \(candidate)")
       #expect(server.raft.state == HardState(term: 9, vote: granted ? NodeID(1) : nil))
     }
   }
 
   @Test("A server that rejected a candidate for its log can still vote for another one")
-  func refusalKeepsTheVote() {
-    var server = lone(3, log: [1, 1])
+  func rejectionKeepsVote() {
+    var server = standaloneServer(3, log: [1, 1])
     _ = server.receive(voteRequest(2, last: (1, 1)), from: 1)
     let actions = server.receive(voteRequest(2, last: (2, 1)), from: 2)
     #expect(sent(actions).map(\.message) == [.voteReply(VoteReply(term: 2, granted: true))])

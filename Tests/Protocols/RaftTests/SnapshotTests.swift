@@ -171,8 +171,8 @@ struct SnapshotTests {
     #expect(server.raft.snapshot?.lastIndex == 1 && !take(1, 1) && take(2, 1))
   }
 
-  @Test("A follower accepts the pieces of a snapshot in order, and each only once")
-  func pieces() {
+  @Test("A follower accepts snapshot chunks in order, and each only once")
+  func chunks() {
     var server = Self.follower([1])
     let snapshot = Self.snapshot(4, 2, [1, 2, 3, 4, 5])
     func hear(_ offset: Int, _ chunk: [UInt8]) -> [SnapshotReply.Result] {
@@ -192,7 +192,7 @@ struct SnapshotTests {
   }
 
   @Test("A snapshot that is damaged, too large or rejected by the application changes nothing")
-  func refused() {
+  func rejection() {
     var rules = Rules.paper
     rules.limits.snapshotBytes = 4
     var server = Self.follower([1, 1], rules: rules)
@@ -213,7 +213,7 @@ struct SnapshotTests {
     let snapshot = Self.snapshot(4, 2)
     server.receive(Self.install(snapshot), from: 1)
     server.step { $0.accept(snapshot, &$1) }
-    #expect(server.raft.commit == 0, "not before it is durable")
+    #expect(server.raft.commit == 0, "the snapshot is not durable yet")
     server.completeWrite()
     #expect(server.actions.contains(.install(snapshot)))
     #expect(server.raft.term == 5 && server.raft.commit == 4 && server.raft.log.lastIndex == 4)
@@ -232,7 +232,7 @@ struct SnapshotTests {
     server.completeWrites()
     server.receive(.voteReply(VoteReply(term: 6, granted: true)), from: 1)
     #expect(server.raft.role == .leader && server.raft.progress[0].match == 4)
-    // The leader's own entry is not durable yet, and one other copy is no majority.
+    // The leader's own entry is not durable yet, and one other copy is not a majority.
     server.receive(.appendReply(AppendReply(term: 6, round: 1, result: .matched(5))), from: 1)
     #expect(server.raft.commit == 4)
     server.completeWrites()

@@ -11,7 +11,7 @@ struct TermTests {
 
   @Test("Any message with a newer term makes a server a follower", arguments: Role.allRoles, newer)
   func newerTerm(role: Role, message: Message) {
-    var server = lone(3, term: 3)
+    var server = standaloneServer(3, term: 3)
     if role != .follower { server.step { $0.electionTimerFired(at: .zero, &$1) } }
     server.completeWrites()
     if role == .leader { _ = server.receive(.voteReply(VoteReply(term: 4, granted: true)), from: 1) }
@@ -29,7 +29,7 @@ struct TermTests {
   @Test("A message with an older term changes nothing, and the reply has the newer term")
   func olderTerm() {
     for message in [voteRequest(2, last: (9, 2)), append(2, [entry(2, 1)])] {
-      var server = lone(3, term: 5)
+      var server = standaloneServer(3, term: 5)
       let before = server.raft.state
       let actions = server.receive(message, from: 1)
       #expect(server.raft.state == before && server.raft.log.lastIndex == 0 && server.raft.leader == nil)
@@ -41,7 +41,7 @@ struct TermTests {
 
   @Test("Replies of an older term are not counted")
   func olderReplies() {
-    var server = lone(3, term: 4)
+    var server = standaloneServer(3, term: 4)
     server.step { $0.electionTimerFired(at: .zero, &$1) }
     server.completeWrites()
     _ = server.receive(.voteReply(VoteReply(term: 4, granted: true)), from: 1)
@@ -56,8 +56,8 @@ struct TermTests {
   }
 
   @Test("A server ignores its own messages, but accepts a leader that is not in its configuration")
-  func strangers() {
-    var server = lone(3, term: 1)
+  func unknownIDs() {
+    var server = standaloneServer(3, term: 1)
     #expect(server.receive(append(9, [entry(9, 1)]), from: 0).isEmpty)
     #expect(server.raft.term == 1)
     _ = server.receive(append(9, [entry(9, 1)]), from: 7)
@@ -65,8 +65,8 @@ struct TermTests {
   }
 
   @Test("Votes and acknowledgements from servers outside the configuration do not count")
-  func strangersAnswers() {
-    var server = lone(3, term: 1)
+  func nonMemberReplies() {
+    var server = standaloneServer(3, term: 1)
     server.step { $0.electionTimerFired(at: .zero, &$1) }
     server.completeWrites()
     _ = server.receive(.voteReply(VoteReply(term: 2, granted: true)), from: 7)

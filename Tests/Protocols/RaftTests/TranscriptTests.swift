@@ -16,10 +16,10 @@ struct TranscriptTests {
   /// With `FAULTLINE_REWRITE=1` the test replaces the expected output with the actual one; git shows the difference.
   @Test("A transcript's commands produce its expected output", arguments: names)
   func conversation(name: String) throws {
-    let place = Self.directory.appendingPathComponent(name)
-    let (text, differences) = Transcript(try String(contentsOf: place, encoding: .utf8)).run()
+    let index = Self.directory.appendingPathComponent(name)
+    let (text, differences) = Transcript(try String(contentsOf: index, encoding: .utf8)).run()
     if ProcessInfo.processInfo.environment["FAULTLINE_REWRITE"] == "1" {
-      try text.write(to: place, atomically: true, encoding: .utf8)
+      try text.write(to: index, atomically: true, encoding: .utf8)
       return
     }
     for difference in differences { Issue.record("\(name): - is written, + happened\n\(difference)") }
@@ -27,24 +27,24 @@ struct TranscriptTests {
 
   @Test("The transcript in the documentation produces the output shown there")
   func documentation() throws {
-    let place = Self.directory.deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
+    let index = Self.directory.deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
       .deletingLastPathComponent()
       .appendingPathComponent("docs/internals/transcripts.md")
-    let page = try String(contentsOf: place, encoding: .utf8)
+    let page = try String(contentsOf: index, encoding: .utf8)
     let parts = page.components(separatedBy: "```transcript\n")
     try #require(parts.count == 2)
     let example = parts[1].components(separatedBy: "```")[0]
     let (text, differences) = Transcript(example).run()
     if ProcessInfo.processInfo.environment["FAULTLINE_REWRITE"] == "1" {
       let rest = parts[1].dropFirst(example.count)
-      try (parts[0] + "```transcript\n" + text + rest).write(to: place, atomically: true, encoding: .utf8)
+      try (parts[0] + "```transcript\n" + text + rest).write(to: index, atomically: true, encoding: .utf8)
       return
     }
     for difference in differences { Issue.record("- is written, + happened\n\(difference)") }
   }
 
   @Test("The directory contains transcripts, and each has expected output")
-  func directoryIsFull() throws {
+  func transcriptsExist() throws {
     #expect(Self.names.count > 30)
     for name in Self.names {
       let text = try String(contentsOf: Self.directory.appendingPathComponent(name), encoding: .utf8)
@@ -53,7 +53,7 @@ struct TranscriptTests {
   }
 
   @Test("A transcript may have a byte order mark, and lines that end with CR LF")
-  func foreignLines() {
+  func lineEndings() {
     #expect(Lines.all(in: "\u{FEFF}a\rb\r\n\r\nc\u{2028}\n\u{FEFF}d") == ["a\rb", "", "c\u{2028}", "\u{FEFF}d"])
     let text = Transcript("add nodes 1\n----\n").run().text
     #expect(

@@ -77,7 +77,7 @@ struct CodecTests {
 
   @Test("Decoding arbitrary bytes never traps", arguments: 1...20)
   func arbitrary(seed: Int) {
-    var draws = Draws(UInt64(seed))
+    var draws = SeededRandom(UInt64(seed))
     for _ in 0..<500 {
       // Mostly zeros and small numbers, so that some counts are valid.
       let bytes = (0..<draws.below(60)).map { _ in UInt8(draws.below(4) == 0 ? draws.below(3) : 0) }
@@ -108,7 +108,8 @@ struct CodecTests {
       Self.messages + [
         advert(1, 1, 1, 1, true), advert(2, 1, 1, 1, true), advert(1, 2, 1, 1, true), advert(1, 1, 2, 1, true),
         advert(1, 1, 1, 2, true), advert(1, 1, 1, 1, false),
-        .summary(Summary(count: 1, sum: 0, isResponse: false)), .summary(Summary(count: 0, sum: 1, isResponse: false)),
+        .summary(Summary(count: 1, sum: 0, isResponse: false)),
+        .summary(Summary(count: 0, sum: 1, isResponse: false)),
         .summary(Summary(count: 0, sum: 0, isResponse: true)),
       ]
     let digests = variants.map { message in
@@ -120,7 +121,7 @@ struct CodecTests {
   }
 
   @Test("A message's description names the origins and their links")
-  func words() {
+  func descriptions() {
     #expect(
       Self.messages[2].summary
         == "n8 no. 3: n2 down, n10000 costs 65535; n3 no. 4611686018427387903: as planned")

@@ -32,14 +32,14 @@ struct ExchangeTests {
     return state
   }
 
-  @Test("A node answers a different summary with all its adverts, and ignores an identical one")
-  func legs() throws {
+  @Test("A node answers a different summary with all its advertisements, and ignores an identical one")
+  func summaryMismatch() throws {
     let adverts = ContiguousArray((2...4).map { Advert(origin: node($0), sequence: 2, links: []) })
     let state = try Self.knowing(adverts)
     #expect(Self.answers(state, try Self.summary(state)).isEmpty)
     #expect(Self.answers(state, try Self.summary(state, isResponse: true)).isEmpty)
     var views = [try Self.knowing([]), try Self.knowing([adverts[0], adverts[2]])]
-    // Two views with as many adverts: one has an older advert, one has other links.
+    // Two views of the same size: one has an older advertisement, and the other has different links.
     views.append(try Self.knowing([adverts[0], adverts[1], Advert(origin: node(4), sequence: 1, links: [])]))
     let report = LinkReport(neighbor: node(5), cost: 1, isDown: true)
     views.append(try Self.knowing([adverts[0], adverts[1], Advert(origin: node(4), sequence: 2, links: [report])]))
@@ -53,7 +53,7 @@ struct ExchangeTests {
     }
   }
 
-  @Test("The same adverts have the same summary, in whatever order they arrived")
+  @Test("The same advertisements have the same summary, in whatever order they arrived")
   func order() throws {
     let adverts = (2...4).map { Advert(origin: node($0), sequence: 2, links: []) }
     let old = Advert(origin: node(3), sequence: 1, links: [])
@@ -61,11 +61,11 @@ struct ExchangeTests {
     #expect(try one == Self.summary(try Self.knowing([adverts[2], old, adverts[0], adverts[1], old])))
   }
 
-  @Test("After an exchange of summaries both neighbors have each other's missing adverts")
+  @Test("After an exchange of summaries both neighbors have each other's missing advertisements")
   func bothWays() throws {
     var mesh = try Mesh(2, .ring)
     mesh.settle()
-    // Each node has an advert that its neighbor did not receive.
+    // Each node has an advertisement that its neighbor did not receive.
     mesh.loss = 100
     mesh.step(0) { $0.linkCost(node(1), 3, &$1) }
     mesh.step(1) { $0.linkCost(node(0), 4, &$1) }
@@ -76,7 +76,7 @@ struct ExchangeTests {
     #expect(mesh.nodes[1].adverts.count == 2)
   }
 
-  @Test("Summaries go to neighbors in turn, skip links that are down, and go at once to restored links")
+  @Test("Summaries are sent round-robin, skip down links, and go to restored links immediately")
   func turns() throws {
     func asked(_ actions: [Action]) -> [Int] {
       actions.compactMap { action in
@@ -86,7 +86,7 @@ struct ExchangeTests {
     }
     var mesh = try Mesh(5, .full, settings: .with { $0.startupSummaries = 3 })
     var actions = mesh.step(0) { $0.start(&$1) }
-    // Its turn had already passed three neighbors when the mesh was created.
+    // The round-robin cursor already passed three neighbors when the mesh was created.
     #expect(asked(actions) == [4, 1, 2])
     #expect(actions.last == .setTimer(after: .seconds(1)))
     #expect(mesh.step(4) { $0.start(&$1) }.last == .setTimer(after: .seconds(5)))

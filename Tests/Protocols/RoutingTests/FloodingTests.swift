@@ -10,31 +10,33 @@ struct FloodingTests {
   ]
 
   /// A random third of the links.
-  static func some(of links: [[Int]], _ draws: inout Draws) -> [[Int]] { links.filter { _ in draws.below(3) == 0 } }
+  static func some(of links: [[Int]], _ draws: inout SeededRandom) -> [[Int]] {
+    links.filter { _ in draws.below(3) == 0 }
+  }
 
-  @Test("Nodes send no adverts while the mesh is as configured")
+  @Test("Nodes send no advertisements while the mesh is as configured")
   func undisturbed() throws {
     for (nodes, shape) in Self.shapes {
       var mesh = try Mesh(nodes, shape)
       mesh.run(for: .seconds(30))
       #expect(mesh.nodes.allSatisfy { $0.adverts.isEmpty })
       #expect(mesh.changes.allSatisfy { $0 == 0 })
-      // The greetings, and six refreshes by each node.
+      // Each node sends its startup summaries and six refreshes.
       let speakers = mesh.topology.edgeCount > 0 ? nodes : 0
       let startupSummaries = (0..<nodes).reduce(0) { $0 + min(4, mesh.topology.degree(of: node($1))) }
       #expect(mesh.sent == startupSummaries + 6 * speakers)
-      #expect(mesh.strayPackets().isEmpty)
+      #expect(mesh.misroutedPairs().isEmpty)
     }
   }
 
-  @Test("A cut link and its repair reach every node within as many hops as the mesh is wide")
+  @Test("A link failure and its repair reach every node within the mesh diameter in hops")
   func hops() throws {
     var mesh = try Mesh(20, .ring)
     mesh.settle()
     mesh.cut([[0, 19]])
     #expect(mesh.nodes[0].nextHop(to: node(19)) == node(1))
     #expect(!mesh.agrees)
-    // The news travels from both ends of the cut: 9 hops to the middle, and 10 more to the opposite end.
+    // The update travels from both ends of the cut: 9 hops to the middle, and 10 more to the opposite end.
     mesh.run(for: .milliseconds(19))
     #expect(mesh.agrees)
     #expect(mesh.nodes[10].adverts.map(\.origin) == [node(0), node(19)])
@@ -47,7 +49,7 @@ struct FloodingTests {
     #expect(mesh.nodes[1].nextHop(to: node(19)) == node(0))
   }
 
-  @Test("Changes noticed together, or received in one message, are sent on in one message")
+  @Test("Changes detected together, or received in one message, are forwarded in one message")
   func batches() throws {
     var state = LinkState(
       id: node(0), topology: try Topology(nodes: 5, shape: .full),
@@ -60,13 +62,14 @@ struct FloodingTests {
         LinkReport(neighbor: node(2), cost: 1, isDown: true),
         LinkReport(neighbor: node(3), cost: 9, isDown: false),
       ])
-    // The advert also goes over the link that is down: it may be down in one direction only.
+    // The advertisement also goes over the link that is down: it may be down in one direction only.
     let others = [1, 3, 4, 2].map { node($0) }
     #expect(Array(actions) == others.map { .send(.adverts([said]), to: $0) } + [.routesChanged])
     actions.removeAll()
     let heard = ContiguousArray((1...3).map { Advert(origin: node($0), sequence: 1, links: []) })
     state.receive(.adverts(heard), from: node(4), &actions)
-    // Not back to n5, nor over the link that is down; at most two in a message; and no route has changed.
+    // Nothing goes back to n5 or over the down link. A message holds at most two advertisements, and no route
+    // changed.
     let messages: [Message] = [.adverts([heard[0], heard[1]]), .adverts([heard[2]])]
     #expect(Array(actions) == [1, 3].flatMap { to in messages.map { .send($0, to: node(to)) } })
     actions.removeAll()
@@ -128,7 +131,7 @@ struct FloodingTests {
     "After any cuts and repairs, connected nodes agree and packets arrive wherever a path exists",
     arguments: 1...8)
   func convergence(seed: Int) throws {
-    var draws = Draws(UInt64(seed))
+    var draws = SeededRandom(UInt64(seed))
     for (nodes, shape) in Self.shapes {
       var mesh = try Mesh(nodes, shape)
       let links = mesh.links
@@ -137,10 +140,10 @@ struct FloodingTests {
         // Another change while the first one is still being flooded.
         mesh.run(for: .milliseconds(2))
         mesh.heal(Self.some(of: links.filter { mesh.isCut($0[0], $0[1]) }, &draws))
-        // The ends of a restored link exchange views, which are then flooded: a few times the mesh's width.
+        // The ends of a restored link exchange views, which are then flooded. This takes a few mesh diameters.
         mesh.run(for: .milliseconds(Int64(4 * nodes + 10)))
         #expect(mesh.agrees, "\(nodes) nodes, \(shape)")
-        #expect(mesh.strayPackets().isEmpty, "\(nodes) nodes, \(shape)")
+        #expect(mesh.misroutedPairs().isEmpty, "\(nodes) nodes, \(shape)")
       }
     }
   }
@@ -156,17 +159,17 @@ struct FloodingTests {
     #expect(mesh.agrees)
     #expect(mesh.nodes[0].isUp(link: node(18), node(19)))
     #expect(mesh.nodes[0].nextHop(to: node(19)) == nil)
-    #expect(mesh.strayPackets().isEmpty)
+    #expect(mesh.misroutedPairs().isEmpty)
     mesh.heal(bridge)
     mesh.run(for: .milliseconds(40))
     #expect(mesh.agrees)
     #expect(!mesh.nodes[0].isUp(link: node(18), node(19)))
-    #expect(mesh.strayPackets().isEmpty)
+    #expect(mesh.misroutedPairs().isEmpty)
   }
 
   @Test("All views agree eventually, despite any rate of message loss", arguments: [1, 30, 60])
   func loss(percent: Int) throws {
-    var draws = Draws(UInt64(percent))
+    var draws = SeededRandom(UInt64(percent))
     for (nodes, shape) in Self.shapes where nodes > 2 {
       var mesh = try Mesh(nodes, shape)
       mesh.loss = percent
@@ -174,11 +177,11 @@ struct FloodingTests {
       // With 60 % message loss, an exchange of two messages succeeds one time in six.
       mesh.run(for: .seconds(900))
       #expect(mesh.agrees, "\(nodes) nodes, \(shape)")
-      #expect(mesh.strayPackets().isEmpty, "\(nodes) nodes, \(shape)")
+      #expect(mesh.misroutedPairs().isEmpty, "\(nodes) nodes, \(shape)")
     }
   }
 
-  @Test("Adverts lost while flooding are delivered by the next summary exchange on each link")
+  @Test("Advertisements lost while flooding are delivered by the next summary exchange on each link")
   func lostFlood() throws {
     var mesh = try Mesh(8, .ring)
     mesh.run(for: .seconds(10))
@@ -188,12 +191,12 @@ struct FloodingTests {
     mesh.settle()
     #expect(!mesh.agrees)
     #expect(mesh.nodes[1].adverts.isEmpty)
-    // The node asks its two neighbors in turn; from there the advert is flooded.
+    // The node queries its two neighbors in turn, and the advertisement is then flooded.
     mesh.run(for: .seconds(10))
     #expect(mesh.agrees)
     let quiet = mesh.sent
     mesh.run(for: .seconds(10))
-    // Only summaries, and the adverts that the two ends of the cut link send each other.
+    // Only summaries, and the advertisements that the two ends of the cut link send each other.
     #expect(mesh.sent == quiet + 2 * 8 + 2 * 2)
   }
 
@@ -202,7 +205,7 @@ struct FloodingTests {
     func run(_ percent: Int) throws -> Digest {
       var mesh = try Mesh(30, .randomGeometric(meanDegree: 4, seed: 3))
       mesh.loss = percent
-      var draws = Draws(9)
+      var draws = SeededRandom(9)
       for _ in 0..<5 {
         mesh.cut(Self.some(of: mesh.links, &draws))
         mesh.run(for: .seconds(3))

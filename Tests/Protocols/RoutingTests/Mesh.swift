@@ -5,7 +5,7 @@ import Testing
 func node(_ number: Int) -> NodeID { NodeID(UInt32(number)) }
 
 /// Random numbers for a test.
-struct Draws {
+struct SeededRandom {
   private let choices: Choices
   private var count: UInt64 = 0
 
@@ -18,7 +18,7 @@ struct Draws {
 }
 
 extension RoutingSettings {
-  /// The standard settings with a change.
+  /// Returns the default settings with `change` applied.
   static func with(_ change: (inout RoutingSettings) -> Void) -> RoutingSettings {
     var settings = standard
     change(&settings)
@@ -54,7 +54,7 @@ extension LinkState {
   }
 }
 
-/// Nodes and a network that needs a millisecond per hop and encodes and decodes every message.
+/// Routing nodes on a network with 1 ms of latency per hop, which encodes and decodes every message.
 struct Mesh {
   static let hop = Nanoseconds.milliseconds(1)
 
@@ -71,7 +71,7 @@ struct Mesh {
   var loss = 0
   /// Decides whether a message that was not lost is delivered.
   var passes: @Sendable (_ from: Int, _ to: Int) -> Bool = { _, _ in true }
-  private var draws = Draws(1)
+  private var draws = SeededRandom(1)
   private(set) var sent = 0
   /// How often each node reported that its routes changed.
   private(set) var changes: [Int]
@@ -105,7 +105,7 @@ struct Mesh {
   }
 
   private mutating func carry(_ message: Message, from: Int, to: Int) {
-    precondition(topology.contains(link: node(from), node(to)), "messages go to neighbours")
+    precondition(topology.contains(link: node(from), node(to)), "messages must go to neighbors")
     sent += 1
     guard !cuts.contains([from, to]), passes(from, to), loss == 0 || draws.below(100) >= loss else { return }
     var writer = WireWriter()
@@ -161,7 +161,7 @@ struct Mesh {
     }
   }
 
-  /// Restarts a node without its memory; it notices cut links again at once.
+  /// Restarts a node with empty state; it notices cut links again immediately.
   mutating func restart(_ index: Int) {
     nodes[index] = LinkState(id: node(index), topology: topology, settings: settings)
     let down = topology.neighbors(of: node(index)).filter { cuts.contains([index, $0.index]) }
@@ -180,7 +180,7 @@ struct Mesh {
   func isCut(_ first: Int, _ second: Int) -> Bool { cuts.contains([first, second]) }
 
   /// For each node, the lowest node that it can reach.
-  var pieces: [Int] {
+  var components: [Int] {
     var piece = Array(nodes.indices)
     var isChanging = true
     while isChanging {
@@ -194,14 +194,15 @@ struct Mesh {
     return piece
   }
 
-  /// Whether all nodes that can reach each other have the same adverts and know which of their links are cut.
+  /// Whether all nodes that can reach each other have the same advertisements and know which of their links are
+  /// cut.
   var agrees: Bool {
-    let pieces = pieces
+    let components = components
     return nodes.indices.allSatisfy { index in
-      let isSame = nodes[index].adverts == nodes[pieces[index]].adverts
+      let isSame = nodes[index].adverts == nodes[components[index]].adverts
       return isSame
         && links.allSatisfy { link in
-          pieces[link[0]] != pieces[index] && pieces[link[1]] != pieces[index]
+          components[link[0]] != components[index] && components[link[1]] != components[index]
             || nodes[index].isUp(link: node(link[0]), node(link[1])) == !isCut(link[0], link[1])
         }
     }
@@ -209,24 +210,24 @@ struct Mesh {
 
   /// The node where a packet ends if each node forwards it by its own routes; nil if it loops forever.
   mutating func packet(from source: Int, to destination: Int) -> Int? {
-    var place = source
+    var position = source
     for _ in nodes.indices {
-      guard place != destination, let hop = nodes[place].nextHop(to: node(destination)),
-        !isCut(place, hop.index)
-      else { return place }
-      place = hop.index
+      guard position != destination, let hop = nodes[position].nextHop(to: node(destination)),
+        !isCut(position, hop.index)
+      else { return position }
+      position = hop.index
     }
-    return place == destination ? place : nil
+    return position == destination ? position : nil
   }
 
   /// Pairs of nodes with wrong routes: a packet must arrive if there is a path, and stay at its source otherwise.
-  mutating func strayPackets() -> [[Int]] {
-    let pieces = pieces
+  mutating func misroutedPairs() -> [[Int]] {
+    let components = components
     var strays: [[Int]] = []
     for source in nodes.indices {
       for destination in nodes.indices {
         let end = packet(from: source, to: destination)
-        if end != (pieces[source] == pieces[destination] ? destination : source) {
+        if end != (components[source] == components[destination] ? destination : source) {
           strays.append([source, destination])
         }
       }

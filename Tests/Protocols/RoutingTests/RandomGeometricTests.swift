@@ -15,8 +15,8 @@ struct RandomGeometricTests {
     #expect(try graph != Self.build(200, 6, seed: seed + 1))
   }
 
-  /// A direct implementation without cells: all pairs in order, and Kruskal's algorithm over them.
-  static func plainly(_ nodes: Int, _ degree: Int, seed: UInt64) -> [[Int]] {
+  /// A reference implementation without a spatial grid: sorts all pairs and runs Kruskal's algorithm.
+  static func referenceLinks(_ nodes: Int, _ degree: Int, seed: UInt64) -> [[Int]] {
     let choices = Choices(seed: seed)
     let points = (0..<UInt64(nodes)).map { number in
       (0..<UInt64(2)).map { choices.choose(Purpose(200, ""), Entities(number), $0, below: 1 << 31) }
@@ -50,7 +50,7 @@ struct RandomGeometricTests {
     for degree in [0, 1, 2, 5, 8, nodes - 1] where degree < nodes {
       for seed: UInt64 in 1...4 {
         let links = Mesh(try Self.build(nodes, degree, seed: seed)).links
-        #expect(links == Self.plainly(nodes, degree, seed: seed), "mean degree \(degree), seed \(seed)")
+        #expect(links == Self.referenceLinks(nodes, degree, seed: seed), "mean degree \(degree), seed \(seed)")
       }
     }
   }
@@ -62,11 +62,11 @@ struct RandomGeometricTests {
       for seed: UInt64 in 1...5 {
         let graph = try Self.build(nodes, degree, seed: seed)
         #expect(graph.isConnected)
-        let wished = (nodes * degree + 1) / 2
-        #expect(graph.edgeCount >= wished)
-        #expect(graph.edgeCount < wished + nodes)
+        let requested = (nodes * degree + 1) / 2
+        #expect(graph.edgeCount >= requested)
+        #expect(graph.edgeCount < requested + nodes)
         // From a degree of 8 the graph is nearly connected: at most a tenth of the links are extra.
-        if degree >= 8, nodes >= 100 { #expect((graph.edgeCount - wished) * 10 <= wished) }
+        if degree >= 8, nodes >= 100 { #expect((graph.edgeCount - requested) * 10 <= requested) }
       }
     }
   }
@@ -80,7 +80,7 @@ struct RandomGeometricTests {
     // Rings of equal width around a point have 1, 3, 5 and 7 sixteenths of the disc's area.
     for cost in 1...4 {
       let share = 10_000 * (2 * cost - 1) / 16
-      #expect(abs(counts[cost] - share) * 5 < share, "\(counts[cost]) links cost \(cost), not some \(share)")
+      #expect(abs(counts[cost] - share) * 5 < share, "\(counts[cost]) links cost \(cost); expected about \(share)")
     }
   }
 

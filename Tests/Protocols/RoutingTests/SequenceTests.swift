@@ -12,13 +12,13 @@ struct SequenceTests {
     return Array(actions)
   }
 
-  @Test("A node keeps the newest advert, whatever the order of arrival")
+  @Test("A node keeps the newest advertisement, regardless of the order of arrival")
   func newestStays() throws {
     let topology = try Topology(nodes: 5, shape: .full)
     let adverts = (1...4).map { sequence in
       Advert(origin: node(3), sequence: UInt64(sequence), links: sequence % 2 == 0 ? [] : [Self.down(sequence % 3)])
     }
-    var draws = Draws(5)
+    var draws = SeededRandom(5)
     for _ in 0..<200 {
       var state = LinkState(id: node(0), topology: topology)
       var highest: UInt64 = 0
@@ -32,7 +32,7 @@ struct SequenceTests {
     }
   }
 
-  @Test("If two adverts have the same number, all nodes keep the same one in either order")
+  @Test("If two advertisements have the same number, all nodes keep the same one in either order")
   func sameNumber() throws {
     let topology = try Topology(nodes: 5, shape: .full)
     for number: UInt64 in 1...20 {
@@ -46,16 +46,16 @@ struct SequenceTests {
     }
   }
 
-  @Test("A node that receives its own advert from before a restart sends one with a higher number")
-  func earlierLife() throws {
+  @Test("A node that receives its own advertisement from before a restart sends one with a higher number")
+  func earlierIncarnation() throws {
     let topology = try Topology(nodes: 4, shape: .full)
     var state = LinkState(id: node(0), topology: topology)
     var actions = Self.heard(&state, Advert(origin: node(0), sequence: 7, links: [Self.down(2)]), from: 1)
     let void = Advert(origin: node(0), sequence: 8, links: [])
-    // The old advert does not change the state of the node's own links.
+    // The old advertisement does not change the state of the node's own links.
     #expect(actions == [1, 2, 3].map { .send(.adverts([void]), to: node($0)) })
     #expect(state.isUp(link: node(0), node(2)))
-    // An old advert that is still correct needs no new number.
+    // An old advertisement that is still correct needs no new number.
     actions = Self.heard(&state, Advert(origin: node(0), sequence: 11, links: []), from: 1)
     #expect(
       actions == [2, 3].map { .send(.adverts([Advert(origin: node(0), sequence: 11, links: [])]), to: node($0)) })
@@ -64,8 +64,8 @@ struct SequenceTests {
     #expect(state.advert(of: node(0))?.sequence == 12)
   }
 
-  @Test("A node that sends an older advert of itself is sent the newer one at once")
-  func toldAtOnce() throws {
+  @Test("A node that sends an older advertisement of itself is sent the newer one immediately")
+  func immediateCorrection() throws {
     var state = LinkState(id: node(0), topology: try Topology(nodes: 4, shape: .full))
     let old = Advert(origin: node(1), sequence: 9, links: [Self.down(2)])
     _ = Self.heard(&state, old, from: 3)
@@ -77,7 +77,7 @@ struct SequenceTests {
 
   @Test("Nodes that restart repeatedly recover their sequence numbers, and all views agree", arguments: 1...6)
   func restarts(seed: Int) throws {
-    var draws = Draws(UInt64(seed))
+    var draws = SeededRandom(UInt64(seed))
     var mesh = try Mesh(24, .randomGeometric(meanDegree: 5, seed: UInt64(seed)))
     for round in 0..<6 {
       mesh.cut(FloodingTests.some(of: mesh.links.filter { !mesh.isCut($0[0], $0[1]) }, &draws))
@@ -87,12 +87,13 @@ struct SequenceTests {
       mesh.restart(draws.below(24))
       mesh.run(for: .milliseconds(400))
       #expect(mesh.agrees, "round \(round)")
-      #expect(mesh.strayPackets().isEmpty, "round \(round)")
+      #expect(mesh.misroutedPairs().isEmpty, "round \(round)")
     }
   }
 
   @Test(
-    "A restarted node gets all adverts by greetings, or by the regular refresh without them", arguments: [0, 4])
+    "A restarted node gets all advertisements through startup summaries, or else the periodic refresh",
+    arguments: [0, 4])
   func startupSummaries(count: Int) throws {
     var mesh = try Mesh(6, .ring, settings: .with { $0.startupSummaries = count })
     mesh.cut([[2, 3]])
@@ -118,8 +119,8 @@ struct SequenceTests {
     #expect(mesh.nodes[1].adverts.map(\.sequence) == [1, 1])
   }
 
-  @Test("Adverts that do not fit the topology, and messages from non-neighbors, are ignored")
-  func misfits() throws {
+  @Test("Advertisements that do not fit the topology, and messages from non-neighbors, are ignored")
+  func invalidValues() throws {
     var state = LinkState(id: node(0), topology: try Topology(nodes: 5, shape: .ring))
     let misfits = [
       Advert(origin: node(5), sequence: 1, links: []), Advert(origin: node(2), sequence: 0, links: []),

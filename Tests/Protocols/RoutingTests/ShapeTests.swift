@@ -20,7 +20,7 @@ struct ShapeTests {
     return depth
   }
 
-  @Test("Each shape connects any number of nodes, without loops or double links", arguments: 1...9, 1...4)
+  @Test("Each shape connects any number of nodes, without self-loops or duplicate links", arguments: 1...9, 1...4)
   func small(nodes: Int, number: Int) throws {
     for shape in [
       Shape.tree(children: number), .smallWorld(shortcuts: number - 1, seed: 1), .scaleFree(links: number, seed: 1),

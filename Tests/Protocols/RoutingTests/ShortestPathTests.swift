@@ -22,7 +22,7 @@ struct ShortestPathTests {
     return distances
   }
 
-  /// A node that has received all these adverts.
+  /// A node that has received all these advertisements.
   static func view(_ id: Int, _ topology: Topology, _ adverts: [[LinkReport]]) -> LinkState {
     var state = LinkState(id: node(id), topology: topology)
     var actions = Outbox<Action>()
@@ -38,7 +38,7 @@ struct ShortestPathTests {
     return state
   }
 
-  /// The wrong routes of all nodes that have this view.
+  /// Describes every incorrect route that nodes compute from these advertisements.
   static func faults(_ topology: Topology, _ adverts: [[LinkReport]]) -> [String] {
     var costs = Costs(repeating: Array(repeating: nil, count: topology.nodes), count: topology.nodes)
     let all = 0..<topology.nodes
@@ -58,14 +58,14 @@ struct ShortestPathTests {
     var faults: [String] = []
     for from in all {
       var state = view(from, topology, adverts)
-      // A node without neighbors receives no adverts, and has no routes.
+      // A node without neighbors receives no advertisements, and has no routes.
       for to in all {
         let lowest = all.first { hop in
           guard from != to, let first = costs[from][hop], let rest = distances[hop][to] else { return false }
           return first + rest == distances[from][to]
         }
         if state.nextHop(to: node(to))?.index != lowest {
-          faults.append("\(from) to \(to): not by \(lowest ?? -1)")
+          faults.append("\(from) to \(to): expected next hop \(lowest ?? -1)")
         }
       }
     }
@@ -98,7 +98,7 @@ struct ShortestPathTests {
   static let costBounds = [1, 2, 5, 300, 65_535]
 
   /// Each end reports random costs and states of its links.
-  static func reports(_ topology: Topology, costs bound: Int, _ draws: inout Draws) -> [[LinkReport]] {
+  static func reports(_ topology: Topology, costs bound: Int, _ draws: inout SeededRandom) -> [[LinkReport]] {
     (0..<topology.nodes).map { from in
       topology.neighbors(of: node(from)).compactMap { to in
         guard draws.below(3) == 0 else { return nil }
@@ -109,7 +109,7 @@ struct ShortestPathTests {
 
   @Test("Routes are shortest paths on random graphs whose nodes report links differently", arguments: 1...60)
   func random(seed: Int) throws {
-    var draws = Draws(UInt64(seed))
+    var draws = SeededRandom(UInt64(seed))
     for bound in Self.costBounds {
       let nodes = 2 + draws.below(14)
       var edges: [Edge] = []
@@ -120,7 +120,7 @@ struct ShortestPathTests {
       }
       let topology = try Topology(nodes: nodes, shape: .listed(edges))
       let reports = Self.reports(topology, costs: bound, &draws)
-      // A node without neighbors cannot receive adverts.
+      // A node without neighbors cannot receive advertisements.
       let adverts = reports.indices.map { topology.degree(of: node($0)) > 0 ? reports[$0] : [] }
       #expect(Self.faults(topology, adverts).isEmpty, "costs up to \(bound)")
     }
@@ -128,7 +128,7 @@ struct ShortestPathTests {
 
   @Test("Routes updated after each link change equal routes computed from scratch", arguments: 1...120)
   func kept(seed: Int) throws {
-    var draws = Draws(UInt64(seed) + 5_000)
+    var draws = SeededRandom(UInt64(seed) + 5_000)
     let nodes = 3 + draws.below(14)
     var edges: [Edge] = []
     for first in 0..<nodes {
@@ -161,7 +161,7 @@ struct ShortestPathTests {
 
   @Test("Routes are shortest paths in full meshes, where only changed links are stored", arguments: 1...60)
   func full(seed: Int) throws {
-    var draws = Draws(UInt64(seed) + 1_000)
+    var draws = SeededRandom(UInt64(seed) + 1_000)
     for bound in Self.costBounds {
       let topology = try Topology(nodes: 2 + draws.below(9), shape: .full)
       #expect(Self.faults(topology, Self.reports(topology, costs: bound, &draws)).isEmpty, "costs up to \(bound)")

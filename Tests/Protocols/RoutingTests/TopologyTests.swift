@@ -71,8 +71,8 @@ struct TopologyTests {
     #expect(try one != Topology(nodes: 3, shape: .listed([Edge(node(0), node(1)), Edge(node(1), node(2))])))
   }
 
-  @Test("An invalid list of links is rejected with the link at fault")
-  func refusedLists() {
+  @Test("An invalid list of links is rejected, and the error names the invalid link")
+  func invalidLists() {
     let good = Edge(node(0), node(1))
     let faults: [(Edge, InvalidTopology, String)] = [
       (
@@ -99,7 +99,7 @@ struct TopologyTests {
   }
 
   @Test("Numbers out of range are rejected with the valid range")
-  func refusedNumbers() {
+  func invalidNumbers() {
     let faults: [(Int, Shape, InvalidTopology)] = [
       (0, .full, .nodes(0)), (10_001, .ring, .nodes(10_001)), (-1, .ring, .nodes(-1)),
       (6, .grid(columns: 0), .columns(0, nodes: 6)), (6, .grid(columns: 7), .columns(7, nodes: 6)),

@@ -10,7 +10,7 @@ private struct Pair {
   /// The delay of each copy of a packet that arrives.
   var delays: (Packet) -> [Nanoseconds] = { _ in [.milliseconds(5)] }
   var sent: [(at: Instant, packet: Packet)] = []
-  private var flying: [(at: Instant, packet: Packet)] = []
+  private var inFlight: [(at: Instant, packet: Packet)] = []
 
   init(isCut: Bool = false, _ configure: (inout SocketOptions) -> Void = { _ in }) throws {
     let address = SocketAddress(ip: hosts[1].ip, port: 80)
@@ -36,17 +36,17 @@ private struct Pair {
     while true {
       for host in hosts.indices {
         hosts[host].clock = now
-        for (at, packet) in flying where at == now && packet.destination.ip == hosts[host].ip {
+        for (at, packet) in inFlight where at == now && packet.destination.ip == hosts[host].ip {
           hosts[host].receive(packet)
         }
         for packet in hosts[host].transmit() {
           sent.append((now, packet))
-          flying += delays(packet).map { (now + $0, packet) }
+          inFlight += delays(packet).map { (now + $0, packet) }
         }
       }
-      flying.removeAll { [now] in $0.at == now }
+      inFlight.removeAll { [now] in $0.at == now }
       guard now < end else { return }
-      now = (flying.map(\.at) + hosts.map(\.deadline)).reduce(end, min)
+      now = (inFlight.map(\.at) + hosts.map(\.deadline)).reduce(end, min)
     }
   }
 
@@ -74,7 +74,7 @@ private struct Pair {
 struct TCPTests {
   private static let long = (0..<700_000).map { UInt8($0 % 251) }
 
-  @Test("Both streams arrive whole although packets are lost, duplicated and reordered", arguments: UInt64(1)...30)
+  @Test("Both streams arrive intact despite packet loss, duplication and reordering", arguments: UInt64(1)...30)
   func badNetwork(seed: UInt64) throws {
     var pair = try Pair()
     var digest = Digest()
@@ -104,14 +104,14 @@ struct TCPTests {
     #expect(isWhole && ended == [true, true])
   }
 
-  @Test("A connection attempt is repeated six times, and ends after 127 s")
+  @Test("A connection attempt is retried six times, and times out after 127 s")
   func connect() throws {
     var pair = try Pair(isCut: true)
     pair.expectTimeout(after: 127)
     #expect(pair.sent.map { ($0.at - .zero).seconds } == [0, 1, 3, 7, 15, 31, 63])
   }
 
-  @Test("Retransmissions double their distance, and end after 925 s")
+  @Test("Retransmissions back off exponentially, and time out after 925 s")
   func retransmission() throws {
     var pair = try Pair()
     pair.cut()
@@ -138,7 +138,7 @@ struct TCPTests {
     #expect(pair.sent.map(\.packet.kind) == [.probe, .probe, .probe, .reset])
   }
 
-  @Test("A sender waits for a reader for any time, and goes on even if the window update is lost")
+  @Test("A sender waits indefinitely on a zero window, and resumes even if the window update is lost")
   func closedWindow() throws {
     var pair = try Pair()
     var written = 0
@@ -156,7 +156,7 @@ struct TCPTests {
     #expect(read == written)
   }
 
-  @Test("A host that has rebooted resets a connection when it next hears of it")
+  @Test("A rebooted host resets an old connection on its next segment")
   func reboot() throws {
     var pair = try Pair()
     pair.hosts[1].reboot()

@@ -2,7 +2,7 @@ import FaultlinePrimitives
 import FaultlineStorage
 import Testing
 
-/// A directory with files of text.
+/// A directory of text files.
 private struct Directory {
   var system: FileSystem
 
@@ -25,7 +25,8 @@ private struct Directory {
   mutating func sync(_ name: String) { system.sync(self[name], upTo: system.changes) }
   mutating func rename(_ old: String, to new: String) { system.rename(entry(old), to: entry(new)) }
 
-  /// What 300 losses of power leave, such as `a=old b=`. A sector of equal bytes is shown as one, and a zero as a dot.
+  /// The distinct states after 300 power losses, such as `a=old b=`. A sector of equal bytes is shown as one
+  /// character, and a zero as a dot.
   var states: Set<String> {
     Set(([.nothing, .everything] + (0..<300).map(Survival.part)).map { show(system.crash(keeping: $0)) })
   }
@@ -41,7 +42,7 @@ private struct Directory {
 
 private func sectors(_ letters: String) -> String { letters.map { String(repeating: $0, count: 512) }.joined() }
 
-@Suite("What a loss of power leaves of real files")
+@Suite("File system state after a power loss")
 struct FileSystemTests {
   @Test("Each sector of an overwrite is old or new", arguments: FileSystemRules.allCases)
   func overwrite(rules: FileSystemRules) {
@@ -53,7 +54,7 @@ struct FileSystemTests {
   }
 
   @Test(
-    "Only without a journal can the size of an append be there before its data",
+    "An append's size can persist before its data only without a journal",
     arguments: [
       (FileSystemRules.ext4, ["a=o", "a=on"]), (.xfs, ["a=o", "a=on"]), (.posix, ["a=o", "a=o.", "a=on"]),
     ])
@@ -63,7 +64,7 @@ struct FileSystemTests {
     #expect(directory.states == Set(states))
   }
 
-  @Test("Only ext4 writes a file before it replaces another one", arguments: FileSystemRules.allCases)
+  @Test("Only ext4 flushes a file before it is renamed over another", arguments: FileSystemRules.allCases)
   func replacement(rules: FileSystemRules) {
     var directory = Directory(rules, ["a": "o"])
     directory.write("n", to: "t")
@@ -84,7 +85,7 @@ struct FileSystemTests {
   }
 
   @Test(
-    "With a journal, names keep their order, and the sync of a new file covers its name",
+    "With a journal, directory operations stay ordered, and syncing a new file persists its name",
     arguments: FileSystemRules.allCases)
   func names(rules: FileSystemRules) {
     var directory = Directory(rules)
@@ -94,7 +95,7 @@ struct FileSystemTests {
     #expect((directory.states == ["a= b="]) == (rules != .posix))
   }
 
-  @Test("Old changes are written back, except by the weakest rules", arguments: FileSystemRules.allCases)
+  @Test("Old changes are written back, except under the weakest rules", arguments: FileSystemRules.allCases)
   func writeBack(rules: FileSystemRules) {
     var directory = Directory(rules)
     directory.write("n", to: "a")
@@ -118,10 +119,12 @@ struct FileSystemTests {
     #expect(directory.states == ["a=nm"])
   }
 
-  @Test("No state has a cycle of directories, or a name without its file")
+  @Test("No crash state has a directory cycle or a dangling entry")
   func directories() {
     var system = FileSystem(.posix)
-    func entry(_ name: String, _ directory: Int) -> FileSystem.Entry { FileSystem.Entry(Array(name.utf8), in: directory) }
+    func entry(_ name: String, _ directory: Int) -> FileSystem.Entry {
+      FileSystem.Entry(Array(name.utf8), in: directory)
+    }
     let a = system.add(mode: 0o040_700)
     let b = system.add(mode: 0o040_700)
     let p = system.add(mode: 0o040_700)
@@ -141,7 +144,7 @@ struct FileSystemTests {
     #expect(system.crash(keeping: .nothing).names[entry("b", p)] == b)
   }
 
-  @Test("A sync does not cover what is written while it runs")
+  @Test("A sync does not cover writes made while it is in progress")
   func laterWrite() {
     var directory = Directory(.posix, ["a": "o"])
     directory.write("1", to: "a")
@@ -151,14 +154,16 @@ struct FileSystemTests {
     #expect(directory.states == ["a=1", "a=2"])
   }
 
-  @Test("The losses are told, the latest first")
-  func sentences() {
+  @Test("Losses are reported newest first")
+  func lossDescriptions() {
     var directory = Directory(.xfs, ["a": "old", "t": "x"])
     directory.system.clock = .zero + .milliseconds(3_100)
     directory.write("longer", to: "a")
     directory.system.clock = .zero + .seconds(4)
     directory.rename("t", to: "b")
-    let sentences = directory.system.crash(keeping: .nothing).losses.map { $0.sentence.replacing("\u{A0}", with: " ") }
+    let sentences = directory.system.crash(keeping: .nothing).losses.map {
+      $0.sentence.replacing("\u{A0}", with: " ")
+    }
     #expect(
       sentences == [
         "the rename of t to b was undone: the directory was not synced",
@@ -181,21 +186,23 @@ struct FileSystemTests {
       step(&directory)
       for state in (0..<100).map({ directory.system.crash(keeping: .part($0)) }) {
         #expect(
-          known.updateValue(directory.show(state), forKey: state.identity) ?? directory.show(state) == directory.show(state))
+          known.updateValue(directory.show(state), forKey: state.identity) ?? directory.show(state)
+            == directory.show(state))
       }
     }
     #expect(known.count < 60)
   }
 }
 
-@Suite("One model of storage")
+@Suite("Consistency of the storage models")
 struct StorageModelTests {
   @Test(
-    "The records of simulated programs lose the same sets of sectors as the files of real ones do under `posix`")
+    "Simulated records and real files lose the same sets of sectors under `posix`")
   func sameSectors() {
     var directory = Directory(.posix, ["f": ""])
     directory.write(String(repeating: "x", count: 3 * 512), to: "f")
-    let ofFiles = directory.states.map { state in state.dropFirst(2).enumerated().filter { $1 == "x" }.map(\.offset) }
+    let ofFiles = directory.states.map { state in state.dropFirst(2).enumerated().filter { $1 == "x" }.map(\.offset)
+    }
     let ofRecords = (0..<UInt64(8)).map { bits in
       var rule = CrashRule<Int>(sectorSize: FileSystem.sectorSize) { bits >> ($0 - 1) & 1 == 1 }
       return rule.survivingParts(of: 0..<3 * 512, in: 0).map { $0.lowerBound / 512 }

@@ -1,7 +1,7 @@
 import FaultlineStorage
 import Testing
 
-/// Files of bytes with writes at any offset, as real programs have them.
+/// Byte files that support writes at any offset, like those of real programs.
 private struct ByteFiles: Medium {
   enum Change {
     case write(String, at: Int, String)
@@ -27,7 +27,7 @@ private struct ByteFiles: Medium {
 
   subscript(file: String) -> String { String(files[file] ?? []) }
 
-  /// Sectors have four bytes. Bit n of `fate` says whether the thing with the number n + 1 survives.
+  /// Simulates a crash with four-byte sectors. Bit n of `fate` decides whether item n + 1 survives.
   mutating func crash(_ journal: inout Journal<Change>, fate: Int) {
     var rule = CrashRule<String>(sectorSize: 4) { fate >> Int($0 - 1) & 1 == 1 }
     for (change, _) in journal.crash() {
@@ -43,9 +43,9 @@ private struct ByteFiles: Medium {
   }
 }
 
-@Suite("The journal of a disk")
+@Suite("Disk journal")
 struct JournalTests {
-  /// All contents of the file `a`, which has `AAAAAAAA` durably, that a crash after these changes can leave.
+  /// Returns every possible content of file `a`, initially a durable `AAAAAAAA`, after these changes and a crash.
   private static func states(after changes: ByteFiles.Change...) -> Set<String> {
     Set(
       (0..<16).map { fate in
@@ -73,7 +73,7 @@ struct JournalTests {
     #expect(Self.states(after: .truncate("a", to: 0), .write("a", at: 0, "x")) == ["AAAAAAAA", "", "x"])
   }
 
-  @Test("A sync makes durable what came before its beginning, and names only if it is asked to")
+  @Test("A sync persists the writes made before it started, and file names only on request")
   func sync() {
     var disk = ByteFiles()
     var journal = Journal<ByteFiles.Change>()
@@ -86,7 +86,7 @@ struct JournalTests {
     #expect(!disk.areNamed)
   }
 
-  @Test("What a lost sync covered becomes durable with the next sync, and what a failed one covered never does")
+  @Test("The next sync persists the writes of a lost sync, but never those of a failed sync")
   func badSyncs() {
     var disk = ByteFiles()
     var journal = Journal<ByteFiles.Change>()

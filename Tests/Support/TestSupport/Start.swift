@@ -1,5 +1,5 @@
 import FaultlineIncludedPrograms
 
-/// `CTestStart` calls it when the tests are loaded.
+/// Registers the built-in programs. Called by `CTestStart` when the tests are loaded.
 @_cdecl("faultline_tests_start")
 public func startTests() { IncludedPrograms.add() }

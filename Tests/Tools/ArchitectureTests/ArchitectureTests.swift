@@ -7,15 +7,17 @@ struct ArchitectureTests {
   static let sources = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
     .deletingLastPathComponent().deletingLastPathComponent().appendingPathComponent("Sources")
 
-  /// The directories of `Sources`, from the lowest one on.
-  static let floors = [
+  /// The layers, which are the directories in `Sources`, from lowest to highest.
+  static let layers = [
     "Base", "Protocols", "Workloads", "World", "Programs", "Experiments", "Live", "Library", "Tools",
   ]
 
   /// All modules, such as `Protocols/Raft`.
-  static let modules = floors.flatMap { floor in
-    let directory = sources.appendingPathComponent(floor).path
-    return ((try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []).sorted().map { "\(floor)/\($0)" }
+  static let modules = layers.flatMap { layer in
+    let directory = sources.appendingPathComponent(layer).path
+    return ((try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []).sorted().map {
+      "\(layer)/\($0)"
+    }
   }
 
   /// The modules that a simulation runs, except those that need the operating system.
@@ -23,11 +25,12 @@ struct ArchitectureTests {
     !["Base/System", "Protocols/Certificates", "Protocols/Policies", "World/Processes"].contains($0)
   }
 
-  static func floor(of module: String) -> String { String(module.prefix { $0 != "/" }) }
+  static func layer(of module: String) -> String { String(module.prefix { $0 != "/" }) }
 
   static func files(of module: String) throws -> [(name: String, lines: [String])] {
     let directory = sources.appendingPathComponent(module)
-    return try FileManager.default.subpathsOfDirectory(atPath: directory.path).filter { $0.hasSuffix(".swift") }.map {
+    return try FileManager.default.subpathsOfDirectory(atPath: directory.path).filter { $0.hasSuffix(".swift") }.map
+    {
       let text = try String(contentsOf: directory.appendingPathComponent($0), encoding: .utf8)
       return ("\(module)/\($0)", text.components(separatedBy: "\n"))
     }
@@ -48,7 +51,7 @@ struct ArchitectureTests {
   private static func name(of module: String) -> String {
     let directory = module.split(separator: "/")[1]
     if directory.contains(/^C[A-Z][a-z]/) { return "CFaultline\(directory.dropFirst())" }
-    if floor(of: module) == "Programs" { return "Faultline\(directory)Program" }
+    if layer(of: module) == "Programs" { return "Faultline\(directory)Program" }
     return directory == "Faultline" ? "Faultline" : "Faultline\(directory)"
   }
 
@@ -63,11 +66,11 @@ struct ArchitectureTests {
     return try String(contentsOf: page, encoding: .utf8)
   }
 
-  @Test("A module imports nothing from a higher floor")
+  @Test("A module imports nothing from a higher layer")
   func downwards() throws {
     let names = try FileManager.default.contentsOfDirectory(atPath: Self.sources.path)
-    #expect(Set(names) == Set(Self.floors + ["release.profdata"]))
-    let height = { Self.floors.firstIndex(of: Self.floor(of: $0))! }
+    #expect(Set(names) == Set(Self.layers + ["release.profdata"]))
+    let height = { Self.layers.firstIndex(of: Self.layer(of: $0))! }
     for (module, imports) in Self.imports {
       for other in imports { #expect(height(other) <= height(module), "\(module) imports \(other)") }
     }
@@ -75,45 +78,46 @@ struct ArchitectureTests {
 
   @Test("Only the tools and live clusters import a program")
   func leaves() {
-    for (module, imports) in Self.imports where !["Tools", "Live"].contains(Self.floor(of: module)) {
-      let programs = imports.filter { Self.floor(of: $0) == "Programs" }
-      // That module is no program. It has the files of the ready clients.
+    for (module, imports) in Self.imports where !["Tools", "Live"].contains(Self.layer(of: module)) {
+      let programs = imports.filter { Self.layer(of: $0) == "Programs" }
+      // CClients is not a program. It embeds the files of the built-in clients.
       #expect(Array(programs) == (module == "Programs/Machine" ? ["Programs/CClients"] : []), "\(module)")
     }
   }
 
-  @Test("The library needs no program, no host of real processes and no search")
+  @Test("The library does not depend on programs, process hosting or search")
   func library() {
     let needed = Self.closure(of: "Library/Testing", Self.imports)
     #expect(needed.contains("World/Kernel"))
     #expect(needed.isDisjoint(with: ["World/Processes", "Experiments/Search", "Protocols/Raft"]))
-    #expect(!needed.contains { ["Programs", "Live", "Tools"].contains(Self.floor(of: $0)) })
+    #expect(!needed.contains { ["Programs", "Live", "Tools"].contains(Self.layer(of: $0)) })
   }
 
-  @Test("The world knows no protocol but calls and storage, and reports know no experiments")
-  func strangers() {
-    let protocols = Self.closure(of: "World/World", Self.imports).filter { Self.floor(of: $0) == "Protocols" }
+  @Test("World depends on no protocols except RPC and Storage, and reports do not depend on experiments")
+  func independentModules() {
+    let protocols = Self.closure(of: "World/World", Self.imports).filter { Self.layer(of: $0) == "Protocols" }
     #expect(protocols == ["Protocols/RPC", "Protocols/Storage"])
     #expect(!Self.closure(of: "Experiments/Results", Self.imports).contains("Experiments/Experiments"))
     #expect(!Self.closure(of: "Experiments/Search", Self.imports).contains("Experiments/Reports"))
   }
 
-  @Test("The picture of the architecture has every module, and the arrows that the imports make")
-  func picture() throws {
+  @Test("The architecture diagram shows every module and matches the imports")
+  func diagram() throws {
     var below: [String: Set<String>] = [:]
     for (module, imports) in Self.imports {
-      let floor = Self.floor(of: module)
-      below[floor, default: []].formUnion(imports.map(Self.floor).filter { $0 != floor })
+      let layer = Self.layer(of: module)
+      below[layer, default: []].formUnion(imports.map(Self.layer).filter { $0 != layer })
     }
     var picture = "```mermaid\nflowchart TD\n"
-    for floor in Self.floors.reversed() {
-      let names = Self.modules.filter { Self.floor(of: $0) == floor }.map { $0.dropFirst(floor.count + 1) }
-      picture += "  \(floor)[\"<b>\(floor)</b><br>\(names.joined(separator: ", "))\"]\n"
-      // An arrow that follows from others is left out.
-      let indirect = below[floor]!.flatMap { Self.closure(of: $0, below) }
-      for other in below[floor]!.subtracting(indirect).sorted() { picture += "  \(floor) --> \(other)\n" }
+    for layer in Self.layers.reversed() {
+      let names = Self.modules.filter { Self.layer(of: $0) == layer }.map { $0.dropFirst(layer.count + 1) }
+      picture += "  \(layer)[\"<b>\(layer)</b><br>\(names.joined(separator: ", "))\"]\n"
+      // Transitive dependencies are omitted.
+      let indirect = below[layer]!.flatMap { Self.closure(of: $0, below) }
+      for other in below[layer]!.subtracting(indirect).sorted() { picture += "  \(layer) --> \(other)\n" }
     }
-    #expect(try Self.architecture().contains(picture + "```"), "docs/internals/architecture.md should have:\n\(picture)")
+    #expect(
+      try Self.architecture().contains(picture + "```"), "docs/internals/architecture.md should have:\n\(picture)")
   }
 
   @Test("Code below the experiments uses no real time, randomness, concurrency or Foundation", arguments: pure)
@@ -125,35 +129,36 @@ struct ArchitectureTests {
     ]
     for (name, lines) in try Self.files(of: target) {
       for (number, line) in lines.enumerated() {
-        // The time of a simulation is virtual.
+        // `simulation.now` is virtual time.
         let code = line.components(separatedBy: "//")[0].replacingOccurrences(of: "simulation.now", with: "")
         for word in banned { #expect(!Self.contains(word, code), "\(name):\(number + 1) has \(word)") }
       }
     }
   }
 
-  /// Whether a line of code contains this word, and not as the end of a longer one.
+  /// Whether a line of code contains `word`, other than as the suffix of a longer word.
   private static func contains(_ word: String, _ code: String) -> Bool {
     guard strstr(code, word) != nil else { return false }
-    return code.ranges(of: word).contains { place in
-      let isLonger = place.lowerBound > code.startIndex && code[code.index(before: place.lowerBound)].isLetter
+    return code.ranges(of: word).contains { occurrence in
+      let isLonger =
+        occurrence.lowerBound > code.startIndex && code[code.index(before: occurrence.lowerBound)].isLetter
       return !(isLonger && word.first!.isLetter)
     }
   }
 
   @Test("Every purpose of a random choice has a unique number")
   func purposes() throws {
-    var places: [Substring: [String]] = [:]
+    var locations: [Substring: [String]] = [:]
     for target in Self.modules {
       for (name, lines) in try Self.files(of: target) {
         for line in lines where strstr(line, "Purpose(") != nil {
           guard let found = line.firstMatch(of: /Purpose\((\d+), "/) else { continue }
-          places[found.1, default: []].append(name)
+          locations[found.1, default: []].append(name)
         }
       }
     }
-    #expect(places.count > 20)
-    for (number, files) in places { #expect(files.count == 1, "\(number) is in \(files)") }
+    #expect(locations.count > 20)
+    for (number, files) in locations { #expect(files.count == 1, "\(number) is in \(files)") }
   }
 
   @Test("No source file has more than 400 lines", arguments: modules.filter { $0 != "Live/LiveProtocol" })
@@ -161,20 +166,20 @@ struct ArchitectureTests {
     for (name, lines) in try Self.files(of: target) { #expect(lines.count <= 400, "\(name)") }
   }
 
-  @Test("Each function that the map names is in the file that it names")
+  @Test("Each function in the architecture document is in the stated file")
   func map() throws {
     let map = try Self.architecture()
-    let places = map.matches(of: /`\w+\.(\w+)` in `([\w\/+]+\.swift)`/)
-    #expect(places.count > 7)
-    for place in places {
-      let member = place.output.1
-      let file = place.output.2
+    let locations = map.matches(of: /`\w+\.(\w+)` in `([\w\/+]+\.swift)`/)
+    #expect(locations.count > 7)
+    for occurrence in locations {
+      let member = occurrence.output.1
+      let file = occurrence.output.2
       let text = try String(contentsOf: Self.sources.appendingPathComponent("\(file)"), encoding: .utf8)
       #expect(text.contains("func \(member)(") || text.contains("var \(member):"), "\(member) in \(file)")
     }
   }
 
-  @Test("Each file and directory of the sources that the map names exists")
+  @Test("Each source path in the architecture document exists")
   func paths() throws {
     let paths = try Self.architecture().matches(of: /`([A-Z]\w+\/[\w\/+.]+)`/).map { String($0.1) }
     #expect(paths.count > 40)

@@ -10,11 +10,14 @@ struct DocumentTests {
   }
 
   private static func pages(in directory: String) throws -> [String] {
-    try FileManager.default.contentsOfDirectory(atPath: "\(root.path)/\(directory)").filter { $0.hasSuffix(".md") }
+    try FileManager.default.subpathsOfDirectory(atPath: "\(root.path)/\(directory)").filter {
+      // The subdirectories of `results` hold run artifacts.
+      $0.hasSuffix(".md") && (directory == "docs" || !$0.contains("/"))
+    }
   }
 
   @Test("The README is short, and the index of the documentation names every page")
-  func frontDoor() throws {
+  func index() throws {
     #expect(try Self.text("README.md").count { $0 == "\n" } <= 120)
     let index = try Self.text("docs/README.md")
     for page in try Self.pages(in: "docs") where page != "README.md" { #expect(index.contains("(\(page))")) }
@@ -23,18 +26,22 @@ struct DocumentTests {
 
   @Test("Every link between documents leads to a file")
   func links() throws {
-    let pages = try ["docs", "results"].flatMap { directory in try Self.pages(in: directory).map { (directory, $0) } }
+    let pages = try ["docs", "results"].flatMap { directory in try Self.pages(in: directory).map { (directory, $0) }
+    }
     for (directory, page) in pages + [(".", "README.md")] {
+      let parent = Self.root.appendingPathComponent("\(directory)/\(page)").deletingLastPathComponent().path
       for link in try Self.text("\(directory)/\(page)").matches(of: /\]\(([\w.\/-]+)[#)]/) {
         #expect(
-          FileManager.default.fileExists(atPath: "\(Self.root.path)/\(directory)/\(link.1)"), "\(page): \(link.1)")
+          FileManager.default.fileExists(atPath: "\(parent)/\(link.1)"), "\(page): \(link.1)")
       }
     }
   }
 
   @Test(
     "All Swift code in the tutorials is part of a test or an example",
-    arguments: [("your-own-nodes", 4), ("replication", 3), ("workloads", 1), ("policies", 1)])
+    arguments: [
+      ("how-to/your-own-nodes", 4), ("how-to/replication", 3), ("reference/workloads", 1), ("how-to/policies", 1),
+    ])
   func swiftCode(name: String, least: Int) throws {
     let page = try String(contentsOf: Self.root.appendingPathComponent("docs/\(name).md"), encoding: .utf8)
     let directories = ["Tests/Library/FaultlineTests", "Examples"].map { Self.root.appendingPathComponent($0) }

@@ -10,7 +10,7 @@ struct LauncherTests {
 
     init(in directory: String) throws {
       self.directory = directory
-      for name in ["home/Sources", "bin"] {
+      for name in ["home/Sources", "home/Tests/Base/StorageTests", "bin"] {
         try FileManager.default.createDirectory(atPath: "\(directory)/\(name)", withIntermediateDirectories: true)
       }
       try Tool.install("\(Tool.root)/faultline", as: "\(directory)/home/faultline")
@@ -21,9 +21,12 @@ struct LauncherTests {
         script: """
           #!/bin/sh
           [ "$1" = build ] || { echo "Swift version 6.2"; exit; }
-          echo build >>"\(directory)/builds"
+          echo "$FAULTLINE_TESTS$FAULTLINE_TEST_AREAS" "$@" >>"\(directory)/builds"
+          echo "[3/7] Compiling Storage Journal.swift"
+          sleep "${BUILD_SECONDS:-0}"
+          for product; do :; done
           mkdir -p .build/release
-          printf '#!/bin/sh\\necho "%s $FAULTLINE_COMMAND $*"\\n' "${FAULTLINE_COMMIT:-unknown}" >.build/release/faultline
+          printf '#!/bin/sh\\necho "%s $FAULTLINE_COMMAND $*"\\n' "${FAULTLINE_COMMIT:-unknown}" >.build/release/$product
           printf '#!/bin/sh\\ncat ../results\\nexit $(cat ../code)\\n' >.build/release/faultlinePackageTests.xctest
           chmod +x .build/release/*
 
@@ -36,11 +39,12 @@ struct LauncherTests {
 
     @discardableResult
     func shell(_ command: String) throws -> String {
-      let answer = try Tool.run(
-        ["-c", command], in: directory, environment: ["PATH": "\(directory)/bin:/usr/local/bin:/usr/bin:/bin"],
+      let result = try Tool.run(
+        ["-c", command], in: directory,
+        environment: ["PATH": "\(directory)/bin:/usr/local/bin:/usr/bin:/bin", "FAULTLINE_CI": ""],
         program: "/bin/sh")
-      #expect(answer.status == 0, "\(command): \(answer.errors)")
-      return answer.output.trimmingCharacters(in: .whitespacesAndNewlines)
+      #expect(result.status == 0, "\(command): \(result.errors)")
+      return result.output.trimmingCharacters(in: .whitespacesAndNewlines)
     }
 
     func commit() throws -> String {
@@ -71,8 +75,57 @@ struct LauncherTests {
     }
   }
 
-  /// The end of the output of the tests, their exit code, and what the launcher prints. They are no arguments of the test,
-  /// because arguments are printed, and these would count as results.
+  @Test("`run` builds only the starter, until the complete executable is needed")
+  func starter() throws {
+    try Tool.within { (directory: String) throws -> Void in
+      let copy = try Copy(in: directory)
+      #expect(try copy.shell("home/faultline run x; cat builds").hasSuffix("--product faultline-starter"))
+      #expect(try copy.shell("home/faultline --complete run x") == "unknown home/faultline run x")
+      #expect(try copy.shell("home/faultline run x; cat builds").hasSuffix("--product faultline"))
+      #expect(copy.builds == 2)
+    }
+  }
+
+  @Test("The starter runs a Raft scenario like the complete executable, and returns other programs to the launcher")
+  func starterExecutable() throws {
+    try Tool.within { (directory: String) throws -> Void in
+      try Tool.install(script: "echo launcher \"$@\"", as: "\(directory)/faultline")
+      let starter = Tool.path + "-starter"
+      let digests = try [starter, Tool.path].map { program in
+        let arguments = ["run", Tool.leaderCrash, "--twice", "--format", "json", "--artifacts", "none"]
+        return try #require(
+          Tool.object(Tool.run(arguments, in: directory, program: program).output)["digest"] as? String)
+      }
+      #expect(digests[0] == digests[1])
+      let mesh = "\(Tool.root)/scenarios/mesh/crash.yaml"
+      #expect(
+        try Tool.run(["run", mesh], in: directory, program: starter).output == "launcher --complete run \(mesh)\n")
+    }
+  }
+
+  @Test("A build reports its progress without a terminal")
+  func progress() throws {
+    try Tool.within { (directory: String) throws -> Void in
+      let command = "BUILD_SECONDS=1 FAULTLINE_PROGRESS_INTERVAL=0.1 home/faultline list 2>&1"
+      #expect(try Copy(in: directory).shell(command).contains("step 3 of 7: Compiling Storage"))
+    }
+  }
+
+  @Test("`test` builds one area, rejects an unknown one, and fails in CI if a test is skipped")
+  func areas() throws {
+    try Tool.within { (directory: String) throws -> Void in
+      let copy = try Copy(in: directory)
+      #expect(
+        try copy.shell("home/faultline test --all storage --build-only; cat builds").hasPrefix("all Storage "))
+      #expect(try copy.shell("home/faultline test Store 2>&1; echo $?").hasSuffix("one of: Storage\n64"))
+      try copy.write("✔ Test a() passed after 1 seconds.\n➜ Test b() skipped.\n", to: "results")
+      try copy.write("0", to: "code")
+      #expect(try copy.shell("FAULTLINE_CI=1 home/faultline test; echo $?").hasSuffix("1 skipped\n1"))
+    }
+  }
+
+  /// The last lines of the test output, the exit code, and what the launcher prints. These are not test arguments,
+  /// because Swift Testing prints arguments, and the launcher would count them as results.
   private static let endings = [
     ("✔ Test run with 2 tests in 1 suite passed after 1 seconds.", 0, "1 passed, 0 failed, 1 skipped"),
     (

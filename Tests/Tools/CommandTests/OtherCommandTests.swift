@@ -10,9 +10,9 @@ struct OtherCommandTests {
       "field/failing",
     ]
     let directories = subjects.map { "\(Tool.root)/scenarios/\($0)" }
-    let answer = try Tool.run(["validate"] + directories)
-    #expect(answer.status == 0)
-    #expect(answer.lines.allSatisfy { $0.hasSuffix(": valid") })
+    let result = try Tool.run(["validate"] + directories)
+    #expect(result.status == 0)
+    #expect(result.lines.allSatisfy { $0.hasSuffix(": valid") })
     try Tool.within { (directory: String) throws -> Void in
       let shown = try Tool.run("validate", "--show", Tool.leaderCrash).output
       try Data(shown.utf8).write(to: URL(fileURLWithPath: "\(directory)/again.yaml"))
@@ -29,18 +29,20 @@ struct OtherCommandTests {
 
   @Test("`list` names the scenarios, and exits with 65 if there are none")
   func list() throws {
-    let answer = try Tool.run("list", in: Tool.root)
-    #expect(answer.status == 0)
-    #expect(answer.output.contains("scenarios/raft/leader-crash.yaml"))
-    #expect(answer.output.contains("scenarios/gossip/spread.yaml"))
-    try Tool.within { (directory: String) throws -> Void in #expect(try Tool.run("list", in: directory).status == 65) }
+    let result = try Tool.run("list", in: Tool.root)
+    #expect(result.status == 0)
+    #expect(result.output.contains("scenarios/raft/leader-crash.yaml"))
+    #expect(result.output.contains("scenarios/gossip/spread.yaml"))
+    try Tool.within { (directory: String) throws -> Void in
+      #expect(try Tool.run("list", in: directory).status == 65)
+    }
   }
 
   @Test("Completions are printed for each supported shell", arguments: ["bash", "zsh", "fish"])
   func completions(shell: String) throws {
-    let answer = try Tool.run("completions", shell)
-    #expect(answer.status == 0)
-    #expect(answer.output.contains("faultline") && answer.output.contains("validate"))
+    let result = try Tool.run("completions", shell)
+    #expect(result.status == 0)
+    #expect(result.output.contains("faultline") && result.output.contains("validate"))
   }
 
   @Test("`--version` and `--help` print text and exit with 0")

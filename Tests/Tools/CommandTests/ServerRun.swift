@@ -3,17 +3,17 @@ import Foundation
 /// A run of servers that are written in Python.
 struct ServerRun {
   static let python = "/usr/bin/python3"
-  static let isPossible = (try? ServerRun("sleep(99)"))?.answer.status != 69
+  static let isSupported = (try? ServerRun("sleep(99)"))?.result.status != 69
 
-  let answer: Tool.Answer
-  /// `1.002 n1 text`, with the time in whole milliseconds.
+  let result: Tool.ProcessResult
+  /// The log lines, formatted as `1.002 n1 text` with millisecond precision.
   let log: [String]
-  /// What the command has printed, on one line.
-  var text: String { answer.text }
+  /// The command's output, joined into one line.
+  var text: String { result.text }
 
-  /// - Parameter program: what each node runs. `name` is the node's name. The node sleeps afterwards.
+  /// - Parameter program: the Python code that each node runs before it sleeps. `name` is the node's name.
   init(_ program: String, nodes: Int = 1, _ settings: String...) throws {
-    (answer, log) = try Tool.within { directory in
+    (result, log) = try Tool.within { directory in
       let source = """
         import errno, os, sys
         from socket import *
@@ -31,14 +31,14 @@ struct ServerRun {
         """
       try source.write(toFile: "\(directory)/node.py", atomically: true, encoding: .utf8)
       try scenario.write(toFile: "\(directory)/run.yaml", atomically: true, encoding: .utf8)
-      let answer = try Tool.run(
+      let result = try Tool.run(
         ["run", "run.yaml", "--no-report"] + settings.flatMap { ["--set", $0] }, in: directory)
       let log = try Tool.files(in: directory).first { $0.key.hasSuffix("output.log") }?.value ?? Data()
       let lines = String(decoding: log, as: UTF8.self).split(separator: "\n")
-      return (answer, lines.map { String($0.replacing(/^(\d+\.\d{3})\d+ (\w+) ./) { "\($0.1) \($0.2)" }) })
+      return (result, lines.map { String($0.replacing(/^(\d+\.\d{3})\d+ (\w+) ./) { "\($0.1) \($0.2)" }) })
     }
   }
 
-  /// The lines without time and host.
+  /// The log lines without the time and host name.
   var lines: [String] { log.map { $0.split(separator: " ", maxSplits: 2).dropFirst(2).joined() } }
 }

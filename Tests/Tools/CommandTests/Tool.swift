@@ -1,23 +1,23 @@
 import Foundation
 import Testing
 
-/// The built program, run as a user runs it.
+/// Runs the built `faultline` executable as a subprocess.
 struct Tool {
-  struct Answer {
+  struct ProcessResult {
     let status: Int32
     let output: String
     let errors: String
 
     var lines: [String] { output.split(separator: "\n").map(String.init) }
-    /// All that the program has printed, on one line and with plain spaces.
+    /// Standard output and standard error, joined into one line with normalized whitespace.
     var text: String { (output + errors).split(whereSeparator: \.isWhitespace).joined(separator: " ") }
   }
 
-  /// The program is next to the test's own executable.
+  /// The path of `faultline`, which is next to the test executable.
   static let path = URL(fileURLWithPath: CommandLine.arguments[0]).resolvingSymlinksInPath()
     .deletingLastPathComponent().appendingPathComponent("faultline").path
 
-  /// The program for maintainers.
+  /// The path of `faultline-lab`, the executable for maintainers.
   static let lab = path + "-lab"
 
   static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
@@ -32,35 +32,35 @@ struct Tool {
   @discardableResult
   static func run(
     _ arguments: String..., in directory: String? = nil, environment: [String: String] = [:]
-  ) throws -> Answer {
+  ) throws -> ProcessResult {
     try run(arguments, in: directory, environment: environment)
   }
 
   @discardableResult
   static func run(
     _ arguments: [String], in directory: String? = nil, environment: [String: String] = [:], program: String = path
-  ) throws -> Answer {
+  ) throws -> ProcessResult {
     let process = Process()
     process.executableURL = URL(fileURLWithPath: program)
     process.arguments = arguments
     process.environment = Self.environment.merging(environment) { $1 }
     if let directory { process.currentDirectoryURL = URL(fileURLWithPath: directory) }
     // Files instead of pipes, so that the test need not read both at once.
-    let place = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString).path
-    defer { for end in [".out", ".err"] { try? FileManager.default.removeItem(atPath: place + end) } }
+    let basePath = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString).path
+    defer { for end in [".out", ".err"] { try? FileManager.default.removeItem(atPath: basePath + end) } }
     for (end, assign) in [(".out", { process.standardOutput = $0 }), (".err", { process.standardError = $0 })]
       as [(String, (FileHandle) -> Void)]
     {
-      _ = FileManager.default.createFile(atPath: place + end, contents: nil)
-      assign(FileHandle(forWritingAtPath: place + end)!)
+      _ = FileManager.default.createFile(atPath: basePath + end, contents: nil)
+      assign(FileHandle(forWritingAtPath: basePath + end)!)
     }
     process.standardInput = FileHandle.nullDevice
     try process.run()
     process.waitUntilExit()
     func text(_ end: String) -> String {
-      String(decoding: FileManager.default.contents(atPath: place + end) ?? Data(), as: UTF8.self)
+      String(decoding: FileManager.default.contents(atPath: basePath + end) ?? Data(), as: UTF8.self)
     }
-    return Answer(
+    return ProcessResult(
       status: process.terminationReason == .exit ? process.terminationStatus : 1000 + process.terminationStatus,
       output: text(".out"), errors: text(".err"))
   }
@@ -73,11 +73,11 @@ struct Tool {
     return try body(directory)
   }
 
-  /// Makes an executable copy of a file. Another process writes it: if this one did, a child that another test is starting
-  /// would hold the file open for a moment, and running it would fail with "Text file busy".
+  /// Makes an executable copy of a file. A subprocess writes the copy; otherwise a child spawned by another test
+  /// could briefly inherit the file descriptor, and running the copy would fail with "Text file busy".
   static func install(_ source: String, as path: String) throws {
-    let answer = try run(["-m", "755", source, path], program: "/usr/bin/install")
-    try #require(answer.status == 0, "\(answer.errors)")
+    let result = try run(["-m", "755", source, path], program: "/usr/bin/install")
+    try #require(result.status == 0, "\(result.errors)")
   }
 
   static func install(script: String, as path: String) throws {
@@ -91,7 +91,7 @@ struct Tool {
     try #require(try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any])
   }
 
-  /// Every file below a directory with its bytes, by path.
+  /// Returns the contents of every file under a directory, by relative path.
   static func files(in directory: String) throws -> [String: Data] {
     var files: [String: Data] = [:]
     for path in try FileManager.default.subpathsOfDirectory(atPath: directory) {

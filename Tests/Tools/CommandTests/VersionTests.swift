@@ -16,7 +16,7 @@ struct VersionTests {
     #expect(
       promised == digest.hexadecimal,
       """
-      scenarios/golden.json is not that of version \(version). Raise the number in Sources/Library/Faultline/Version.swift, and add \
+      scenarios/golden.json is not that of version \(version). Raise the number in Sources/Library/Artifacts/Version.swift, and add \
       "NUMBER": "\(digest.hexadecimal)" to scenarios/versions.json; the entry of a released version never changes.
       """)
   }
@@ -24,9 +24,9 @@ struct VersionTests {
   @Test("Replaying a run from another version reports the versions, not nondeterminism")
   func replay() throws {
     try Tool.within { (directory: String) throws -> Void in
-      let answer = try Tool.run("run", Tool.leaderCrash, "--out", directory, "--format", "json", "--quiet")
-      let run = try #require(try Tool.object(answer.output)["artifacts"] as? String)
-      let version = try #require(try Tool.object(answer.output)["version"] as? String)
+      let result = try Tool.run("run", Tool.leaderCrash, "--out", directory, "--format", "json", "--quiet")
+      let run = try #require(try Tool.object(result.output)["artifacts"] as? String)
+      let version = try #require(try Tool.object(result.output)["version"] as? String)
       let tape = try String(contentsOfFile: "\(run)/tape.jsonl", encoding: .utf8)
       let lines = tape.replacing("\"version\":\"\(version)\"", with: "\"version\":\"0.1.9\"")
         .replacing(/"events":5000,(.*)"digest":"[0-9a-f]{32}"/) {

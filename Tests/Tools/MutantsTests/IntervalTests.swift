@@ -35,7 +35,7 @@ struct IntervalTests {
   }
 
   @Test("More seeds for the same number of detections raise the whole interval", arguments: [1, 3, 10])
-  func monotonous(_ detections: Int) {
+  func monotonic(_ detections: Int) {
     var last = DetectionInterval(detections: detections, seeds: 20, stopped: true)
     for seeds in [50, 200, 2_000] {
       let next = DetectionInterval(detections: detections, seeds: seeds, stopped: true)

@@ -2,23 +2,23 @@ import FaultlineMutants
 import Foundation
 import Testing
 
-/// This package.
+/// The mutant patches in this repository.
 enum Package {
   static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
     .deletingLastPathComponent().deletingLastPathComponent().path
 
   static let directory = "\(root)/Tests/Mutants"
 
-  /// Raft defects that other implementations have had.
+  /// The IDs of mutants that reproduce bugs from other Raft implementations.
   static let ids = patches(in: directory)
 
-  /// Defects that this package has had, and known defects of replicated data types and control loops. Each has a
-  /// regression scenario, and none is in the published results.
-  static let others = ["mended", "crdt", "mesh"].flatMap { kind in
+  /// Mutants for past bugs in this package, and for known bugs in replicated data types and control loops. Each has
+  /// a regression scenario, and none is in the published results.
+  static let others = ["fixed", "crdt", "mesh"].flatMap { kind in
     patches(in: "\(directory)/\(kind)").map { (kind, $0) }
   }
 
-  /// Defects that tests catch, and no scenario.
+  /// The IDs of mutants that are detected by tests rather than by scenarios.
   static let tested = patches(in: "\(directory)/tested")
 
   private static func patches(in directory: String) -> [String] {
@@ -93,7 +93,7 @@ struct OwnMutantTests {
   }
 }
 
-@Suite("Reading and planting patches")
+@Suite("Parsing and applying patches")
 struct PatchTests {
   static let header = "id: x\nsentence: It is wrong.\nsource: y#1\nkind: safety\n\n"
   static let diff = """
@@ -129,13 +129,13 @@ struct PatchTests {
   }
 
   @Test("A patch that does not apply is reported with its file and line")
-  func misfit() {
+  func mismatch() {
     let error = #expect(throws: MutantError.self) { try plant(into: "one\ntwo\nthird\nfour\n") }
     #expect(error?.description.contains("p/x.patch: patch failed: Sources/Protocols/Raft/A.swift:2") == true)
   }
 
   @Test(
-    "An invalid patch is rejected with what was found",
+    "An invalid patch is rejected with an error that quotes the problem",
     arguments: [
       ("", "no 'id'"), ("id: x\n", "no 'sentence'"), ("id: x\nid: x\n" + diff, "p/x.patch:2: found 'id: x'"),
       ("id: z\nsentence: A.\nsource: b\nkind: safety\n" + diff, "the id 'z'"),
@@ -144,7 +144,7 @@ struct PatchTests {
       (header, "no change to a source file"),
       (header + "--- a/README.md\n+++ b/README.md\n", "no change to a source file"),
     ])
-  func refused(text: String, found: String) {
+  func rejected(text: String, found: String) {
     let error = #expect(throws: MutantError.self) { try Mutant(text, path: "p/x.patch") }
     #expect(error?.description.contains(found) == true, "\(error!)")
   }

@@ -59,7 +59,7 @@ struct RegressionTests {
     arguments: [
       "D01.yaml", "D01-2.yaml", "D01-election-safety.yaml", "D01-safety-2.yml", "-safety-2.yaml", "D01--2.yaml",
     ])
-  func refused(path: String) { #expect(Regression(path: path) == nil) }
+  func rejected(path: String) { #expect(Regression(path: path) == nil) }
 
   /// A shell script in place of the simulator. It reports the given verdict for every seed.
   private func program(_ directory: URL, _ name: String, _ verdict: String, checker: String = "") throws -> String {
@@ -74,15 +74,16 @@ struct RegressionTests {
       """
     let file = directory.appendingPathComponent(name).path
     try Data(script.utf8).write(to: URL(fileURLWithPath: file + ".txt"))
-    // Another process writes the executable file. If this one did, a child that another test is starting would hold the file
-    // open for a moment, and running it would fail with "Text file busy".
+    // A subprocess writes the executable. Otherwise a child spawned by another test could briefly inherit the file
+    // descriptor, and running the file would fail with "Text file busy".
     try #require(try ChildProcess(["/usr/bin/install", "-m", "755", file + ".txt", file]).wait().status == 0)
     return file
   }
 
   @Test("A regression is valid only if the mutant fails its checker and the original passes")
-  func complaints() throws {
-    let directory = FileManager.default.temporaryDirectory.appendingPathComponent("regressions-\(UUID().uuidString)")
+  func validation() throws {
+    let directory = FileManager.default.temporaryDirectory.appendingPathComponent(
+      "regressions-\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: directory) }
     let broken = try program(directory, "broken", "violation", checker: "log-matching")
@@ -91,7 +92,8 @@ struct RegressionTests {
     let matching = try #require(Regression(path: "D02-log-matching-1.yaml"))
     func problem(_ regression: Regression, _ mutant: String, _ core: String) throws -> String? {
       try regression.problem(
-        mutant, core: core, firstSeed: 3, log: directory.appendingPathComponent("log").path, isInterrupted: { false })
+        mutant, core: core, firstSeed: 3, log: directory.appendingPathComponent("log").path,
+        isInterrupted: { false })
     }
     #expect(try problem(matching, broken, sound) == nil)
     #expect(try problem(matching, sound, sound)?.contains("D02 passes it with seed 3") == true)

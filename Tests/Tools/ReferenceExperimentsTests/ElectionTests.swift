@@ -10,7 +10,7 @@ struct ElectionTests {
     _ name: String, _ seeds: ClosedRange<UInt64>, _ settings: (String, String)...
   ) throws -> [ElectionMeter.Election?] {
     let scenario = try ScenarioReader.read(
-      path: "\(Shelf.root)/scenarios/papers/\(name).yaml", settings: settings.map { (key: $0.0, value: $0.1) })
+      path: "\(Repository.root)/scenarios/papers/\(name).yaml", settings: settings.map { (key: $0.0, value: $0.1) })
     let trial = try #require(ElectionTrial(scenario))
     return seeds.map { trial.run(seed: $0).election }
   }
@@ -73,7 +73,7 @@ struct ElectionTests {
     func mean(_ elections: [ElectionMeter.Election?]) -> Double {
       Double(elections.reduce(0) { $0 + ($1?.terms ?? 0) }) / Double(elections.count)
     }
-    // Timeouts from twice the range are twice as far apart.
+    // Doubling the timeout range doubles the spacing between timeouts.
     #expect(mean(patient) * 3 < mean(plain))
   }
 
@@ -91,9 +91,9 @@ struct ElectionTests {
   }
 
   @Test("Randomized timeouts do not change a configured candidate timeout")
-  func randomised() throws {
-    let scenario = try Shelf.scenario(
-      "refloated-election", ("cluster.raft.randomise", "true"), ("cluster.raft.candidate_timeout", "23ms..46ms"))
+  func randomized() throws {
+    let scenario = try Repository.scenario(
+      "refloated-election", ("cluster.raft.randomize", "true"), ("cluster.raft.candidate_timeout", "23ms..46ms"))
     let raft = try #require(scenario.cluster.raft)
     for seed in UInt64(1)...20 {
       let candidate = raft.rules(seed: seed).timing.candidateTimeout
@@ -180,7 +180,7 @@ struct MeterTests {
     #expect(durations(meter, at: 2_000) == [210, 110])
   }
 
-  @Test("An election that lasts until all have heard the leader does not wait for crashed servers")
+  @Test("An election measured until all servers hear from the leader does not wait for crashed servers")
   func heard() {
     var meter = meter(.loss, .heard)
     meter.recordCandidacy(0, for: 1, isPreVote: false, at: at(100))
@@ -216,7 +216,7 @@ struct MeterTests {
     meter.win(2, by: 1, others: [0], at: at(410))
     #expect(durations(meter, at: 570).isEmpty)
     #expect(durations(meter, at: 571) == [410])
-    // It remains the leader until another server campaigns.
+    // The winner remains the leader until another server campaigns.
     meter.recordCandidacy(0, for: 3, isPreVote: false, at: at(1_000))
     meter.win(3, by: 0, others: [1], at: at(1_020))
     #expect(durations(meter, at: 1_181) == [410, 20])
@@ -237,7 +237,8 @@ struct MeterTests {
 struct BeginTests {
   private func simulated(_ settings: (String, String)...) throws -> RunResult {
     let scenario = try ScenarioReader.read(
-      path: "\(Shelf.root)/scenarios/raft/steady-state.yaml", settings: settings.map { (key: $0.0, value: $0.1) })
+      path: "\(Repository.root)/scenarios/raft/steady-state.yaml",
+      settings: settings.map { (key: $0.0, value: $0.1) })
     return try Run(scenario, seed: 3, telemetry: .off).perform()
   }
 
@@ -245,7 +246,7 @@ struct BeginTests {
   func logs() throws {
     for begin in ["{term: 7, log: [3, 9, 4, 0, 9]}", "{log: shuffled}", "{term: 2, log: 5, leader: n2}"] {
       let nodes = ("cluster.nodes", "5")
-      let result = try simulated(nodes, ("cluster.raft.begin", begin))
+      let result = try simulated(nodes, ("cluster.raft.initial_state", begin))
       #expect(result.verdict == .pass, "\(begin): \(result.findings)")
     }
   }
@@ -254,8 +255,8 @@ struct BeginTests {
   func longest() throws {
     for seed in UInt64(1)...20 {
       let scenario = try ScenarioReader.read(
-        path: "\(Shelf.root)/scenarios/raft/steady-state.yaml",
-        settings: [("cluster.raft.begin", "{term: 7, log: [3, 9, 4, 0, 9]}"), ("workload.start", "2s")])
+        path: "\(Repository.root)/scenarios/raft/steady-state.yaml",
+        settings: [("cluster.raft.initial_state", "{term: 7, log: [3, 9, 4, 0, 9]}"), ("workload.start", "2s")])
       func shown(_ name: String, at moment: Int64) throws -> [String] {
         try Run(scenario, seed: seed).inspect(at: .time(.zero + .milliseconds(moment))).processes.prefix(5).map {
           process in
@@ -273,8 +274,8 @@ struct BeginTests {
   @Test("A configured initial leader leads at once, even with pre-votes enabled")
   func leader() throws {
     let scenario = try ScenarioReader.read(
-      path: "\(Shelf.root)/scenarios/raft/steady-state.yaml",
-      settings: [("cluster.raft.begin", "{leader: n2}"), ("cluster.raft.pre_vote", "true")])
+      path: "\(Repository.root)/scenarios/raft/steady-state.yaml",
+      settings: [("cluster.raft.initial_state", "{leader: n2}"), ("cluster.raft.pre_vote", "true")])
     let inspection = try Run(scenario, seed: 1).inspect(at: .time(.zero + .milliseconds(140)))
     #expect(inspection.processes[1].details.contains { $0.name == "role" && $0.value == "leader" })
   }

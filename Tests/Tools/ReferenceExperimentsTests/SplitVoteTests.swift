@@ -1,12 +1,12 @@
 import FaultlineExperiments
 import FaultlinePrimitives
+import FaultlineReferenceExperiments
 import FaultlineScenarioLanguage
 import FaultlineScenarios
-import FaultlineReferenceExperiments
 import Foundation
 import Testing
 
-enum Shelf {
+enum Repository {
   static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
     .deletingLastPathComponent().deletingLastPathComponent().path
 
@@ -38,31 +38,31 @@ struct SplitVoteTests {
 
   @Test("The formula uses the scenario's settings, and is not applied if its assumptions fail")
   func fromScenario() throws {
-    let plain = SplitVoteTheory(try Shelf.scenario("split-vote"))
+    let plain = SplitVoteTheory(try Repository.scenario("split-vote"))
     #expect(plain == SplitVoteTheory(servers: 5, up: 4, latency: 0.1))
-    let other = try Shelf.scenario(
+    let other = try Repository.scenario(
       "split-vote", ("cluster.nodes", "11"), ("faults.0.crash", "[n1, n3]"),
       ("network.latency", "{constant: 125ms}"))
     #expect(SplitVoteTheory(other) == SplitVoteTheory(servers: 11, up: 9, latency: 0.125))
     for setting in [
-      ("network.latency", "{uniform: [100ms, 200ms]}"), ("cluster.raft.begin", "{log: shuffled}"),
+      ("network.latency", "{uniform: [100ms, 200ms]}"), ("cluster.raft.initial_state", "{log: shuffled}"),
       ("faults.0.at", "1s"), ("faults.0.crash", "[n1, n2, n3]"), ("network.latency", "{constant: 400ms}"),
       ("network.loss", "1%"), ("disks", "{sync: 1ms}"), ("cluster.raft.pre_vote", "true"), ("faults.0.for", "1ms"),
       ("cluster.raft.candidate_timeout", "1s..3s"), ("measures.election", "{from: loss, until: stable}"),
       ("schedule", "{pct: {depth: 3}}"),
     ] {
-      #expect(SplitVoteTheory(try Shelf.scenario("split-vote", setting)) == nil, "\(setting)")
+      #expect(SplitVoteTheory(try Repository.scenario("split-vote", setting)) == nil, "\(setting)")
     }
   }
 
-  @Test("The share of split first votes matches the formula, also for unpublished settings")
+  @Test("The fraction of split first votes matches the formula, even for unpublished settings")
   func firstVotes() throws {
     for (nodes, down, latency) in [(5, "[n4, n5]", "100ms"), (6, "[n2]", "250ms"), (3, "[]", "300ms")] {
-      let scenario = try Shelf.scenario(
+      let scenario = try Repository.scenario(
         "split-vote", ("cluster.nodes", "\(nodes)"), ("network.latency", "{constant: \(latency)}"),
         ("faults", down == "[]" ? "[]" : "[{at: 0s, crash: \(down)}]"))
       let theory = try #require(SplitVoteTheory(scenario))
-      let series = try Shelf.series(scenario, 4_000)
+      let series = try Repository.series(scenario, 4_000)
       let pValue = Gates.pValue(of: series.splitVotes, in: series.count, probability: theory.probability)
       #expect(pValue > 0.001, "\(nodes), \(down), \(latency): \(series.splitVotes) of 4000")
     }
@@ -72,9 +72,9 @@ struct SplitVoteTests {
   /// formula, it does not assume that all timers restart together in each term.
   @Test("The mean number of terms matches an independent model of Raft elections")
   func terms() throws {
-    let scenario = try Shelf.scenario(
+    let scenario = try Repository.scenario(
       "split-vote", ("network.latency", "{constant: 300ms}"), ("faults.0.crash", "[n4, n5]"))
-    let series = try Shelf.series(scenario, 4_000)
+    let series = try Repository.series(scenario, 4_000)
     let mean = series.terms.reduce(0) { $0 + Double($1) } / Double(series.terms.count)
     var model = ElectionModel(servers: 5, up: 3, shortest: 1, latency: 0.3, seed: 7)
     let counts = (0..<20_000).map { _ in Double(model.terms()) }
@@ -86,7 +86,8 @@ struct SplitVoteTests {
   }
 }
 
-/// See `SplitVoteTests.terms`. The unit of time is the width of the range of election timeouts.
+/// An independent model of Raft elections, used by `SplitVoteTests.terms`. The unit of time is the width of the
+/// election timeout range.
 struct ElectionModel {
   let servers: Int
   let up: Int

@@ -113,7 +113,7 @@ struct HistoryReadingTests {
     #expect(try Self.verdict(overlapping.joined(separator: "\n"), .kv) == true)
   }
 
-  @Test("In Jepsen histories the order of lines counts, not their times", arguments: [("1", false), ("2", true)])
+  @Test("Jepsen histories are ordered by line, not by timestamp", arguments: [("1", false), ("2", true)])
   func jepsenTimes(_ read: String, _ isRight: Bool) throws {
     let lines = [
       "{:process 0, :type :invoke, :f :write, :value 1", "{:process 0, :type :ok, :f :write, :value 1",
@@ -200,7 +200,7 @@ struct HistoryReadingTests {
   }
 
   @Test("A failed add can be repeated; a byte order mark and nested objects are accepted")
-  func oddities() throws {
+  func edgeCases() throws {
     let text = """
       \u{FEFF}{"type":"invoke","process":1,"op":"add","value":1,"extra":{"a":[{}]}}
       {"type":"fail","process":1,"op":"add","value":1,"error":{"code":{"x":null}}}
@@ -223,7 +223,7 @@ struct HistoryReadingTests {
   }
 
   @Test(
-    "A stale read is found in each form that other tools write",
+    "A stale read is found in every supported third-party format",
     arguments: [
       "INFO  jepsen.util - 0\t:invoke\t:write\t1\nINFO  jepsen.core - Worker 3 starting\n0 :ok :write 1\n:nemesis :info :start nil\n0 :ok :read X",
       #"[{"type":"invoke","f":"write","value":1,"process":0,"time":9,"index":0},{"type":"ok","f":"write","process":0,"time":2,"index":1},"#
@@ -253,7 +253,7 @@ struct HistoryReadingTests {
       case .violated(let explanation) = Linearizability(Linearizability.Model.register).check(
         try Self.read(text, .register))
     else {
-      Issue.record("a read of what nobody wrote is legal")
+      Issue.record("a read of an unwritten value was accepted")
       return
     }
     #expect(explanation.culprit.text == "process 1: read and got 2 (line 5, completed on line 6, :index 3 and 4)")
@@ -316,7 +316,7 @@ struct HistoryReadingTests {
   ]
 
   @Test("An invalid history is rejected with its position and a precise message", arguments: hostile)
-  func refused(_ text: String, _ edn: Bool, _ message: String) {
+  func rejection(_ text: String, _ edn: Bool, _ message: String) {
     do {
       _ = try Self.read(text, edn ? .register : .kv)
       Issue.record("'\(text)' was read")

@@ -9,8 +9,8 @@ struct IsolationTests {
     }
   }
 
-  /// - Parameter lines: such as `ax1 ry12; fail wx1`: transactions that all overlap. A step has its kind, its key, and one digit for
-  ///   each element.
+  /// Checks a history in which all transactions overlap. In `lines`, such as `ax1 ry12; fail wx1`, each step
+  /// consists of its kind, its key, and one digit per element.
   static func isolation(_ lines: String) throws -> Isolation {
     let all = lines.split(separator: "; ").enumerated().map { process, line in
       let words = line.split(separator: " ")
@@ -27,7 +27,7 @@ struct IsolationTests {
   }
 
   @Test(
-    "Each anomaly is found by its name and rules out its weakest models, and its twin is serializable",
+    "Each anomaly is identified and rules out its weakest models, and its fixed version is serializable",
     arguments: [
       ("ax1; ax2; rx121", "ax1; ax2; rx12", "duplicate-elements", "read-uncommitted"),
       ("ax1; rx17", "ax1; rx1", "garbage-read", "read-uncommitted"),
@@ -64,7 +64,7 @@ struct IsolationTests {
   }
 
   @Test(
-    "The checker agrees with one that tries every order, for each model on 100,000 histories",
+    "The checker agrees with a brute-force checker for each model on 100,000 histories",
     arguments: [true, false], 0..<4)
   func everyOrder(hasLists: Bool, part: Int) throws {
     var counts = Array(repeating: (held: 0, violated: 0, missed: 0), count: IsolationModel.all.count)
@@ -77,17 +77,17 @@ struct IsolationTests {
       let small = SmallTransactions(seed: seed, hasLists: hasLists)
       let isolation = Isolation(try Self.transactions(small.text))
       let models = small.models
-      for (place, model) in IsolationModel.all.enumerated() {
+      for (slot, model) in IsolationModel.all.enumerated() {
         let isAccused = isolation.anomalies.contains { model.forbids($0.anomaly) }
-        if isAccused { counts[place].violated += 1 } else if models.contains(model) { counts[place].held += 1 }
+        if isAccused { counts[slot].violated += 1 } else if models.contains(model) { counts[slot].held += 1 }
         guard isAccused == models.contains(model) else { continue }
-        counts[place].missed += 1
+        counts[slot].missed += 1
         guard isAccused || isolation.isComplete(for: model) else { continue }
         Issue.record("\(model.name), seed \(seed): \(isolation.summary ?? "nothing was found")\n\(small.text)")
         return
       }
     }
-    // Both verdicts are frequent, and a check that is not complete still finds most.
+    // Both verdicts are frequent, and incomplete checks still find most violations.
     for (model, count) in zip(IsolationModel.all, counts) {
       #expect(
         count.held > size / 5 && count.violated > size / 100 && count.missed < count.violated / 10 + 20,
@@ -95,7 +95,7 @@ struct IsolationTests {
     }
   }
 
-  @Test("A stale read of a register breaks only strict models, and the proof says why the value is old")
+  @Test("A stale register read violates only strict models, and the proof explains why it is stale")
   func staleRegister() throws {
     let text = ["[:w :x 1]", "[:w :x 2]", "[:r :x 1]"].enumerated().flatMap { process, step in
       ["invoke", "ok"].map { "{:process \(process) :type :\($0) :value [\(step)]}" }
@@ -114,7 +114,7 @@ struct IsolationTests {
         """)
   }
 
-  /// Each transaction misses the append of the next one, and the last one that of the first.
+  /// Returns a history in which each transaction misses the append of the next one, forming a cycle.
   private static func ring(_ count: Int, shortcut: Bool) -> String {
     (0..<count).map { index in
       let more = shortcut && index == count / 2 ? "[:r \(index - 2) []]" : ""
@@ -122,7 +122,7 @@ struct IsolationTests {
     }.joined(separator: "\n")
   }
 
-  @Test("In a component of 20,000 transactions the shortest cycle is found, and without a budget some cycle")
+  @Test("A component of 20,000 transactions yields its shortest cycle, or any cycle if no budget is left")
   func hugeComponent() throws {
     let short = try #require(
       Isolation(try Self.transactions(Self.ring(20_000, shortcut: true))).anomalies.first?.proof)
@@ -133,7 +133,7 @@ struct IsolationTests {
   }
 
   @Test(
-    "A list that begins with the same bytes as an earlier one is read as a whole",
+    "A list that shares a byte prefix with an earlier one is parsed in full",
     arguments: [("100 200 300 4", 0), ("100 200 3000", 2)])
   func commonBytes(list: String, anomalies: Int) throws {
     let appends = "[:append 1 100] [:append 1 200] [:append 1 300]"
@@ -150,11 +150,11 @@ struct IsolationTests {
     #expect(Isolation(try Self.transactions(text)).summary == nil)
   }
 
-  @Test("A check that has used up its budget is inconclusive")
+  @Test("A check that exhausts its budget is inconclusive")
   func budget() throws {
     let history = try Self.transactions(Self.ring(100, shortcut: false))
     guard case .inconclusive = Isolation(history, budget: 10).verdict(on: .model(.strictSerializable)) else {
-      Issue.record("edges were left out, so nothing is certain")
+      Issue.record("expected an inconclusive result, because edges were omitted")
       return
     }
   }
@@ -173,7 +173,7 @@ struct IsolationTests {
       ),
       ("[[:r :x [1 2", "h:2:27: this list is unterminated; expected ']'"),
     ])
-  func refused(value: String, message: String) {
+  func rejection(value: String, message: String) {
     let error = #expect(throws: HistoryError.self) {
       try Self.transactions(
         "{:type :ok :value [[:append :x 1]]}\n{:type :ok :value \(value)\(value.hasSuffix("]") ? "}" : "")")
@@ -181,7 +181,7 @@ struct IsolationTests {
     #expect(error?.description == message)
   }
 
-  @Test("No damaged history of transactions traps")
+  @Test("Damaged transaction histories never trap")
   func damaged() {
     for seed in 0..<UInt64(40) {
       let bytes = Array(SmallTransactions(seed: seed, hasLists: seed % 2 == 0).text.utf8)

@@ -31,7 +31,7 @@ struct JepsenStoreTests {
     }
   }
 
-  @Test("Both forms give the events in EDN", arguments: [blocks, whole])
+  @Test("Both formats decode to the events in EDN", arguments: [blocks, whole])
   func events(file: String) throws {
     let lines = try #require(try Self.text(of: Self.bytes(file))).split(separator: "\n")
     let value =
@@ -42,12 +42,12 @@ struct JepsenStoreTests {
     #expect(lines.last == #"{:index 4 :time 5000000000 :type :ok :process 1 :f :read :value 2 :node "n1" }"#)
   }
 
-  @Test("A file that is cut is refused, and no changed byte traps", arguments: [blocks, whole])
+  @Test("A truncated file is rejected, and a corrupted byte never traps", arguments: [blocks, whole])
   func damage(file: String) {
     let bytes = Self.bytes(file)
-    for place in 7..<bytes.count {
-      #expect(throws: JepsenStore.FormatError.self) { try Self.text(of: Array(bytes[..<place])) }
-      for byte in UInt8.min...UInt8.max { _ = try? Self.text(of: bytes[..<place] + [byte] + bytes[(place + 1)...]) }
+    for index in 7..<bytes.count {
+      #expect(throws: JepsenStore.FormatError.self) { try Self.text(of: Array(bytes[..<index])) }
+      for byte in UInt8.min...UInt8.max { _ = try? Self.text(of: bytes[..<index] + [byte] + bytes[(index + 1)...]) }
     }
   }
 }

@@ -16,14 +16,14 @@ struct LinearizabilityTests {
   }
 
   @Test(
-    "For small histories the checker agrees with a search of every order",
+    "For small histories the checker agrees with a brute-force search",
     arguments: Linearizability.Model.allCases, 0..<16)
   func exhaustive(_ model: Linearizability.Model, _ seed: UInt64) {
-    var dice = Dice(seed: seed)
+    var rng = SeededRandom(seed: seed)
     var right = 0
     let rounds = 1_500
     for round in 0..<rounds {
-      let small = SmallHistory.random(model, &dice)
+      let small = SmallHistory.random(model, &rng)
       let expected = small.isLinearizable
       if expected { right += 1 }
       let found = Self.isLinearizable(small.history(), model)
@@ -54,7 +54,7 @@ struct LinearizabilityExplanationTests {
       process: process, function: .read, value: value.map { [$0] }, call: call * 1_000_000, end: end * 1_000_000)
   }
 
-  @Test("An explanation names the wrong answer, its cause, the possible values and the proof")
+  @Test("An explanation names the wrong response, its cause, the possible values and the proof")
   func explains() throws {
     // The other two reads and the later write are unrelated.
     let explanation = try #require(
@@ -88,7 +88,7 @@ struct LinearizabilityExplanationTests {
       [write(1, 1, 1, 2), read(2, nil, 3, 4)],
       "c2 read and got nothing, but a value had already been written; the only possible value was 1"
     ),
-    // The second read sees what the first one saw before it was overwritten; the write was still under way then.
+    // The second read sees what the first one saw before it was overwritten; the write was still in progress then.
     (
       [read(2, 7, 0, 3), write(1, 7, 1, 9), write(2, 8, 4, 5), read(1, 7, 10, 11)],
       "c1 read 7, but 7 was already overwritten by 8; the write of 7 may have been applied twice; the only possible value was 8"
@@ -101,12 +101,12 @@ struct LinearizabilityExplanationTests {
   }
 
   @Test(
-    "The first wrong answer is blamed, and exactly the possible values are listed",
+    "The first wrong response is blamed, and exactly the possible values are listed",
     arguments: [Linearizability.Model.register, .casRegister], 0..<4)
   func blame(_ model: Linearizability.Model, _ seed: UInt64) throws {
-    var dice = Dice(seed: 500 + seed)
+    var rng = SeededRandom(seed: 500 + seed)
     for _ in 0..<150 {
-      let small = SmallHistory.random(model, &dice)
+      let small = SmallHistory.random(model, &rng)
       guard let explanation = Self.explain(small) else { continue }
       let culprit = Int(explanation.culprit.number)
       #expect(!small.until(culprit, answering: small.operations[culprit].value).isLinearizable, "\(small)")
@@ -124,17 +124,17 @@ struct LinearizabilityExplanationTests {
 
   @Test("A proof with a read includes every write of the value read", arguments: 0..<4)
   func closed(_ seed: UInt64) throws {
-    var dice = Dice(seed: 900 + seed)
+    var rng = SeededRandom(seed: 900 + seed)
     for _ in 0..<200 {
-      let small = SmallHistory.random(.register, &dice)
+      let small = SmallHistory.random(.register, &rng)
       guard let explanation = Self.explain(small) else { continue }
       let proof = Set(explanation.proof.map { Int($0.number) })
       let end = small.operations[Int(explanation.culprit.number)].end
       for read in proof where small.operations[read].function == .read {
-        for (place, write) in small.operations.enumerated() where write.function == .write && write.outcome != .fail
-        {
+        for (position, write) in small.operations.enumerated()
+        where write.function == .write && write.outcome != .fail {
           let isNeeded = write.value == small.operations[read].value && write.call <= end
-          #expect(!isNeeded || proof.contains(place), "\(small)")
+          #expect(!isNeeded || proof.contains(position), "\(small)")
         }
       }
     }
@@ -142,9 +142,9 @@ struct LinearizabilityExplanationTests {
 
   @Test("The budget never changes a verdict; a small one can only make it inconclusive")
   func budgets() {
-    var dice = Dice(seed: 77)
+    var rng = SeededRandom(seed: 77)
     for _ in 0..<300 {
-      let history = SmallHistory.random(.casRegister, &dice).history()
+      let history = SmallHistory.random(.casRegister, &rng).history()
       let large = LinearizabilityTests.isLinearizable(history, .casRegister)
       for budget in [1, 3, 10, 100] {
         switch Linearizability(Model.casRegister, budget: budget).check(history) {
@@ -160,16 +160,16 @@ struct LinearizabilityExplanationTests {
     key: String, function: History.Access, value: Value, call: Int64, end: Int64?
   )
 
-  /// Each operation has its own client; without an end, its outcome is unknown.
+  /// Builds a history with one client per operation. An operation without an end time has an unknown outcome.
   static func history(_ lines: [Line]) -> History {
     var history = History()
     for (number, line) in lines.enumerated() {
-      let place = history.invoke(
+      let position = history.invoke(
         History.Entry(
           process: history.process(named: "c\(number)"), function: line.function,
           key: history.number(of: .text(line.key)), value: history.number(of: line.value), call: line.call,
           number: UInt64(number)))
-      if let end = line.end { history.end(place, .ok, value: nil, index: 0, at: end) }
+      if let end = line.end { history.end(position, .ok, value: nil, index: 0, at: end) }
     }
     return history
   }
@@ -183,7 +183,7 @@ struct LinearizabilityExplanationTests {
       ("hard", .read, .integer(number), 101 + 2 * number, 102 + 2 * number)
     }
     guard case .inconclusive = Linearizability(Model.kv, budget: 5_000).check(Self.history(lines)) else {
-      Issue.record("this is not hard")
+      Issue.record("expected the check to be inconclusive")
       return
     }
     lines +=
@@ -217,22 +217,22 @@ struct LinearizabilityExplanationTests {
     switch Linearizability(Model.kv, budget: 20_000).check(Self.history(lines)) {
     case .linearizable: #expect(!isWrong)
     case .violated, .unexplained: #expect(isWrong)
-    case .inconclusive: Issue.record("the budget was used up")
+    case .inconclusive: Issue.record("the budget was exhausted")
     }
   }
 
   @Test("Operations with log indices are checked in log order, without a search", arguments: [false, true])
   func orderOfTheLog(_ isTold: Bool) {
-    // Clients write the same two values concurrently, sometimes without an answer, and read them in turn.
+    // Clients write the same two values concurrently, sometimes without a response, and read them in turn.
     var history = History()
     for number in 0..<60 as Range<UInt64> {
       let isRead = number % 3 == 2
-      let place = history.invoke(
+      let position = history.invoke(
         History.Entry(
           process: history.process(named: "c\(number)"), function: isRead ? .read : .write, key: 1,
           value: history.number(of: .integer(Int64(number / 3 % 2))), call: Int64(number / 30), number: number))
       let outcome = number % 9 == 1 ? History.Completion.unknown : .ok
-      history.end(place, outcome, value: nil, index: isTold && outcome == .ok ? number + 1 : 0, at: 100)
+      history.end(position, outcome, value: nil, index: isTold && outcome == .ok ? number + 1 : 0, at: 100)
     }
     switch Linearizability(Model.casRegister, budget: 1).check(history) {
     case .linearizable: #expect(isTold)
@@ -243,11 +243,11 @@ struct LinearizabilityExplanationTests {
 
   @Test("Wrong log indices do not change a verdict", arguments: Linearizability.Model.allCases)
   func falseIndices(_ model: Linearizability.Model) {
-    var dice = Dice(seed: 79)
+    var rng = SeededRandom(seed: 79)
     var legal = 0
     for _ in 0..<1_500 {
-      let small = SmallHistory.random(model, &dice)
-      let indices = small.operations.map { _ in 1 + dice.below(5) }
+      let small = SmallHistory.random(model, &rng)
+      let indices = small.operations.map { _ in 1 + rng.below(5) }
       let isLegal = small.isLinearizable
       #expect(
         LinearizabilityTests.isLinearizable(small.history(index: { indices[$0] }), model) == isLegal, "\(small)")
@@ -258,9 +258,9 @@ struct LinearizabilityExplanationTests {
 
   @Test("Process names do not change a verdict")
   func renamed() {
-    var dice = Dice(seed: 78)
+    var rng = SeededRandom(seed: 78)
     for _ in 0..<500 {
-      let small = SmallHistory.random(.kv, &dice)
+      let small = SmallHistory.random(.kv, &rng)
       let once = small.history()
       let again = small.history { "z\(9 - $0)" }
       #expect(
@@ -298,11 +298,11 @@ struct SessionGuaranteeTests {
   {
     var history = History()
     for (number, line) in lines.enumerated() {
-      let place = history.invoke(
+      let position = history.invoke(
         History.Entry(
           process: history.process(named: "c\(line.process)"), function: line.function, key: 0, call: line.call,
           number: UInt64(number)))
-      history.end(place, .ok, value: 0, index: line.index, at: line.end)
+      history.end(position, .ok, value: 0, index: line.index, at: line.end)
     }
     return history
   }
@@ -332,7 +332,7 @@ struct SessionGuaranteeTests {
   }
 
   @Test(
-    "Writes applied in another order than the client made them violate monotonic writes",
+    "Writes applied out of client order violate monotonic writes",
     arguments: [(4, false), (6, true)] as [(UInt64, Bool)])
   func monotonicWrites(_ index: UInt64, _ isRight: Bool) {
     let history = Self.history([(1, .write, 5, 1, 2), (2, .write, 3, 3, 4), (1, .write, index, 3, 4)])
@@ -350,9 +350,9 @@ struct SessionGuaranteeTests {
     let process = history.process(named: "c1")
     func write(_ value: Int64, _ index: UInt64, _ outcome: History.Completion, at time: Int64) {
       let number = history.number(of: .integer(value))
-      let place = history.invoke(
+      let position = history.invoke(
         .init(process: process, function: .write, key: 0, value: number, call: time, number: UInt64(time)))
-      history.end(place, outcome, value: nil, index: index, at: time + 1)
+      history.end(position, outcome, value: nil, index: index, at: time + 1)
     }
     // Values 1, 2 and 3: entry 4 writes the first, entry 8 the second, and the third has an unknown outcome.
     write(100, 4, .ok, at: 1)
@@ -370,7 +370,7 @@ struct SessionGuaranteeTests {
     #expect(Self.passed(.monotonicReads, Self.history([(1, .read, 0, 1, 2)])) == nil)
   }
 
-  @Test("A read at the instant of the write's answer must see the write only if it came after it")
+  @Test("A read at the instant of the write's response must see the write only if it came after it")
   func oneInstant() {
     let closed = Self.history([(1, .write, 8, 1, 2), (1, .read, 3, 2, 4)])
     #expect(Self.passed(.readYourWrites, closed) == false)

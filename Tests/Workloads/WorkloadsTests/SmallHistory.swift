@@ -2,12 +2,12 @@ import FaultlineHistories
 import FaultlineNode
 import FaultlinePrimitives
 
-/// A history of a few operations, and the simplest checker for it: it tries every order.
+/// A history of a few operations, with a brute-force checker that tries every order.
 struct SmallHistory {
-  /// A single number, the letters of a text, or the elements of a list or a set; nil for nothing.
+  /// A single number, the characters of a string, or the elements of a list or set; nil if there is no value.
   typealias Content = [Int64]?
 
-  /// What the values of an object are.
+  /// The type of an object's values.
   enum Kind: CaseIterable { case number, text, list }
 
   struct Operation {
@@ -25,19 +25,19 @@ struct SmallHistory {
   var initial: Content = nil
   var operations: [Operation]
 
-  /// - Parameter index: the log index in the answer to an operation; 0 if it has none.
+  /// - Parameter index: the log index in the response to an operation; 0 if it has none.
   func history(naming name: (Int) -> String = { "c\($0)" }, index: (Int) -> UInt64 = { _ in 0 }) -> History {
     var history = History(initial: datum(initial))
     for (number, each) in operations.enumerated() {
       let value =
         each.function == .add || (each.function == .append && kind == .list)
         ? .integer(each.value![0]) : datum(each.value)
-      let place = history.invoke(
+      let position = history.invoke(
         History.Entry(
           process: history.process(named: name(each.process)), function: each.function,
           key: model == .kv ? history.number(of: .text("k")) : 0, value: history.number(of: value),
           expected: history.number(of: datum(each.expected)), call: each.call, number: UInt64(number)))
-      history.end(place, each.outcome, value: nil, index: index(number), at: each.end)
+      history.end(position, each.outcome, value: nil, index: index(number), at: each.end)
     }
     return history
   }
@@ -52,7 +52,7 @@ struct SmallHistory {
     }
   }
 
-  // MARK: Every order
+  // MARK: Brute-force checker
 
   var isLinearizable: Bool {
     let counted = operations.indices.filter {
@@ -61,13 +61,13 @@ struct SmallHistory {
     return search(model == .set ? initial ?? [] : initial, left: counted)
   }
 
-  /// The history when this operation was answered, with another answer or none.
+  /// Returns the history up to the completion of operation `last`, with its response replaced or removed.
   func until(_ last: Int, answering value: Content? = nil) -> SmallHistory {
     var other = self
-    for place in operations.indices where operations[place].end > operations[last].end {
+    for position in operations.indices where operations[position].end > operations[last].end {
       // An operation that changed nothing may count as never requested.
-      let isChange = operations[place].outcome != .fail && operations[place].outcome != .mismatch
-      other.operations[place].outcome = isChange ? .unknown : .fail
+      let isChange = operations[position].outcome != .fail && operations[position].outcome != .mismatch
+      other.operations[position].outcome = isChange ? .unknown : .fail
     }
     if let value { other.operations[last].value = value } else { other.operations[last].outcome = .unknown }
     other.operations = other.operations.filter { $0.call <= operations[last].end }
@@ -92,7 +92,7 @@ struct SmallHistory {
     return a.end < b.call || (a.end == b.call && a.process == b.process && first < second)
   }
 
-  /// The state afterward; nil if the answer is wrong.
+  /// Returns the state after the operation, or nil if its response is invalid.
   private func apply(_ operation: Operation, to state: Content) -> Content? {
     switch operation.function {
     case .read:
@@ -113,48 +113,48 @@ struct SmallHistory {
 
   // MARK: Random histories
 
-  /// Operations of a few processes on an object, with answers that are sometimes wrong.
-  static func random(_ model: Linearizability.Model, _ dice: inout Dice) -> SmallHistory {
+  /// Operations of a few processes on an object, with responses that are sometimes wrong.
+  static func random(_ model: Linearizability.Model, _ rng: inout SeededRandom) -> SmallHistory {
     var small = SmallHistory(model: model, operations: [])
-    if model == .kv { small.kind = Kind.allCases[Int(dice.below(3))] }
+    if model == .kv { small.kind = Kind.allCases[Int(rng.below(3))] }
     // Half of the histories have only a few values: equal writes are the hard case.
-    let values = dice.below(2) == 0 ? 3 : UInt64(100)
-    func value(_ dice: inout Dice) -> [Int64] {
-      if small.kind == .number { return [1 + Int64(dice.below(values))] }
-      return (0...dice.below(3)).map { _ in 1 + Int64(dice.below(2)) }
+    let values = rng.below(2) == 0 ? 3 : UInt64(100)
+    func value(_ rng: inout SeededRandom) -> [Int64] {
+      if small.kind == .number { return [1 + Int64(rng.below(values))] }
+      return (0...rng.below(3)).map { _ in 1 + Int64(rng.below(2)) }
     }
-    if dice.below(3) == 0 { small.initial = model == .set ? [1_000] : value(&dice) }
-    let processes = 2 + Int(dice.below(3))
+    if rng.below(3) == 0 { small.initial = model == .set ? [1_000] : value(&rng) }
+    let processes = 2 + Int(rng.below(3))
     var free = [Int64](repeating: 0, count: processes)
     var state = model == .set ? small.initial ?? [] : small.initial
     // Numbers are not appended to.
     let functions = model.functions.filter { small.kind != .number || $0 != .append }
-    let maxOperations = 3 + dice.below(6)
+    let maxOperations = 3 + rng.below(6)
     for number in 0..<maxOperations {
-      let process = Int(dice.below(UInt64(processes)))
+      let process = Int(rng.below(UInt64(processes)))
       var each = Operation(
-        process: process, function: functions[Int(dice.below(UInt64(functions.count)))], value: value(&dice),
-        call: free[process] + Int64(dice.below(3)), end: 0)
-      each.end = each.call + Int64(dice.below(6))
+        process: process, function: functions[Int(rng.below(UInt64(functions.count)))], value: value(&rng),
+        call: free[process] + Int64(rng.below(3)), end: 0)
+      each.end = each.call + Int64(rng.below(6))
       switch each.function {
-      case .append: each.value = [1 + Int64(dice.below(small.kind == .text ? 2 : values))]
+      case .append: each.value = [1 + Int64(rng.below(small.kind == .text ? 2 : values))]
       case .add: each.value = [Int64(number) + 1]
       case .delete: each.value = nil
-      case .read where model == .set: each.value = (state ?? []).filter { _ in dice.below(8) != 0 }
-      case .read where dice.below(4) != 0: each.value = state
-      case .read where dice.below(2) == 0: each.value = nil
+      case .read where model == .set: each.value = (state ?? []).filter { _ in rng.below(8) != 0 }
+      case .read where rng.below(4) != 0: each.value = state
+      case .read where rng.below(2) == 0: each.value = nil
       default: break
       }
       if each.function == .cas {
-        each.expected = dice.below(3) == 0 ? nil : state
+        each.expected = rng.below(3) == 0 ? nil : state
         if each.expected != state { each.outcome = .mismatch }
       }
-      if dice.below(5) == 0 { each.outcome = .unknown }
-      if dice.below(12) == 0 { each.outcome = .fail }
-      if each.outcome != .fail, each.outcome != .unknown || dice.below(2) == 0 {
+      if rng.below(5) == 0 { each.outcome = .unknown }
+      if rng.below(12) == 0 { each.outcome = .fail }
+      if each.outcome != .fail, each.outcome != .unknown || rng.below(2) == 0 {
         if let after = small.apply(each, to: state) { state = after }
       }
-      free[process] = each.end + Int64(dice.below(2))
+      free[process] = each.end + Int64(rng.below(2))
       // A process whose operation has an unknown outcome makes no further requests.
       if each.outcome == .unknown { free[process] = each.call + 1_000 * Int64(number + 1) }
       small.operations.append(each)
@@ -164,7 +164,7 @@ struct SmallHistory {
 }
 
 /// SplitMix64: random numbers for tests.
-struct Dice {
+struct SeededRandom {
   let seed: UInt64
   private var state: UInt64
 

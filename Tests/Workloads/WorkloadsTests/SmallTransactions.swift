@@ -1,11 +1,12 @@
 import FaultlineHistories
 import FaultlinePrimitives
 
-/// A history of a few transactions, and the simplest checker for it: it tries every order of commits against the definition of a model.
+/// A history of a few transactions, with a brute-force checker that tests every commit order against each model's
+/// definition.
 struct SmallTransactions {
   struct Step {
     let key: Int
-    /// nil for a read.
+    /// The written value, or nil for a read.
     let written: Int?
     /// The list that was read, or the value of a register as a list of at most one.
     var read: [Int] = []
@@ -24,7 +25,8 @@ struct SmallTransactions {
   let hasLists: Bool
   private var transactions: [Transaction] = []
 
-  /// Most reads come from a plausible store that lags behind, so that strong models often hold and often just fail.
+  /// Generates a random history. Most reads come from a lagging store, so strong models often hold and often
+  /// narrowly fail.
   init(seed: UInt64, hasLists: Bool) {
     self.hasLists = hasLists
     var state = seed << 20
@@ -79,7 +81,7 @@ struct SmallTransactions {
     return events.sorted { $0.0 < $1.0 }.map(\.1).joined(separator: "\n")
   }
 
-  // MARK: Every order
+  // MARK: Brute-force checker
 
   /// The models that some order of commits satisfies.
   var models: Set<IsolationModel> {
@@ -93,7 +95,7 @@ struct SmallTransactions {
       })
     else { return [] }
     let seen = Set(reads.flatMap(\.read))
-    // A transaction of unknown outcome whose writes nobody has seen explains nothing, and so is taken to have failed.
+    // A transaction with an unknown outcome and no observed writes is treated as aborted.
     let committed = transactions.indices.filter { index in
       transactions[index].type == "ok" || transactions[index].type == "info" && seen.contains { $0 / 10 == index }
     }
@@ -116,7 +118,7 @@ struct SmallTransactions {
       ? [[]] : items.flatMap { first in permutations(items.filter { $0 != first }).map { [first] + $0 } }
   }
 
-  /// The committed transactions in the order of their commits. Transactions are named by their positions in it.
+  /// The committed transactions in commit order, identified by their positions in that order.
   private struct Execution {
     let hasLists: Bool
     let all: [Transaction]
@@ -141,7 +143,7 @@ struct SmallTransactions {
       all[reader].steps[..<place].compactMap { $0.key == all[reader].steps[place].key ? $0.written : nil }
     }
 
-    /// What a read returns if it sees the first `count` transactions, and then `own`.
+    /// Returns the result of a read that sees the first `count` transactions, followed by `own`.
     func state(_ key: Int, after count: Int, _ own: some Sequence<Int> = []) -> [Int] {
       let list = all[..<count].flatMap { $0.writes(key) } + own
       return hasLists ? list : list.suffix(1)
@@ -152,7 +154,7 @@ struct SmallTransactions {
       step.read.compactMap { positions[$0 / 10] }.last { !hasLists || $0 != reader } ?? -1
     }
 
-    /// Committed elements are in the order of the commits, and those that nobody has seen come after the others.
+    /// Whether committed elements appear in commit order, with unobserved elements last.
     func ordersWrites(_ seen: Set<Int>) -> Bool {
       !hasLists
         || everyRead { _, _, step in
@@ -200,7 +202,7 @@ struct SmallTransactions {
       }
     }
 
-    /// Whether a transaction can have worked on the snapshot after the first `count` ones.
+    /// Whether a transaction could have run on the snapshot taken after the first `count` commits.
     func works(_ each: Int, from count: Int, _ order: IsolationModel.Order) -> Bool {
       let isDisturbed = (count..<each).contains { other in
         precedes(other, each, order)
@@ -219,7 +221,7 @@ struct SmallTransactions {
       }
     }
 
-    /// Each read has the transaction's own writes, on top of what its earlier reads had.
+    /// Whether each read returns the transaction's own writes applied to the result of its earlier reads.
     var repeatsReads: Bool {
       everyRead { reader, place, step in
         let earlier = reads(reader).last { $0.place < place && $0.step.key == step.key }
@@ -235,7 +237,7 @@ struct SmallTransactions {
       reads(reader).map { source(reader, $1) } + (0..<reader).filter { precedes($0, reader, order) }
     }
 
-    /// No read is older than the write of a transaction that is visible to it.
+    /// Whether every read reflects the writes of all transactions visible to it.
     func seesAll(_ visible: (_ reader: Int, _ place: Int) -> [Int]) -> Bool {
       everyRead { reader, place, step in
         visible(reader, place).allSatisfy {
@@ -244,7 +246,7 @@ struct SmallTransactions {
       }
     }
 
-    /// In Adya's graph.
+    /// Whether Adya's dependency graph has a forbidden cycle.
     func hasCycle(allowsMoreRW: Bool) -> Bool {
       var reaches = all.indices.map { _ in all.indices.map { _ in false } }
       var antidependencies: [(Int, Int)] = []

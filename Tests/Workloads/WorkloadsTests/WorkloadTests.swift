@@ -37,14 +37,14 @@ struct WorkloadTests {
   private static let changed =
     "1 invoke put 7; 1 ok put 2; 1 invoke delete; 1 ok delete 3; 1 invoke put 8; 1 ok put 4; "
   private static let polls7 = #"3 invoke poll; 3 ok poll [["poll", {"0": [[1, 7]]}]]"#
-  /// In Jepsen's form.
+  /// A watch history in Jepsen's format.
   private static let watched =
     #"1 ok write 7; 1 ok write 8; 2 ok watch {"revision": 2, "log": [7]}; 2 ok final-watch {"revision": 3, "log": [8]}; "#
     + "3 ok final-watch"
   private static let locked = #"1 invoke acquire; 2 invoke acquire; 1 ok acquire 1, "argument": null; "#
 
   @Test(
-    "A checker accepts the right answer, and names the invariant that the wrong one breaks",
+    "A checker accepts the correct response, and names the invariant that the wrong one violates",
     arguments: [
       ("echo", #"1 invoke echo "a"; 1 ok echo"#, #""a""#, #""b""#, "echo-returns-the-text"),
       (
@@ -194,7 +194,9 @@ struct WorkloadTests {
         #"{"events": [[3, "a", null]]}"#, "no-event-is-missed"
       ),
     ])
-  func twins(name: String, events: String, right: String, wrong: String, invariant: String) throws {
+  func validAndInvalidHistories(name: String, events: String, right: String, wrong: String, invariant: String)
+    throws
+  {
     let workload = try Self.workload(name)
     let verdict = workload.check(try Self.history("\(events) \(right)", workload))
     #expect(verdict.anomaly == nil && verdict.inconclusiveReason == nil, "\(verdict)")
@@ -222,7 +224,7 @@ struct WorkloadTests {
   }
 
   @Test(
-    "A read of a set that lacks an element for a while is wrong only if stale reads are forbidden",
+    "A set element that is temporarily missing is a violation only if stale reads are forbidden",
     arguments: [true, false])
   func staleSet(isAllowed: Bool) throws {
     var workload = try #require(try Self.workload("set-full") as? FullSet)
@@ -232,7 +234,7 @@ struct WorkloadTests {
   }
 
   @Test(
-    "Replicas differ only if no write of unknown outcome can have come between the final reads",
+    "Replicas count as diverged only if no indeterminate write can fall between the final reads",
     arguments: [
       ([1, 1, 1], true, "held"), ([1, 2, 1], true, "violated"), ([1, 2, 2], true, "inconclusive"),
       ([1, 2, 2], false, "violated"),
@@ -242,15 +244,15 @@ struct WorkloadTests {
       HistoryEvent(
         operation: 0, kind: .outcome(hasUnknown ? .info : .ok), at: .zero, process: 0, name: "add", fields: [])
     ]
-    for (place, server) in ["n1", "n2", "n1"].enumerated() {
+    for (index, server) in ["n1", "n2", "n1"].enumerated() {
       for kind in [HistoryEvent.Kind.invoke, .outcome(.ok)] {
         let field =
           kind == .invoke
           ? HistoryEvent.Field(name: "server", value: .text(server))
-          : .init(name: "value", value: .integer(answers[place]))
+          : .init(name: "value", value: .integer(answers[index]))
         events.append(
           HistoryEvent(
-            operation: RequestID.firstFinal + UInt64(place), kind: kind,
+            operation: RequestID.firstFinal + UInt64(index), kind: kind,
             at: Instant(nanoseconds: Int64(events.count)), process: 0, name: "read",
             fields: [field]))
       }
@@ -258,7 +260,8 @@ struct WorkloadTests {
     #expect("\(try Self.workload("counter").compareReplicas(in: events))".hasPrefix(verdict))
   }
 
-  @Test("The final reads of transactions have every key that was used", arguments: ["list-append", "long-fork"])
+  @Test(
+    "The final reads of a transactional workload cover every key used", arguments: ["list-append", "long-fork"])
   func finalKeys(name: String) throws {
     let workload = try Self.workload(name)
     func keys(_ operations: [Operation]) -> Set<Value> {
@@ -269,7 +272,8 @@ struct WorkloadTests {
   }
 
   @Test(
-    "A read that begins at the time at which an addition ends need not have it", arguments: [(5, true), (6, false)])
+    "A read that starts at the instant an addition completes need not include it",
+    arguments: [(5, true), (6, false)])
   func touching(time: Int, isRight: Bool) throws {
     let counter = try Self.workload("counter")
     let events = #"1 invoke add 1, "time": 1; 1 ok add 1, "time": 5; "#
@@ -279,7 +283,8 @@ struct WorkloadTests {
   }
 
   @Test(
-    "A counter that goes back is within its bounds, but not linearizable", arguments: [("3", true), ("0", false)])
+    "A counter read that goes backward is within bounds, but not linearizable",
+    arguments: [("3", true), ("0", false)])
   func counterModel(second: String, isRight: Bool) throws {
     let counter = try Self.workload("counter")
     let history = try Self.history(
@@ -288,12 +293,12 @@ struct WorkloadTests {
     switch Linearizability(try #require(counter.model)).check(history) {
     case .linearizable: #expect(isRight)
     case .unexplained: #expect(!isRight)
-    case .violated, .inconclusive: Issue.record("the search for any model has no explanation, and enough budget")
+    case .violated, .inconclusive: Issue.record("the generic search should finish without an explanation")
     }
   }
 
   @Test(
-    "A generator uses exactly the functions that its workload declares, and follows the seed",
+    "A generator uses exactly the functions that its workload declares, and is deterministic",
     arguments: AnyWorkload.all.filter { $0.isGenerated }.map { $0.name })
   func generators(name: String) throws {
     let workload = try Self.workload(name)
@@ -306,5 +311,7 @@ struct WorkloadTests {
 
 extension WorkloadVerdict {
   fileprivate var anomaly: Anomaly? { if case .violated(let anomaly) = self { anomaly } else { nil } }
-  fileprivate var inconclusiveReason: String? { if case .inconclusive(let inconclusiveReason) = self { inconclusiveReason } else { nil } }
+  fileprivate var inconclusiveReason: String? {
+    if case .inconclusive(let inconclusiveReason) = self { inconclusiveReason } else { nil }
+  }
 }

@@ -30,7 +30,7 @@ struct ChurnTests {
 
   @Test("The number of slots stays bounded if nearly all timeouts are canceled")
   func timeouts() {
-    var draws = Draws(seed: 3)
+    var draws = SeededRandom(seed: 3)
     var queue = EventQueue<Int>()
     var timeouts: [EventHandle] = []
     for index in 0..<100 {

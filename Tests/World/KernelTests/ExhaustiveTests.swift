@@ -10,7 +10,7 @@ struct ExhaustiveTests {
     case rearmFirst, rearmLast
     case pop, popNow
 
-    /// Within one lowest bucket, across one level and across several.
+    /// Delays chosen to stay within a lowest-level bucket, or to cross one or several levels.
     static let soon: Int64 = 1
     static let far: Int64 = 70_000
   }

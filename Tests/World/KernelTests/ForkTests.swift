@@ -5,7 +5,7 @@ import Testing
 @Suite("Forks of the event queue")
 struct ForkTests {
   private func filled() -> (EventQueue<Int>, [EventHandle]) {
-    var draws = Draws(seed: 11)
+    var draws = SeededRandom(seed: 11)
     var queue = EventQueue<Int>()
     var handles: [EventHandle] = []
     for payload in 0..<500 {

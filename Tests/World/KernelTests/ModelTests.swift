@@ -10,7 +10,7 @@ struct ModelTests {
   @Test(
     "The queue agrees with the model over long random sequences", arguments: scales, 1...4 as ClosedRange<UInt64>)
   func random(scale: UInt64, seed: UInt64) {
-    var draws = Draws(seed: seed &* 1_000 &+ scale)
+    var draws = SeededRandom(seed: seed &* 1_000 &+ scale)
     var queue = EventQueue<Int>()
     var model = NaiveQueue()
     var handles: [EventHandle] = []
@@ -58,7 +58,7 @@ struct ModelTests {
   }
 
   /// One of the last hundred events, among which both pending and stale handles are common.
-  private func recent(of count: Int, _ draws: inout Draws) -> Int {
+  private func recent(of count: Int, _ draws: inout SeededRandom) -> Int {
     count - 1 - draws.index(in: min(count, 100))
   }
 

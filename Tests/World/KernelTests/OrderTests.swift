@@ -14,7 +14,7 @@ struct OrderTests {
   }
 
   @Test("An event pushed for the current time is popped after those already pending for it")
-  func tieUnderWay() {
+  func tieAtCurrentTime() {
     var queue = EventQueue<Int>()
     for payload in 0..<3 { queue.push(payload, at: Instant(nanoseconds: 500)) }
     #expect(queue.popped()?.payload == 0)
@@ -31,7 +31,7 @@ struct OrderTests {
     }
     times.append(.max)
     var queue = EventQueue<Int>()
-    var draws = Draws(seed: 7)
+    var draws = SeededRandom(seed: 7)
     var shuffled = Array(times.indices)
     for index in shuffled.indices { shuffled.swapAt(index, draws.index(in: shuffled.count)) }
     for index in shuffled { queue.push(index, at: Instant(nanoseconds: times[index])) }

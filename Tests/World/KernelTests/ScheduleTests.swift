@@ -10,18 +10,18 @@ private struct Job: Schedulable, Hashable {
 
 /// An event that counts how often a scheduler reads the lane of any event.
 private struct Watched: Schedulable {
-  final class Looks { var count = 0 }
+  final class AccessCounter { var count = 0 }
   let number: Int
-  let looks: Looks
+  let accesses: AccessCounter
 
   var lane: Lane? {
-    looks.count += 1
+    accesses.count += 1
     return Lane(of: UInt32(number % 50))
   }
 }
 
-/// A queue in use: some jobs push other jobs, and some cancel or rearm others.
-private struct Workshop {
+/// A queue workload in which jobs push, cancel and rearm other jobs.
+private struct QueueDriver {
   struct Done: Hashable {
     let job: Job
     let due: Instant
@@ -37,7 +37,7 @@ private struct Workshop {
   private var pushed = 0
   private var sequence: UInt64 = 0
   private(set) var done: [Done] = []
-  private(set) var takenBack = 0
+  private(set) var canceledCount = 0
 
   init(_ scheduler: Scheduler, jobs: Int = 120) {
     self.scheduler = scheduler
@@ -70,7 +70,7 @@ private struct Workshop {
       if word % 5 == 0, let other = handles[job.number + 7] {
         if queue.cancel(other) != nil {
           due[job.number + 7] = nil
-          takenBack += 1
+          canceledCount += 1
         }
       }
       if word % 7 == 1, let other = handles[job.number + 3] {
@@ -83,7 +83,7 @@ private struct Workshop {
     }
   }
 
-  var everyoneWent: Bool { due.isEmpty && queue.count == 0 && done.count + takenBack == pushed }
+  var isDrained: Bool { due.isEmpty && queue.count == 0 && done.count + canceledCount == pushed }
 }
 
 @Suite("Scheduling strategies")
@@ -112,20 +112,20 @@ struct ScheduleTests {
     "Every event runs exactly once and never early, and time never decreases", arguments: 0..<30 as Range<UInt64>)
   func wellBehaved(seed: UInt64) {
     for strategy in Self.strategies(seed) {
-      var workshop = Workshop(strategy)
-      workshop.run()
-      #expect(workshop.everyoneWent && workshop.done.count > 500 && workshop.takenBack > 10)
-      #expect(workshop.done.allSatisfy { $0.at >= $0.due })
-      #expect(zip(workshop.done, workshop.done.dropFirst()).allSatisfy { $0.at <= $1.at })
+      var driver = QueueDriver(strategy)
+      driver.run()
+      #expect(driver.isDrained && driver.done.count > 500 && driver.canceledCount > 10)
+      #expect(driver.done.allSatisfy { $0.at >= $0.due })
+      #expect(zip(driver.done, driver.done.dropFirst()).allSatisfy { $0.at <= $1.at })
     }
   }
 
   @Test("Events without a lane run exactly on time", arguments: 0..<30 as Range<UInt64>)
   func fixed(seed: UInt64) {
     for strategy in Self.strategies(seed) {
-      var workshop = Workshop(strategy)
-      workshop.run()
-      let fixed = workshop.done.filter { $0.job.lane == nil }
+      var driver = QueueDriver(strategy)
+      driver.run()
+      let fixed = driver.done.filter { $0.job.lane == nil }
       #expect(fixed.count > 30 && fixed.allSatisfy { $0.at == $0.due })
     }
   }
@@ -133,11 +133,11 @@ struct ScheduleTests {
   @Test("The events of one lane keep their order", arguments: 0..<30 as Range<UInt64>)
   func lanes(seed: UInt64) {
     for strategy in Self.strategies(seed) {
-      var workshop = Workshop(strategy)
-      workshop.run()
+      var driver = QueueDriver(strategy)
+      driver.run()
       // An event that is pushed or rearmed later may be due earlier. Only events that were pending count.
-      for (place, event) in workshop.done.enumerated() {
-        let overtaken = workshop.done[(place + 1)...].prefix(200).first {
+      for (index, event) in driver.done.enumerated() {
+        let overtaken = driver.done[(index + 1)...].prefix(200).first {
           $0.job.lane == event.job.lane && $0.sequence < event.sequence && $0.due <= event.due
         }
         #expect(event.job.lane == nil || overtaken == nil)
@@ -147,22 +147,23 @@ struct ScheduleTests {
 
   @Test("With priorities, no event is delayed by more than the window", arguments: 0..<30 as Range<UInt64>)
   func window(seed: UInt64) {
-    var workshop = Workshop(Self.priorities(seed))
-    workshop.run()
-    let late = workshop.done.map { $0.at - $0.due }
+    var driver = QueueDriver(Self.priorities(seed))
+    driver.run()
+    let late = driver.done.map { $0.at - $0.due }
     #expect(late.max()! <= Self.window && late.max()! > Self.window / 2)
-    #expect(late.count { $0 > .zero } > workshop.done.count / 10)
+    #expect(late.count { $0 > .zero } > driver.done.count / 10)
   }
 
-  @Test("With delays, only few events are late, and none if the bound is zero", arguments: 0..<30 as Range<UInt64>)
+  @Test(
+    "With delays, only a few events are late, and none if the bound is zero", arguments: 0..<30 as Range<UInt64>)
   func few(seed: UInt64) {
-    var workshop = Workshop(Self.delays(seed))
-    workshop.run()
-    let late = workshop.done.filter { $0.at > $0.due }
-    #expect(!late.isEmpty && late.count < workshop.done.count / 5)
-    var none = Workshop(Self.delays(seed, bound: 0))
+    var driver = QueueDriver(Self.delays(seed))
+    driver.run()
+    let late = driver.done.filter { $0.at > $0.due }
+    #expect(!late.isEmpty && late.count < driver.done.count / 5)
+    var none = QueueDriver(Self.delays(seed, bound: 0))
     none.run()
-    var usual = Workshop(.earliest)
+    var usual = QueueDriver(.earliest)
     usual.run()
     #expect(none.done == usual.done)
   }
@@ -170,9 +171,9 @@ struct ScheduleTests {
   @Test("Running in slices of time does not change the order of events", arguments: 0..<20 as Range<UInt64>)
   func slices(seed: UInt64) {
     for strategy in Self.strategies(seed) {
-      var whole = Workshop(strategy)
+      var whole = QueueDriver(strategy)
       whole.run()
-      var sliced = Workshop(strategy)
+      var sliced = QueueDriver(strategy)
       for slice in 1...400 as ClosedRange<Int64> { sliced.run(until: Instant(nanoseconds: slice * 33_333)) }
       sliced.run()
       #expect(sliced.done == whole.done)
@@ -182,7 +183,7 @@ struct ScheduleTests {
   @Test("A fork continues like the original", arguments: 0..<20 as Range<UInt64>)
   func forks(seed: UInt64) {
     for strategy in Self.strategies(seed) {
-      var original = Workshop(strategy)
+      var original = QueueDriver(strategy)
       original.run(until: Instant(nanoseconds: 2_000_000))
       var fork = original
       fork.run()
@@ -195,9 +196,9 @@ struct ScheduleTests {
   @Test("Different seeds give different orders, and the same seed gives the same order")
   func seeds() {
     func order(_ scheduler: Scheduler) -> [Int] {
-      var workshop = Workshop(scheduler)
-      workshop.run()
-      return workshop.done.map(\.job.number)
+      var driver = QueueDriver(scheduler)
+      driver.run()
+      return driver.done.map(\.job.number)
     }
     for make in [{ Self.priorities($0) }, { Self.delays($0) }] as [(UInt64) -> Scheduler] {
       let orders = (0..<20).map { order(make(UInt64($0))) }
@@ -251,17 +252,17 @@ struct ScheduleTests {
     #expect((0..<50).count { changes(2, $0) == 1 } > 10)
   }
 
-  @Test("New random choices from some moment on change only the order of later events")
+  @Test("Changing the random choices mid-run affects only the order of later events")
   func otherChoices() {
     for strategy in [Self.priorities(1), Self.delays(1), .seededTies(Choices(seed: 1))] {
-      var original = Workshop(strategy)
+      var original = QueueDriver(strategy)
       original.run(until: Instant(nanoseconds: 1_000_000))
       var branch = original
       branch.scheduler.draw(from: Choices(seed: 2))
       let before = original.done.count
       original.run()
       branch.run()
-      #expect(branch.everyoneWent && branch.done.allSatisfy { $0.at >= $0.due })
+      #expect(branch.isDrained && branch.done.allSatisfy { $0.at >= $0.due })
       #expect(branch.done.prefix(before) == original.done.prefix(before))
       if case .seededTies = strategy { continue }
       #expect(branch.done != original.done)
@@ -269,15 +270,15 @@ struct ScheduleTests {
   }
 
   @Test("While a lane is delayed, the scheduler does not examine all pending events each time")
-  func looks() {
-    let looks = Watched.Looks()
+  func polling() {
+    let accesses = Watched.AccessCounter()
     var queue = EventQueue<Watched>()
     for number in 0..<4_000 {
-      queue.push(Watched(number: number, looks: looks), at: Instant(nanoseconds: Int64(number) * 2_000))
+      queue.push(Watched(number: number, accesses: accesses), at: Instant(nanoseconds: Int64(number) * 2_000))
     }
     var scheduler = Self.delays(1, bound: 20)
     while scheduler.next(from: &queue) != nil {}
-    #expect(looks.count < 10 * 4_000)
+    #expect(accesses.count < 10 * 4_000)
   }
 
   @Test("A delayed event does not cause a search of the queue for each later event", .timeLimit(.minutes(10)))

@@ -1,8 +1,8 @@
 import FaultlineKernel
 import FaultlinePrimitives
 
-/// A sequence of random numbers that follow from one seed.
-struct Draws {
+/// A seeded sequence of random numbers.
+struct SeededRandom {
   private let choices: Choices
   private var occurrence: UInt64 = 0
 

@@ -5,7 +5,7 @@ import FaultlineSystem
 import Foundation
 import Testing
 
-/// A program in C that does what it is told, line by line, in a directory of its own.
+/// A C program that executes one command per input line, in its own directory.
 private final class Tool {
   static let path: String? = {
     let source = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent(
@@ -22,15 +22,15 @@ private final class Tool {
   let run = ScratchDirectory()
   let directory: NodeDirectory
   let disk: HostedDisk
-  /// The syncs that wait.
+  /// The pending syncs.
   var syncs: [WriteToken] = []
   let machine: VirtualMachine
   var process: any HostedProcess
-  /// In nanoseconds.
+  /// The current virtual time, in nanoseconds.
   var now: Int64 = 0
   private let command: ProcessCommand
 
-  /// - Parameter hangTimeout: after how many seconds the process counts as hanging.
+  /// - Parameter hangTimeout: the number of seconds after which the process is considered hung.
   init(seed: UInt64 = 1, shufflesThreads: Bool = false, hangTimeout: Int = 1) throws {
     command = .init([try #require(Self.path)], shufflesThreads: shufflesThreads)
     directory = run.directory(for: "n1")
@@ -56,7 +56,8 @@ private final class Tool {
     process = try machine.start(command, seed: 2, hasInput: true, mergesOutput: false)
   }
 
-  /// Lets time pass until the process answers, and returns its answer, or why there is none.
+  /// Sends a command and advances time until the process responds. Returns the response, or the reason there is
+  /// none.
   func callAsFunction(_ line: String) -> String {
     process.write(Array(line.utf8))
     return answer()
@@ -76,16 +77,16 @@ private final class Tool {
 
 @Suite("Processes on virtual time", .enabled(if: VirtualMachine.unavailableReason == nil))
 struct HostedProcessTests {
-  @Test("A process sees the time that it is given")
+  @Test("A process reads the virtual clock")
   func clock() throws {
     let tool = try Tool()
-    // Each clock read of the program's start has taken a microsecond.
+    // Each clock read during startup took one microsecond.
     #expect(tool("clock").wholeMatch(of: /1000\.0000\d{5} 946684800/) != nil)
     tool.now = 2_500_000_000
     #expect(tool("clock") == "1002.500000000 946684802")
   }
 
-  @Test("Sleeping takes virtual time alone")
+  @Test("Sleeping consumes only virtual time")
   func sleep() throws {
     let tool = try Tool()
     let start = ContinuousClock.now
@@ -94,14 +95,14 @@ struct HostedProcessTests {
     #expect(start.duration(to: .now) < .seconds(50))
   }
 
-  @Test("Random and process numbers follow from the seed")
+  @Test("Random numbers and process IDs are determined by the seed")
   func random() throws {
     let numbers = try [1, 1, 2].map { try Tool(seed: $0)("random") }
     #expect(numbers[0] == numbers[1])
     #expect(numbers[0] != numbers[2])
   }
 
-  @Test("Threads take turns in the same order each time, and in another one if the seed decides")
+  @Test("Thread scheduling is deterministic, and changes when threads are shuffled by seed")
   func threads() throws {
     #expect(try Tool()("threads") == Tool(seed: 9)("threads"))
     let orders = try (1...6).map { try Tool(seed: $0, shufflesThreads: true)("threads") }
@@ -120,7 +121,7 @@ struct HostedProcessTests {
     #expect(tool.now >= 1_400_000_000)
   }
 
-  @Test("Signals interrupt what they should, and nothing else")
+  @Test("Signals interrupt only the calls that they should")
   func signals() throws {
     let tool = try Tool()
     #expect(tool("pending") == "signal 10")
@@ -133,7 +134,7 @@ struct HostedProcessTests {
     #expect(tool("random").contains(" "))
   }
 
-  @Test("Descriptors of timers and signals become readable on virtual time")
+  @Test("Timer and signal file descriptors become readable on virtual time")
   func descriptors() throws {
     let tool = try Tool()
     #expect(tool("timerfd") == "3 expirations")
@@ -141,27 +142,27 @@ struct HostedProcessTests {
     #expect(tool.now / 10_000_000 == 135)
   }
 
-  @Test("A process can stop reading without any harm to the simulation")
+  @Test("A process can close its input without affecting the simulation")
   func closedInput() throws {
     let tool = try Tool()
     #expect(tool("close") == "closed")
     #expect(tool("clock") == "waits")
   }
 
-  @Test("A thread can replace the program while others run")
+  @Test("A thread can call exec while other threads run")
   func replacement() throws {
     let tool = try Tool()
     #expect(tool("replace") == "replaced")
     #expect(tool.answer() == "ended with exit code 0")
   }
 
-  @Test("Time passes for a process that looks at the clock without end")
-  func looks() throws {
+  @Test("Time advances for a process that busy-polls the clock")
+  func polling() throws {
     #expect(try Tool()("look") == "looked")
   }
 
   @Test(
-    "A thread that spins waits for the others, and the run is marked if its loop counts",
+    "A spinning thread yields to the others, and the run is flagged if the loop counts iterations",
     arguments: [("spin", nil), ("count", "was interrupted while computing without a system call")])
   func spinning(line: String, nondeterminism: String?) throws {
     let tool = try Tool(hangTimeout: 5)
@@ -178,23 +179,23 @@ struct HostedProcessTests {
     #expect(tool.now < 1_000_000_000)
   }
 
-  @Test("A counter of a loop is the same in each run if the loop never reads it, and is left alone otherwise")
+  @Test("A loop counter is deterministic if the loop never reads it, and is left unchanged otherwise")
   func counters() throws {
     let rounds = try #require(Int(Tool(hangTimeout: 5)("statistics")))
     #expect(try rounds > 1 << 32 && Tool(hangTimeout: 5)("statistics") == "\(rounds)")
     #expect(try Tool(hangTimeout: 30)("bounded") == "300000000")
   }
 
-  @Test("The processor's random numbers follow from the seed")
+  @Test("Hardware random numbers are determined by the seed")
   func randomInstruction() throws {
     let numbers = try [1, 1, 2].map { try Tool(seed: $0)("rdrand") }
     #expect(numbers[0] == numbers[1] && numbers[0] != numbers[2])
   }
 
-  @Test("The table has each system call of Linux 6.1 under its number")
+  @Test("The system call table matches the numbers of Linux 6.1")
   func table() throws {
     let header = try String(contentsOfFile: "/usr/include/x86_64-linux-gnu/asm/unistd_64.h", encoding: .utf8)
-    // Later versions have used these two ranges.
+    // Later kernel versions assign numbers in these two ranges.
     let calls = header.matches(of: /#define __NR_(\w+) (\d+)/).map {
       (name: String($0.1), number: Int32($0.2) ?? 0)
     }
@@ -205,7 +206,7 @@ struct HostedProcessTests {
   }
 
   @Test(
-    "A process that would hold up the simulation is reported",
+    "A process that would block the simulation is reported",
     arguments: [
       (
         "compute",
@@ -220,7 +221,7 @@ struct HostedProcessTests {
     #expect(tool.process.takeErrors() == (line == "crash" ? ["about to crash"] : []))
   }
 
-  @Test("A file keeps what was synced, and the caller decides when that is")
+  @Test("Synced data is durable, and the caller controls when a sync completes")
   func syncs() throws {
     let tool = try Tool()
     #expect(tool("sync") == "waits")
@@ -259,7 +260,7 @@ struct HostedProcessTests {
     #expect(throws: (any Error).self) { try Value(json: Array("{\"a\":}".utf8)) }
   }
 
-  @Test("A file that cannot be executed is an error that names it")
+  @Test("The error for a file that cannot be executed includes its path")
   func noProgram() {
     #expect {
       try VirtualMachine(directory: "/tmp").start(.init(["/nowhere"]), seed: 1, hasInput: true, mergesOutput: false)
@@ -271,7 +272,7 @@ struct HostedProcessTests {
 
 @Suite("Processes in real time")
 struct RealTimeProcessTests {
-  @Test("A process answers, and its children end with it")
+  @Test("A process responds, and its children are terminated with it")
   func children() throws {
     let run = ScratchDirectory()
     let marker = "31\(Int.random(in: 100_000...999_999))"

@@ -7,12 +7,12 @@ import Testing
 struct ClockTests {
   static func clock(_ drift: Int64) -> ClockProfile { ClockProfile(slowest: drift, fastest: drift) }
 
-  /// When host 1, whose clock is exact, receives what host 0 sends at 100 ms of its own clock.
+  /// Returns when host 1, whose clock is exact, receives a message that host 0 sends at 100 ms of local time.
   static func arrival(drift: Int64) -> Nanoseconds {
     let sender = Probe([(.milliseconds(100), .send(1, to: 1))])
-    var stage = Rehearsal([sender, Probe()], clocks: [clock(drift), .exact])
-    stage.run(for: .seconds(1))
-    return stage[1].messages[0].at
+    var harness = ProbeHarness([sender, Probe()], clocks: [clock(drift), .exact])
+    harness.run(for: .seconds(1))
+    return harness[1].messages[0].at
   }
 
   @Test("Timers fire early in true time if the clock runs fast, and late if it runs slow")
@@ -24,14 +24,14 @@ struct ClockTests {
   }
 
   @Test(
-    "By its host's clock, a timer never fires early, and at most 1 ns late",
+    "In local time, a timer never fires early, and at most 1 ns late",
     arguments: [-500_000, -333_333, -1, 0, 1, 777, 333_333, 500_000] as [Int64])
   func neverEarly(drift: Int64) {
     let times = (1...50).map { Nanoseconds($0 * 1_234_567 + $0 * $0) }
     let probe = Probe(times.map { ($0, .sync(UInt64($0.count))) })
-    var stage = Rehearsal([probe], disk: .immediate, clocks: [Self.clock(drift)])
-    stage.run(for: .seconds(1))
-    let written = stage[0].lines.compactMap { line in
+    var harness = ProbeHarness([probe], disk: .immediate, clocks: [Self.clock(drift)])
+    harness.run(for: .seconds(1))
+    let written = harness[0].lines.compactMap { line in
       if case .written(let time) = line.heard { (due: Nanoseconds(Int64(time)), at: line.at) } else { nil }
     }
     #expect(written.count == 50)
@@ -39,13 +39,13 @@ struct ClockTests {
   }
 
   @Test("Each host's clock rate is random within its profile, and reproducible from the seed")
-  func drawn() {
+  func randomized() {
     func times(seed: UInt64) -> [Nanoseconds] {
       let probes = (0..<8).map { _ in Probe([(.milliseconds(100), .send(1, to: 8))]) } + [Probe()]
       let clocks = Array(repeating: ClockProfile(slowest: -100_000, fastest: 100_000), count: 8) + [.exact]
-      var stage = Rehearsal(probes, seed: seed, clocks: clocks)
-      stage.run(for: .seconds(1))
-      return stage[8].messages.map(\.at)
+      var harness = ProbeHarness(probes, seed: seed, clocks: clocks)
+      harness.run(for: .seconds(1))
+      return harness[8].messages.map(\.at)
     }
     let first = times(seed: 1)
     #expect(first == times(seed: 1))
@@ -58,29 +58,29 @@ struct ClockTests {
   func longRun() {
     let year = Nanoseconds.seconds(31_557_600)
     let probe = Probe([(year * 9, .send(1, to: 1))])
-    var stage = Rehearsal([probe, Probe()], clocks: [Self.clock(499_999), .exact])
-    stage.run(for: year * 10)
-    #expect(stage[1].messages.count == 1)
+    var harness = ProbeHarness([probe, Probe()], clocks: [Self.clock(499_999), .exact])
+    harness.run(for: year * 10)
+    #expect(harness[1].messages.count == 1)
   }
 
   // MARK: Faults
 
   /// A probe that syncs every 10 ms and thereby records the time of both its clocks.
-  static let diary = Probe((1...60).map { (.milliseconds(10 * Int64($0)), .sync(UInt64($0))) })
+  static let clockLog = Probe((1...60).map { (.milliseconds(10 * Int64($0)), .sync(UInt64($0))) })
 
-  /// The same probe after a run with a clock fault from 100 to 300 ms.
-  static func diary(_ change: ClockChange, profile: ClockProfile = .exact) -> Probe {
+  /// Returns the clock-recording probe after a run with a clock fault from 100 to 300 ms.
+  static func clockLog(_ change: ClockChange, profile: ClockProfile = .exact) -> Probe {
     let fault = PlannedFault.once(
       at: .milliseconds(100) + Nanoseconds(1), for: .milliseconds(200), .clock(hosts(0), change))
-    var stage = Rehearsal([diary], disk: .immediate, faults: [fault], clocks: [profile])
-    stage.run(for: .milliseconds(500))
-    #expect(stage.record(0).effects[FaultRecord.Effect.clocksChanged.rawValue] == 1)
-    return stage[0]
+    var harness = ProbeHarness([clockLog], disk: .immediate, faults: [fault], clocks: [profile])
+    harness.run(for: .milliseconds(500))
+    #expect(harness.record(0).effects[FaultRecord.Effect.clocksChanged.rawValue] == 1)
+    return harness[0]
   }
 
   @Test("A clock step changes the wall clock permanently and affects no timers", arguments: [5, -5] as [Int64])
   func step(seconds: Int64) {
-    let probe = Self.diary(.step(.seconds(seconds)))
+    let probe = Self.clockLog(.step(.seconds(seconds)))
     let ahead = zip(probe.walls, probe.lines).map { $0 - $1.at }
     #expect(ahead.prefix(11).allSatisfy { $0 == .zero })
     #expect(ahead.dropFirst(11).allSatisfy { $0 == .seconds(seconds) })
@@ -89,7 +89,7 @@ struct ClockTests {
 
   @Test("A slew moves the wall clock ahead until the fault ends, and the offset remains")
   func slew() {
-    let probe = Self.diary(.slew(100_000))
+    let probe = Self.clockLog(.slew(100_000))
     let ahead = zip(probe.walls, probe.lines).map { ($0 - $1.at).count / 1_000 }
     #expect(ahead[10] == 0)
     // 10% of 100 ms, then of 200 ms.
@@ -100,10 +100,10 @@ struct ClockTests {
   @Test("Pending timers are rescheduled when a clock drift begins and when it ends")
   func drift() {
     // 100 ms, then 200 ms at half the rate, then 200 ms.
-    let slow = Self.diary(.drift(-500_000))
+    let slow = Self.clockLog(.drift(-500_000))
     #expect(slow.lines.count == 1 + 10 + 10 + 20)
     #expect(slow.lines.last?.at == .milliseconds(400))
-    let fast = Self.diary(.drift(500_000))
+    let fast = Self.clockLog(.drift(500_000))
     #expect(fast.lines.count == 1 + 10 + 30 + 20)
     // By the host's own clock, every write is on time.
     for (number, line) in fast.lines.dropFirst().enumerated() {
@@ -113,7 +113,7 @@ struct ClockTests {
 
   @Test("A frozen clock fires no timers, and continues from the same time afterward")
   func freeze() {
-    let probe = Self.diary(.freeze)
+    let probe = Self.clockLog(.freeze)
     #expect(probe.lines.count == 1 + 10 + 20)
     #expect(zip(probe.walls, probe.lines).allSatisfy { $0 == $1.at })
     #expect(probe.lines.last?.at == .milliseconds(300))
@@ -124,10 +124,10 @@ struct ClockTests {
     // The crash during the freeze cancels all timers, and the restarted process sets new ones.
     let freeze = PlannedFault.once(1, at: .milliseconds(15), for: .milliseconds(100), .clock(hosts(0), .freeze))
     let crash = PlannedFault.once(2, at: .milliseconds(50), for: .milliseconds(10), .crash(hosts(0)))
-    var stage = Rehearsal([Self.diary, Probe()], disk: .immediate, faults: [freeze, crash])
-    stage.run(for: .milliseconds(200))
+    var harness = ProbeHarness([Self.clockLog, Probe()], disk: .immediate, faults: [freeze, crash])
+    harness.run(for: .milliseconds(200))
     // The second incarnation starts at 60 ms, when its clock shows 15 ms, and writes from 25 ms on.
-    let times = stage[0].lines.map(\.at)
+    let times = harness[0].lines.map(\.at)
     #expect(times.first == .milliseconds(15) && times.dropFirst().first == .milliseconds(25))
     #expect(times.count == 1 + 8)
   }
@@ -135,15 +135,15 @@ struct ClockTests {
   @Test("Each host's wall clock has its own offset within the profile's bounds")
   func offsets() {
     let profile = ClockProfile(slowest: 0, fastest: 0, offset: .seconds(10))
-    var stage = Rehearsal(Array(repeating: Probe(), count: 8), clocks: Array(repeating: profile, count: 8))
-    stage.run(for: .milliseconds(1))
-    let offsets = (0..<8).map { stage[$0].walls[0] }
+    var harness = ProbeHarness(Array(repeating: Probe(), count: 8), clocks: Array(repeating: profile, count: 8))
+    harness.run(for: .milliseconds(1))
+    let offsets = (0..<8).map { harness[$0].walls[0] }
     #expect(Set(offsets).count > 4)
     #expect(offsets.allSatisfy { abs($0.count) <= 10_000_000_000 })
   }
 
   @Test(
-    "A step or slew has an effect once the clock is read, and a freeze or drift at once",
+    "A step or slew has an effect once the clock is read, and a freeze or drift immediately",
     arguments: [
       (.step(.seconds(5)), 5, false), (.step(.seconds(5)), 15, true), (.slew(1_000), 5, false), (.freeze, 5, true),
       (.drift(1_000), 5, true),
@@ -151,10 +151,10 @@ struct ClockTests {
   func noticed(_ change: ClockChange, lastRead: Int64, _ isNoticed: Bool) {
     let fault = PlannedFault.once(at: .milliseconds(10), for: .milliseconds(20), .clock(hosts(0), change))
     // A probe reads the wall clock at every input.
-    let script: [(at: Nanoseconds, act: Probe.Act)] = [(.milliseconds(lastRead), .sync(1))]
-    var stage = Rehearsal([Probe(script), Probe()], disk: .immediate, faults: [fault])
-    stage.run(for: .milliseconds(100))
-    #expect(stage.record(0).hadEffect == isNoticed)
-    #expect(stage.record(0).effects[FaultRecord.Effect.clocksRead.rawValue] == (isNoticed ? 1 : 0))
+    let script: [(at: Nanoseconds, act: Probe.ScriptAction)] = [(.milliseconds(lastRead), .sync(1))]
+    var harness = ProbeHarness([Probe(script), Probe()], disk: .immediate, faults: [fault])
+    harness.run(for: .milliseconds(100))
+    #expect(harness.record(0).hadEffect == isNoticed)
+    #expect(harness.record(0).effects[FaultRecord.Effect.clocksRead.rawValue] == (isNoticed ? 1 : 0))
   }
 }

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Disk faults")
 struct DiskFaultTests {
-  typealias Script = [(at: Nanoseconds, act: Probe.Act)]
+  typealias Script = [(at: Nanoseconds, act: Probe.ScriptAction)]
 
   /// A disk whose syncs take ten milliseconds.
   static func disk(_ change: DiskChange = DiskChange()) -> DiskProfile {
@@ -17,19 +17,19 @@ struct DiskFaultTests {
   }
 
   /// A simulation that has run for `time` milliseconds. Only the first of `count` probes has the script.
-  static func stage(
+  static func harness(
     _ script: Script, seed: UInt64 = 1, disk: DiskProfile = disk(), budget: DiskBudget = .recoverable,
     count: Int = 2, faults: [PlannedFault], after time: Int64
-  ) -> Rehearsal {
+  ) -> ProbeHarness {
     let probes = [Probe(script)] + Array(repeating: Probe(), count: count - 1)
-    var stage = Rehearsal(probes, seed: seed, disk: disk, faults: faults, budget: budget)
-    stage.run(for: .milliseconds(time))
-    return stage
+    var harness = ProbeHarness(probes, seed: seed, disk: disk, faults: faults, budget: budget)
+    harness.run(for: .milliseconds(time))
+    return harness
   }
 
-  /// One word for each record that was found.
-  static func words(_ stage: Rehearsal, _ host: Int = 0) -> [String] {
-    let file = stage[host].disk
+  /// Returns a short description of each recovered record.
+  static func words(_ harness: ProbeHarness, _ host: Int = 0) -> [String] {
+    let file = harness[host].disk
     return (file.first..<(file.first + file.count)).map {
       switch file[$0] {
       case .intact(let record): "\(record.number)"
@@ -52,7 +52,7 @@ struct DiskFaultTests {
       }
     var found: Set<[String]> = []
     for seed: UInt64 in 1...400 {
-      found.insert(Self.words(Self.stage(script, seed: seed, faults: [Self.crash(at: 13)], after: 15)))
+      found.insert(Self.words(Self.harness(script, seed: seed, faults: [Self.crash(at: 13)], after: 15)))
     }
     // Every subset of the three. A missing record before one that survived is torn.
     #expect(
@@ -71,7 +71,7 @@ struct DiskFaultTests {
     ]
     var found: Set<[String]> = []
     for seed: UInt64 in 1...400 {
-      found.insert(Self.words(Self.stage(script, seed: seed, faults: [Self.crash(at: 13)], after: 15)))
+      found.insert(Self.words(Self.harness(script, seed: seed, faults: [Self.crash(at: 13)], after: 15)))
     }
     // The old file with or without its last record, or the new one, with or without the record after it.
     #expect(found == [["1"], ["1", "2"], ["5"], ["5", "6"], ["5", "torn"]])
@@ -85,7 +85,7 @@ struct DiskFaultTests {
       (.milliseconds(24), .sync(3)),
     ]
     for seed: UInt64 in 1...50 {
-      #expect(Self.words(Self.stage(script, seed: seed, faults: [Self.crash(at: 40)], after: 42)) == ["5", "6"])
+      #expect(Self.words(Self.harness(script, seed: seed, faults: [Self.crash(at: 40)], after: 42)) == ["5", "6"])
     }
   }
 
@@ -96,12 +96,12 @@ struct DiskFaultTests {
     var torn = 0
     var counts: Set<Int> = []
     for seed: UInt64 in 1...200 {
-      let stage = Self.stage(long, seed: seed, faults: [Self.crash(at: 5)], after: 7)
-      if Self.words(stage) == ["torn"] {
+      let harness = Self.harness(long, seed: seed, faults: [Self.crash(at: 5)], after: 7)
+      if Self.words(harness) == ["torn"] {
         torn += 1
-        #expect(stage.record(0).effects[FaultRecord.Effect.recordsTorn.rawValue] == 1)
+        #expect(harness.record(0).effects[FaultRecord.Effect.recordsTorn.rawValue] == 1)
       }
-      counts.insert(Self.words(Self.stage(short, seed: seed, faults: [Self.crash(at: 5)], after: 7)).count)
+      counts.insert(Self.words(Self.harness(short, seed: seed, faults: [Self.crash(at: 5)], after: 7)).count)
     }
     #expect(torn > 20)
     #expect(counts == [0, 4])
@@ -115,7 +115,7 @@ struct DiskFaultTests {
     ]
     var found: Set<[String]> = []
     for seed: UInt64 in 1...200 {
-      found.insert(Self.words(Self.stage(script, seed: seed, faults: [Self.crash(at: 13)], after: 15)))
+      found.insert(Self.words(Self.harness(script, seed: seed, faults: [Self.crash(at: 13)], after: 15)))
     }
     #expect(found == [["1", "2"], ["1"], ["1", "3"]])
   }
@@ -128,10 +128,10 @@ struct DiskFaultTests {
     ]
     var found: Set<[String]> = []
     for seed: UInt64 in 1...400 {
-      let stage = Self.stage(script, seed: seed, faults: [Self.crash(at: 13)], after: 15)
-      found.insert(["\(stage[0].disk.first)"] + Self.words(stage))
-      for (place, word) in Self.words(stage).enumerated() where word != "torn" {
-        #expect(Int(word) == stage[0].disk.first + place + 1)
+      let harness = Self.harness(script, seed: seed, faults: [Self.crash(at: 13)], after: 15)
+      found.insert(["\(harness[0].disk.first)"] + Self.words(harness))
+      for (index, word) in Self.words(harness).enumerated() where word != "torn" {
+        #expect(Int(word) == harness[0].disk.first + index + 1)
       }
     }
     #expect(found.contains(["1", "2", "torn", "4"]) || found.contains(["1", "2", "torn", "torn"]))
@@ -145,7 +145,7 @@ struct DiskFaultTests {
     let script: Script = [(.zero, .append(1)), (.zero, .sync(1, directory: syncsDirectory))]
     var found: Set<[String]> = []
     for seed: UInt64 in 1...100 {
-      found.insert(Self.words(Self.stage(script, seed: seed, faults: [Self.crash(at: 20)], after: 22)))
+      found.insert(Self.words(Self.harness(script, seed: seed, faults: [Self.crash(at: 20)], after: 22)))
     }
     #expect(found == (syncsDirectory ? [["1"]] : [["1"], []]))
   }
@@ -155,7 +155,9 @@ struct DiskFaultTests {
     let script: Script = [
       (.zero, .append(1)), (.zero, .sync(1, directory: false)), (.milliseconds(12), .append(2)),
     ]
-    let found = (1...100).map { Self.words(Self.stage(script, seed: $0, faults: [Self.crash(at: 20)], after: 22)) }
+    let found = (1...100).map {
+      Self.words(Self.harness(script, seed: $0, faults: [Self.crash(at: 20)], after: 22))
+    }
     #expect(Set(found) == [[], ["1"], ["1", "2"]])
   }
 
@@ -165,7 +167,7 @@ struct DiskFaultTests {
     let script: Script = [(.milliseconds(15), .append(1))]
     let faults = [Self.crash(at: 20), Self.crash(2, at: 30)]
     func found(after time: Int64) -> [[String]] {
-      (1...100).map { Self.words(Self.stage(script, seed: $0, faults: faults, after: time)) }
+      (1...100).map { Self.words(Self.harness(script, seed: $0, faults: faults, after: time)) }
     }
     #expect(Set(found(after: 22)) == [[], ["1"]])
     #expect(found(after: 32) == found(after: 22))
@@ -179,7 +181,7 @@ struct DiskFaultTests {
     ]
     var found: Set<[String]> = []
     for seed: UInt64 in 1...100 {
-      found.insert(Self.words(Self.stage(script, seed: seed, faults: [Self.crash(at: 30)], after: 32)))
+      found.insert(Self.words(Self.harness(script, seed: seed, faults: [Self.crash(at: 30)], after: 32)))
     }
     #expect(found == (syncsDirectory ? [["2"]] : [["1"], ["2"]]))
   }
@@ -193,9 +195,9 @@ struct DiskFaultTests {
       (.milliseconds(1), .append(1)), (.milliseconds(1), .sync(1)), (.milliseconds(20), .append(2)),
       (.milliseconds(20), .sync(2)),
     ]
-    let stage = Self.stage(script, faults: [fails, Self.crash(2, at: 40)], after: 42)
-    #expect(Self.words(stage) == ["torn", "2"])
-    #expect(stage.record(0).effects[FaultRecord.Effect.syncsFailed.rawValue] == 1)
+    let harness = Self.harness(script, faults: [fails, Self.crash(2, at: 40)], after: 42)
+    #expect(Self.words(harness) == ["torn", "2"])
+    #expect(harness.record(0).effects[FaultRecord.Effect.syncsFailed.rawValue] == 1)
   }
 
   @Test("Records of a lost sync survive a crash only if a later sync has written them")
@@ -207,10 +209,10 @@ struct DiskFaultTests {
     ]
     let disk = Self.disk(DiskChange(unsynced: .lost))
     func found(crash: Int64) -> [String] {
-      let stage = Self.stage(
+      let harness = Self.harness(
         script, disk: disk, budget: .unlimited, faults: [lies, Self.crash(2, at: crash)], after: crash + 2)
-      #expect(stage.record(0).effects[FaultRecord.Effect.syncsLost.rawValue] == 1)
-      return Self.words(stage)
+      #expect(harness.record(0).effects[FaultRecord.Effect.syncsLost.rawValue] == 1)
+      return Self.words(harness)
     }
     #expect(found(crash: 25) == [])
     #expect(found(crash: 45) == ["1", "2"])
@@ -221,15 +223,15 @@ struct DiskFaultTests {
     let script: Script = [(.milliseconds(1), .append(1)), (.milliseconds(1), .sync(1))]
     let lies = PlannedFault.once(1, at: .zero, for: .milliseconds(5), .disk(hosts(0), DiskChange(lost: .one)))
     let probes = [Probe(script)] + (0..<4).map { Probe($0 < others ? script : []) }
-    var stage = Rehearsal(
+    var harness = ProbeHarness(
       probes, disk: Self.disk(DiskChange(unsynced: .lost)), faults: [lies, Self.crash(2, at: 25)])
-    stage.run(for: .milliseconds(27))
-    #expect(Self.words(stage) == (others == 3 ? [] : ["1"]))
-    let record = stage.record(0)
+    harness.run(for: .milliseconds(27))
+    #expect(Self.words(harness) == (others == 3 ? [] : ["1"]))
+    let record = harness.record(0)
     #expect(Self.counts(record, .syncsLost, .syncedRecordsLost) == [1, others == 3 ? 1 : 0])
     #expect(Self.counts(record, .recordsSpared, .disksSpared) == (others == 3 ? [0, 0] : [1, 1]))
     #expect(record.wasIneffective == (others < 3))
-    #expect(Self.counts(stage.record(1), .recordsSpared, .disksSpared) == [others == 3 ? 0 : 1, 0])
+    #expect(Self.counts(harness.record(1), .recordsSpared, .disksSpared) == [others == 3 ? 0 : 1, 0])
   }
 
   @Test("If the disk budget keeps the records of a lost sync, it keeps their new file with its earlier records")
@@ -241,8 +243,8 @@ struct DiskFaultTests {
     let lies = PlannedFault.once(
       1, at: .milliseconds(20), for: .milliseconds(5), .disk(hosts(0), DiskChange(lost: .one)))
     let disk = Self.disk(DiskChange(unsynced: .lost))
-    let stage = Self.stage(script, disk: disk, faults: [lies, Self.crash(2, at: 40)], after: 42)
-    #expect(Self.words(stage) == ["1", "2"])
+    let harness = Self.harness(script, disk: disk, faults: [lies, Self.crash(2, at: 40)], after: 42)
+    #expect(Self.words(harness) == ["1", "2"])
   }
 
   static func counts(_ record: FaultRecord, _ effects: FaultRecord.Effect...) -> [UInt64] {
@@ -252,19 +254,19 @@ struct DiskFaultTests {
   @Test("A lost sync has no effect if no crash follows")
   func harmlessLostSync() {
     let lies = PlannedFault.once(1, at: .zero, for: .milliseconds(5), .disk(hosts(0), DiskChange(lost: .one)))
-    let stage = Self.stage(
+    let harness = Self.harness(
       [(.milliseconds(1), .append(1)), (.milliseconds(1), .sync(1))], faults: [lies], after: 50)
-    #expect(Self.counts(stage.record(0), .syncsLost) == [1] && !stage.record(0).hadEffect)
+    #expect(Self.counts(harness.record(0), .syncsLost) == [1] && !harness.record(0).hadEffect)
   }
 
   @Test("The effects of a disk fault exclude sync failures that the disk's profile causes")
   func ownEffects() {
     let slow = PlannedFault.once(
       1, at: .zero, for: .milliseconds(5), .disk(hosts(0), DiskChange(sync: .constant(.milliseconds(9)))))
-    let stage = Self.stage(
+    let harness = Self.harness(
       [(.milliseconds(1), .append(1)), (.milliseconds(1), .sync(1))], disk: Self.disk(DiskChange(failure: .one)),
       faults: [slow], after: 50)
-    #expect(Self.counts(stage.record(0), .syncsAffected, .syncsFailed) == [1, 0])
+    #expect(Self.counts(harness.record(0), .syncsAffected, .syncsFailed) == [1, 0])
   }
 
   // MARK: Full and stalled disks
@@ -277,8 +279,8 @@ struct DiskFaultTests {
       (.zero, .append(1)), (.zero, .append(2)), (.zero, .sync(1)), (.milliseconds(30), .truncate(keeping: 1)),
       (.milliseconds(30), .sync(2)), (.milliseconds(50), .append(3)), (.milliseconds(50), .sync(3)),
     ]
-    let stage = Self.stage(script, faults: [full], after: 100)
-    let outcomes = stage[0].lines.map(\.heard).filter { $0 != .recovered([], restarts: 0) }
+    let harness = Self.harness(script, faults: [full], after: 100)
+    let outcomes = harness[0].lines.map(\.heard).filter { $0 != .recovered([], restarts: 0) }
     #expect(outcomes == [.written(1), .written(2), .failed(3)])
   }
 
@@ -287,9 +289,9 @@ struct DiskFaultTests {
     let stall = PlannedFault.once(
       1, at: .milliseconds(5), for: .milliseconds(95), .disk(hosts(0), DiskChange(stalls: true)))
     let script: Script = [(.zero, .append(1)), (.zero, .sync(1))]
-    let stage = Self.stage(script, faults: [stall], after: 200)
-    #expect(stage[0].lines.last == Probe.Line(at: .milliseconds(100), heard: .written(1)))
-    #expect(stage.record(0).effects[FaultRecord.Effect.syncsStalled.rawValue] == 1)
+    let harness = Self.harness(script, faults: [stall], after: 200)
+    #expect(harness[0].lines.last == Probe.Line(at: .milliseconds(100), heard: .written(1)))
+    #expect(harness.record(0).effects[FaultRecord.Effect.syncsStalled.rawValue] == 1)
   }
 
   // MARK: Damage
@@ -300,10 +302,10 @@ struct DiskFaultTests {
   func damage(_ crashes: Bool) {
     let damage = PlannedFault.once(1, at: .milliseconds(20), for: .zero, .damage(hosts(0), records: 2))
     let faults = [damage] + (crashes ? [Self.crash(2, at: 30)] : [])
-    let stage = Self.stage(Self.five, count: 3, faults: faults, after: 50)
-    #expect(Self.words(stage).count { $0 == "damaged" } == (crashes ? 2 : 0))
-    #expect(stage.record(0).effects[FaultRecord.Effect.recordsDamaged.rawValue] == 2)
-    #expect(stage.record(0).hadEffect == crashes)
+    let harness = Self.harness(Self.five, count: 3, faults: faults, after: 50)
+    #expect(Self.words(harness).count { $0 == "damaged" } == (crashes ? 2 : 0))
+    #expect(harness.record(0).effects[FaultRecord.Effect.recordsDamaged.rawValue] == 2)
+    #expect(harness.record(0).hadEffect == crashes)
   }
 
   @Test("A record that overwrites a damaged one is intact")
@@ -313,8 +315,8 @@ struct DiskFaultTests {
       Self.five + [
         (.milliseconds(30), .truncate(keeping: 0)), (.milliseconds(30), .append(9)), (.milliseconds(30), .sync(2)),
       ]
-    let stage = Self.stage(script, count: 3, faults: [damage, Self.crash(2, at: 60)], after: 62)
-    #expect(Self.words(stage) == ["9"])
+    let harness = Self.harness(script, count: 3, faults: [damage, Self.crash(2, at: 60)], after: 62)
+    #expect(Self.words(harness) == ["9"])
   }
 
   @Test("A misdirected write overwrites another record and is missing from its own position")
@@ -323,17 +325,17 @@ struct DiskFaultTests {
       (.zero, .append(1)), (.zero, .sync(1)), (.milliseconds(12), .append(2)), (.milliseconds(12), .sync(2)),
     ]
     let disk = Self.disk(DiskChange(misdirected: .one))
-    let stage = Self.stage(script, disk: disk, count: 3, faults: [Self.crash(at: 30)], after: 32)
-    #expect(Self.words(stage) == ["misplaced from 1", "torn"])
+    let harness = Self.harness(script, disk: disk, count: 3, faults: [Self.crash(at: 30)], after: 32)
+    #expect(Self.words(harness) == ["misplaced from 1", "torn"])
   }
 
   @Test("A process that starts on a wiped disk finds it empty and is told that it is new")
   func wiped() {
     let wipe = PlannedFault.once(1, at: .milliseconds(20), for: .milliseconds(5), .wipe(hosts(0)))
-    let stage = Self.stage(Self.five, count: 3, faults: [wipe], after: 40)
-    #expect(stage[0].disk.count == 0 && stage[0].hasNewDisk && !stage[1].hasNewDisk)
-    #expect(stage.record(0).effects[FaultRecord.Effect.disksWiped.rawValue] == 1)
-    #expect(!stage.record(0).wasIneffective)
+    let harness = Self.harness(Self.five, count: 3, faults: [wipe], after: 40)
+    #expect(harness[0].disk.count == 0 && harness[0].hasNewDisk && !harness[1].hasNewDisk)
+    #expect(harness.record(0).effects[FaultRecord.Effect.disksWiped.rawValue] == 1)
+    #expect(!harness.record(0).wasIneffective)
   }
 
   @Test(
@@ -341,13 +343,13 @@ struct DiskFaultTests {
     arguments: [DiskBudget.recoverable, .unlimited])
   func sparedWipe(_ budget: DiskBudget) {
     let wipe = PlannedFault.once(1, at: .milliseconds(20), for: .milliseconds(5), .wipe(hosts(0)))
-    let stage = Self.stage(Self.five, budget: budget, count: 2, faults: [wipe], after: 40)
+    let harness = Self.harness(Self.five, budget: budget, count: 2, faults: [wipe], after: 40)
     let isSpared = budget == .recoverable
-    #expect(stage[0].disk.count == (isSpared ? 5 : 0))
+    #expect(harness[0].disk.count == (isSpared ? 5 : 0))
     #expect(
-      Self.counts(stage.record(0), .disksWiped, .disksSpared, .recordsSpared)
+      Self.counts(harness.record(0), .disksWiped, .disksSpared, .recordsSpared)
         == (isSpared ? [0, 1, 5] : [1, 0, 0]))
-    #expect(stage.record(0).wasIneffective == isSpared)
+    #expect(harness.record(0).wasIneffective == isSpared)
   }
 
   @Test(
@@ -355,8 +357,8 @@ struct DiskFaultTests {
     arguments: [(30, true), (60, false)] as [(Int64, Bool)])
   func wipedAndCrashed(at moment: Int64, _ isToldAgain: Bool) {
     let wipe = PlannedFault.once(1, at: .milliseconds(20), for: .milliseconds(5), .wipe(hosts(0)))
-    let stage = Self.stage(Self.five, count: 3, faults: [wipe, Self.crash(2, at: moment)], after: moment + 2)
-    #expect(stage[0].hasNewDisk == isToldAgain)
+    let harness = Self.harness(Self.five, count: 3, faults: [wipe, Self.crash(2, at: moment)], after: moment + 2)
+    #expect(harness[0].hasNewDisk == isToldAgain)
   }
 
   @Test("The disk budget keeps a majority of the disks intact", arguments: [(2, 0), (3, 1), (4, 1), (5, 2)])
@@ -365,11 +367,11 @@ struct DiskFaultTests {
     let damage = PlannedFault.once(1, at: .milliseconds(20), for: .zero, .damage(.hosts(everyone), records: 1))
     var spared: UInt64 = 0
     func count(_ budget: DiskBudget) -> UInt64 {
-      var stage = Rehearsal(
+      var harness = ProbeHarness(
         Array(repeating: Probe(Self.five), count: nodes), disk: Self.disk(), faults: [damage], budget: budget)
-      stage.run(for: .milliseconds(30))
-      spared = stage.record(0).effects[FaultRecord.Effect.disksSpared.rawValue]
-      return stage.record(0).effects[FaultRecord.Effect.recordsDamaged.rawValue]
+      harness.run(for: .milliseconds(30))
+      spared = harness.record(0).effects[FaultRecord.Effect.disksSpared.rawValue]
+      return harness.record(0).effects[FaultRecord.Effect.recordsDamaged.rawValue]
     }
     #expect(count(.recoverable) == damaged)
     #expect(spared == UInt64(nodes - damaged))
@@ -387,9 +389,10 @@ struct DiskFaultTests {
       Self.five + [
         (.milliseconds(25), .truncate(keeping: 0)), (.milliseconds(25), .append(9)), (.milliseconds(25), .sync(2)),
       ]
-    var stage = Rehearsal([Probe(mends), Probe(Self.five), Probe(Self.five)], disk: Self.disk(), faults: faults)
-    stage.run(for: .milliseconds(100))
-    let damaged = (0..<3).map { stage.record($0).effects[FaultRecord.Effect.recordsDamaged.rawValue] }
-    #expect(damaged == [1, 1, 0], "the first has mended itself, the second has not")
+    var harness = ProbeHarness(
+      [Probe(mends), Probe(Self.five), Probe(Self.five)], disk: Self.disk(), faults: faults)
+    harness.run(for: .milliseconds(100))
+    let damaged = (0..<3).map { harness.record($0).effects[FaultRecord.Effect.recordsDamaged.rawValue] }
+    #expect(damaged == [1, 1, 0], "the first node has repaired its disk, but the second has not")
   }
 }

@@ -3,34 +3,34 @@ import FaultlinePrimitives
 import FaultlineWorld
 import Testing
 
-@Suite("Failure domains and power failures")
+@Suite("Failure domains and power loss")
 struct DomainTests {
   static let domains = FailureDomains(
     zones: [[NodeID(0), NodeID(1)], [NodeID(2), NodeID(3)], [NodeID(4)]], racks: [[NodeID(1)], [NodeID(3)]])
 
-  static func struck(_ selector: Selector, seed: UInt64 = 1, ready: Int? = nil) -> [Int] {
+  static func targetedNodes(_ selector: Selector, seed: UInt64 = 1, ready: Int? = nil) -> [Int] {
     var probes = Array(repeating: Probe(), count: 5)
     if let ready { probes[ready].readyAt = .zero }
     let fault = PlannedFault.once(at: .milliseconds(1), for: .milliseconds(10), .power(selector))
-    var stage = Rehearsal(probes, seed: seed, faults: [fault], domains: domains)
-    stage.run(for: .milliseconds(5))
-    return (0..<5).filter { !stage.simulation.isUp($0) }
+    var harness = ProbeHarness(probes, seed: seed, faults: [fault], domains: domains)
+    harness.run(for: .milliseconds(5))
+    return (0..<5).filter { !harness.simulation.isUp($0) }
   }
 
   @Test("A fault can select a zone or rack by name, at random, or by a tagged node in it")
   func selectors() {
-    #expect(Self.struck(.domain(.zone, .number(1))) == [2, 3])
-    #expect(Self.struck(.domain(.rack, .number(1))) == [3])
-    let drawn = (1...30).map { Self.struck(.domain(.zone, .random), seed: $0) }
+    #expect(Self.targetedNodes(.domain(.zone, .number(1))) == [2, 3])
+    #expect(Self.targetedNodes(.domain(.rack, .number(1))) == [3])
+    let drawn = (1...30).map { Self.targetedNodes(.domain(.zone, .random), seed: $0) }
     #expect(Set(drawn) == [[0, 1], [2, 3], [4]])
-    #expect(Self.struck(.domain(.zone, .ofTagged("ready")), ready: 3) == [2, 3])
-    #expect(Self.struck(.domain(.rack, .ofTagged("ready")), ready: 3) == [3])
+    #expect(Self.targetedNodes(.domain(.zone, .ofTagged("ready")), ready: 3) == [2, 3])
+    #expect(Self.targetedNodes(.domain(.rack, .ofTagged("ready")), ready: 3) == [3])
   }
 
   @Test("A fault finds no target if no node has the tag, or if the tagged node is in no rack")
-  func nobody() {
-    #expect(Self.struck(.domain(.zone, .ofTagged("ready"))) == [])
-    #expect(Self.struck(.domain(.rack, .ofTagged("ready")), ready: 4) == [])
+  func noTarget() {
+    #expect(Self.targetedNodes(.domain(.zone, .ofTagged("ready"))) == [])
+    #expect(Self.targetedNodes(.domain(.rack, .ofTagged("ready")), ready: 4) == [])
   }
 
   @Test("A randomly selected zone has at least one running node")
@@ -38,17 +38,17 @@ struct DomainTests {
     for seed: UInt64 in 1...20 {
       let crash = PlannedFault.once(1, at: .milliseconds(1), for: .milliseconds(20), .crash(hosts(0, 1, 4)))
       let power = PlannedFault.once(2, at: .milliseconds(5), for: .milliseconds(5), .power(.domain(.zone, .random)))
-      var stage = Rehearsal(
+      var harness = ProbeHarness(
         Array(repeating: Probe(), count: 5), seed: seed, faults: [crash, power], domains: Self.domains)
-      stage.run(for: .milliseconds(7))
-      #expect(stage.record(1).occurrences.map(\.hosts) == [[NodeID(2), NodeID(3)]])
+      harness.run(for: .milliseconds(7))
+      #expect(harness.record(1).occurrences.map(\.hosts) == [[NodeID(2), NodeID(3)]])
     }
   }
 
   @Test("A partition separates zones, and a node outside all zones keeps its links")
   func partition() {
     func heard(_ shape: PartitionShape) -> Set<[Int]> {
-      PartitionTests.hearing(shape, nodes: 6, domains: Self.domains)
+      PartitionTests.reachablePairs(shape, nodes: 6, domains: Self.domains)
     }
     #expect(
       heard(.domains(.zone)) == PartitionTests.all(6) { from, to in from == 5 || to == 5 || from / 2 == to / 2 })
@@ -61,27 +61,27 @@ struct DomainTests {
 
   // MARK: Power
 
-  /// Injects a fault while two hosts have three unsynced records each, and returns what they find after it.
+  /// Injects a fault while two hosts have three unsynced records each, and returns the records that they recover.
   static func remains(_ action: FaultAction, seed: UInt64) -> (found: [UInt64], record: FaultRecord) {
-    let script: [(at: Nanoseconds, act: Probe.Act)] =
+    let script: [(at: Nanoseconds, act: Probe.ScriptAction)] =
       [(.zero, .append(1, size: 512)), (.zero, .sync(1))]
       + (2...4).map { (.milliseconds(12), .append($0, size: 512)) }
     let fault = PlannedFault.once(at: .milliseconds(13), for: .milliseconds(10), action)
-    var stage = Rehearsal(
+    var harness = ProbeHarness(
       [Probe(script), Probe(script), Probe()], seed: seed,
       disk: DiskChange(sync: .constant(.milliseconds(10))).applied(to: .standard),
       faults: [fault])
-    stage.run(for: .milliseconds(24))
-    #expect(stage.simulation.isUp(0) && stage.simulation.isUp(1))
+    harness.run(for: .milliseconds(24))
+    #expect(harness.simulation.isUp(0) && harness.simulation.isUp(1))
     let found = (0..<2).flatMap { host in
-      (0..<stage[host].disk.count).compactMap { position in
-        if case .intact(let record) = stage[host].disk[position] { record.number } else { nil }
+      (0..<harness[host].disk.count).compactMap { position in
+        if case .intact(let record) = harness[host].disk[position] { record.number } else { nil }
       }
     }
-    return (found, stage.record(0))
+    return (found, harness.record(0))
   }
 
-  @Test("A power failure loses all unsynced records, while a crash can keep some")
+  @Test("A power loss loses all unsynced records, while a crash can keep some")
   func power() {
     var crashesSpare = false
     for seed: UInt64 in 1...60 {
@@ -95,24 +95,24 @@ struct DomainTests {
     #expect(crashesSpare)
   }
 
-  @Test("A power failure loses records of lost syncs only if a majority still stores them")
+  @Test("A power loss loses records of lost syncs only if a majority still stores them")
   func budget() {
     // All nodes write the same record, and the disks of the first `liars` nodes lose the sync.
-    let script: [(at: Nanoseconds, act: Probe.Act)] = [(.zero, .append(1)), (.zero, .sync(1))]
-    func found(liars: Int) -> [Int] {
+    let script: [(at: Nanoseconds, act: Probe.ScriptAction)] = [(.zero, .append(1)), (.zero, .sync(1))]
+    func found(faultyDisks: Int) -> [Int] {
       let lie = PlannedFault.once(
         1, at: .zero, for: .milliseconds(50),
-        .disk(.hosts((0..<liars).map { NodeID(UInt32($0)) }), DiskChange(lost: .one)))
+        .disk(.hosts((0..<faultyDisks).map { NodeID(UInt32($0)) }), DiskChange(lost: .one)))
       let power = PlannedFault.once(2, at: .milliseconds(20), for: .milliseconds(5), .power(.all))
       // The writes are 1 ms later, after the disk fault has begun.
-      var stage = Rehearsal(
+      var harness = ProbeHarness(
         Array(repeating: Probe(script.map { ($0.at + .milliseconds(1), $0.act) }), count: 5), faults: [lie, power])
-      stage.run(for: .milliseconds(25))
-      return (0..<5).map { stage[$0].disk.count }
+      harness.run(for: .milliseconds(25))
+      return (0..<5).map { harness[$0].disk.count }
     }
-    #expect(found(liars: 1) == [0, 1, 1, 1, 1])
-    #expect(found(liars: 2) == [0, 0, 1, 1, 1])
+    #expect(found(faultyDisks: 1) == [0, 1, 1, 1, 1])
+    #expect(found(faultyDisks: 2) == [0, 0, 1, 1, 1])
     // Three losses would leave only two copies, so one disk keeps the record.
-    #expect(found(liars: 3).reduce(0, +) >= 3)
+    #expect(found(faultyDisks: 3).reduce(0, +) >= 3)
   }
 }

@@ -14,46 +14,46 @@ struct FaultTests {
   @Test("A fault without a target is injected once a target exists, and then keeps that target")
   func waits() {
     let fault = PlannedFault.once(at: .milliseconds(10), for: .milliseconds(90), .crash(.tagged("ready")))
-    var stage = Rehearsal([Self.ready(after: nil), Self.ready(after: .milliseconds(50))], faults: [fault])
-    stage.run(for: .milliseconds(60))
-    #expect(stage.simulation.isUp(0))
-    #expect(!stage.simulation.isUp(1))
-    #expect(stage.record(0).occurrences.map(\.from) == [.zero + .milliseconds(50)])
-    stage.run(for: .milliseconds(41))
-    #expect(stage.simulation.isUp(1))
-    #expect(stage.record(0).withoutTarget == 0)
+    var harness = ProbeHarness([Self.ready(after: nil), Self.ready(after: .milliseconds(50))], faults: [fault])
+    harness.run(for: .milliseconds(60))
+    #expect(harness.simulation.isUp(0))
+    #expect(!harness.simulation.isUp(1))
+    #expect(harness.record(0).occurrences.map(\.from) == [.zero + .milliseconds(50)])
+    harness.run(for: .milliseconds(41))
+    #expect(harness.simulation.isUp(1))
+    #expect(harness.record(0).withoutTarget == 0)
   }
 
   @Test("A fault that finds no target before its end has no effect, and the fault record says so")
   func withoutTarget() {
     let fault = PlannedFault.once(at: .milliseconds(10), for: .milliseconds(30), .crash(.tagged("ready")))
-    var stage = Rehearsal([Self.ready(after: .milliseconds(50)), Probe()], faults: [fault])
-    stage.run(for: .milliseconds(200))
-    #expect(stage.simulation.isUp(0))
-    #expect(stage.record(0).withoutTarget == 1)
-    #expect(!stage.record(0).hadEffect)
+    var harness = ProbeHarness([Self.ready(after: .milliseconds(50)), Probe()], faults: [fault])
+    harness.run(for: .milliseconds(200))
+    #expect(harness.simulation.isUp(0))
+    #expect(harness.record(0).withoutTarget == 1)
+    #expect(!harness.record(0).hadEffect)
   }
 
   @Test("The selectors for majority, minority, random and all select the right number of nodes", arguments: 1...7)
   func sizes(nodes: Int) {
-    func struck(_ selector: Selector) -> Int {
+    func targetedNodes(_ selector: Selector) -> Int {
       let fault = PlannedFault.once(at: .milliseconds(1), for: .milliseconds(10), .crash(selector))
-      var stage = Rehearsal((0..<nodes).map { _ in Probe() }, seed: UInt64(nodes), faults: [fault])
-      stage.run(for: .milliseconds(5))
-      return (0..<nodes).count { !stage.simulation.isUp($0) }
+      var harness = ProbeHarness((0..<nodes).map { _ in Probe() }, seed: UInt64(nodes), faults: [fault])
+      harness.run(for: .milliseconds(5))
+      return (0..<nodes).count { !harness.simulation.isUp($0) }
     }
-    #expect(struck(.majority) == nodes / 2 + 1)
-    #expect(struck(.minority) == (nodes - 1) / 2)
-    #expect(struck(.random) == 1)
-    #expect(struck(.all) == nodes)
+    #expect(targetedNodes(.majority) == nodes / 2 + 1)
+    #expect(targetedNodes(.minority) == (nodes - 1) / 2)
+    #expect(targetedNodes(.random) == 1)
+    #expect(targetedNodes(.all) == nodes)
   }
 
   @Test("A fault on clients affects no nodes")
   func clients() {
     let fault = PlannedFault.once(at: .milliseconds(1), for: .milliseconds(10), .crash(.clients))
-    var stage = Rehearsal([Probe(), Probe(), Probe()], faults: [fault], clients: 1)
-    stage.run(for: .milliseconds(5))
-    #expect([0, 1, 2].map { stage.simulation.isUp($0) } == [true, true, false])
+    var harness = ProbeHarness([Probe(), Probe(), Probe()], faults: [fault], clients: 1)
+    harness.run(for: .milliseconds(5))
+    #expect([0, 1, 2].map { harness.simulation.isUp($0) } == [true, true, false])
   }
 
   @Test("A repeating fault begins only within its window, and each occurrence ends")
@@ -68,15 +68,15 @@ struct FaultTests {
             .init(action: .crash(.random), duration: .milliseconds(20)),
             .init(action: .pause(.random), duration: .milliseconds(10)),
           ])))
-    var stage = Rehearsal([Probe(), Probe(), Probe()], faults: [fault])
-    stage.run(for: .seconds(5))
-    let occurrences = stage.record(0).occurrences
+    var harness = ProbeHarness([Probe(), Probe(), Probe()], faults: [fault])
+    harness.run(for: .seconds(5))
+    let occurrences = harness.record(0).occurrences
     #expect((12...40).contains(occurrences.count))
     #expect(occurrences.allSatisfy { $0.from >= .zero + .seconds(1) && $0.from < .zero + .seconds(3) })
     #expect(
       occurrences.allSatisfy { $0.until! - $0.from == ($0.branch == 0 ? .milliseconds(20) : .milliseconds(10)) })
     #expect(Set(occurrences.map(\.branch)) == [0, 1])
-    #expect((0..<3).allSatisfy { stage.simulation.isUp($0) })
+    #expect((0..<3).allSatisfy { harness.simulation.isUp($0) })
   }
 
   /// A repeating fault that pauses the ready node, every 10 ms from 20 to 100 ms and for 500 ms each time.
@@ -84,18 +84,18 @@ struct FaultTests {
     let nemesis = PlannedFault.Nemesis(
       every: .constant(.milliseconds(10)), from: .zero + .milliseconds(10), to: .zero + .milliseconds(100),
       branches: [.init(action: .pause(.tagged("ready")), duration: .milliseconds(500))], oneAtATime: oneAtATime)
-    var stage = Rehearsal(
+    var harness = ProbeHarness(
       [ready(after: .milliseconds(time)), Probe()],
       faults: [PlannedFault(id: 1, name: "again", schedule: .repeating(nemesis))])
-    stage.run(for: .seconds(2))
-    return stage.record(0)
+    harness.run(for: .seconds(2))
+    return harness.record(0)
   }
 
   @Test("If an occurrence has no target, the next one replaces it, so that only one waits")
-  func noPile() {
+  func noBacklog() {
     let record = Self.waiting(readyAt: 55)
     #expect(record.occurrences.map { ($0.from - .zero).count / 1_000_000 } == [55, 60, 70, 80, 90])
-    #expect(record.withoutTarget == 3, "those of 20, 30 and 40 ms")
+    #expect(record.withoutTarget == 3, "the occurrences at 20, 30 and 40 ms had no target")
   }
 
   @Test("An occurrence that still waits for a target is not injected after the window", arguments: [false, true])
@@ -113,11 +113,11 @@ struct FaultTests {
     let nemesis = PlannedFault.Nemesis(
       every: .constant(.milliseconds(1)), from: .zero, to: .zero + .seconds(2), branches: branches, swarms: swarms,
       oneAtATime: oneAtATime)
-    var stage = Rehearsal(
+    var harness = ProbeHarness(
       [Probe(), Probe(), Probe()], seed: seed,
       faults: [PlannedFault(id: 1, name: "nemesis", schedule: .repeating(nemesis))])
-    stage.run(for: .seconds(3))
-    return stage.record(0)
+    harness.run(for: .seconds(3))
+    return harness.record(0)
   }
 
   @Test("A repeating fault chooses its actions in proportion to their weights")
@@ -152,9 +152,9 @@ struct FaultTests {
     var found: Set<Int> = []
     for seed: UInt64 in 1...60 {
       let fault = PlannedFault.once(at: .milliseconds(1), for: .milliseconds(1), .pause(.some))
-      var stage = Rehearsal(Array(repeating: Probe(), count: nodes), seed: seed, faults: [fault])
-      stage.run(for: .milliseconds(3))
-      found.insert(stage.record(0).occurrences[0].hosts.count)
+      var harness = ProbeHarness(Array(repeating: Probe(), count: nodes), seed: seed, faults: [fault])
+      harness.run(for: .milliseconds(3))
+      found.insert(harness.record(0).occurrences[0].hosts.count)
     }
     #expect(found.sorted() == sizes)
   }
@@ -168,9 +168,9 @@ struct FaultTests {
           .init(
             every: .uniform(.milliseconds(50), .milliseconds(150)), from: .zero, to: .zero + .seconds(2),
             branches: [.init(action: .partition(.halves, hold: false), duration: .milliseconds(20))])))
-      var stage = Rehearsal([Probe(), Probe(), Probe()], faults: more + [fault])
-      stage.run(for: .seconds(3))
-      return stage.record(more.count).occurrences
+      var harness = ProbeHarness([Probe(), Probe(), Probe()], faults: more + [fault])
+      harness.run(for: .seconds(3))
+      return harness.record(more.count).occurrences
     }
     let crash = PlannedFault.once(1, at: .milliseconds(300), for: .milliseconds(10), .crash(.random))
     #expect(occurrences([]) == occurrences([crash]))

@@ -46,9 +46,9 @@ struct Probe: Program {
     }
   }
 
-  enum Act: Sendable {
+  enum ScriptAction: Sendable {
     case send(UInt64, to: UInt32, size: Int = 8)
-    /// Sent once write `after` is durable.
+    /// Sends a message once write `after` is durable.
     case sendAfter(UInt64, to: UInt32, after: UInt64)
     case append(UInt64, size: Int = 8)
     case replace(UInt64)
@@ -61,7 +61,7 @@ struct Probe: Program {
     case restart(UInt32)
   }
 
-  enum Heard: Hashable, Sendable {
+  enum ObservedInput: Hashable, Sendable {
     case message(UInt64, from: UInt32)
     case closed(UInt32)
     case undelivered(UInt64, to: UInt32)
@@ -74,15 +74,15 @@ struct Probe: Program {
 
   struct Line: Hashable, Sendable {
     let at: Nanoseconds
-    let heard: Heard
+    let heard: ObservedInput
   }
 
   static let tags = [Tag("ready", bit: 0)]
   static let layout = DiskLayout(mirrors: [], replicated: [FileID(0)], impaired: nil)
 
   /// Actions with their times after the start of an incarnation, ascending.
-  var script: [(at: Nanoseconds, act: Act)] = []
-  /// Answers each message at once.
+  var script: [(at: Nanoseconds, act: ScriptAction)] = []
+  /// Whether the probe echoes each message immediately.
   var echoes = false
   /// When the probe sets its tag, counted from the start of an incarnation.
   var readyAt: Nanoseconds?
@@ -90,18 +90,18 @@ struct Probe: Program {
   /// The wall clock at each line, since the year 2000.
   private(set) var walls: [Nanoseconds] = []
   private(set) var isReady = false
-  /// The file as the current incarnation found it.
+  /// The file contents at the start of the current incarnation.
   private(set) var disk = StoredFile<Record>([])
   private(set) var hasNewDisk = false
   private var next = 0
   private var started = Instant.zero
 
-  init(_ script: [(at: Nanoseconds, act: Act)] = []) { self.script = script }
+  init(_ script: [(at: Nanoseconds, act: ScriptAction)] = []) { self.script = script }
 
   var status: Status { Status(tags: isReady ? 1 : 0, epoch: 1) }
 
   mutating func step(_ input: Input<Probe>, context: inout StepContext, effects: inout Effects<Probe>) {
-    func note(_ heard: Heard) {
+    func note(_ heard: ObservedInput) {
       lines.append(Line(at: context.monotonic - .zero, heard: heard))
       walls.append(context.wall - Instant(nanoseconds: 946_684_800_000_000_000))
     }
@@ -133,7 +133,7 @@ struct Probe: Program {
     }
   }
 
-  private func perform(_ act: Act, _ effects: inout Effects<Probe>) {
+  private func perform(_ act: ScriptAction, _ effects: inout Effects<Probe>) {
     switch act {
     case .send(let number, let to, let size): effects.send(Message(number: number, size: size), to: endpoint(to))
     case .sendAfter(let number, let to, let token):
@@ -167,7 +167,7 @@ extension Probe {
 
   var numbers: [UInt64] { messages.map(\.number) }
 
-  /// Completed pieces of work, in order, with the times at which they ended.
+  /// Completed work items, in order, with their completion times.
   var finished: [(number: UInt64, at: Nanoseconds)] {
     lines.compactMap { if case .done(let number) = $0.heard { (number, $0.at) } else { nil } }
   }
@@ -176,6 +176,6 @@ extension Probe {
     lines.compactMap { if case .reading(let reading) = $0.heard { reading } else { nil } }
   }
 
-  /// How often a connection was closed.
-  var closings: Int { lines.count { if case .closed = $0.heard { true } else { false } } }
+  /// The number of connection-closed notifications.
+  var closeCount: Int { lines.count { if case .closed = $0.heard { true } else { false } } }
 }

@@ -11,18 +11,18 @@ struct StopTests {
     ping.echoes = true
     var pong = Probe()
     pong.echoes = true
-    var stage = Rehearsal([ping, pong], network: .stream(.constant(.zero)))
-    #expect(stage.run(for: .seconds(1)) == .stall)
-    #expect(stage.simulation.now == .zero + .milliseconds(1))
-    #expect(stage.simulation.events > stage.simulation.stallLimit)
+    var harness = ProbeHarness([ping, pong], network: .stream(.constant(.zero)))
+    #expect(harness.run(for: .seconds(1)) == .stall)
+    #expect(harness.simulation.now == .zero + .milliseconds(1))
+    #expect(harness.simulation.events > harness.simulation.stallLimit)
   }
 
   @Test("An event budget is exact, and a run in slices equals an uninterrupted one")
   func budget() {
     let probes = [Probe(stream(to: 1, count: 100, every: .milliseconds(1))), Probe()]
-    var whole = Rehearsal(probes)
+    var whole = ProbeHarness(probes)
     #expect(whole.run(for: .seconds(1)) == .reached)
-    var sliced = Rehearsal(probes)
+    var sliced = ProbeHarness(probes)
     var slices = 0
     while sliced.simulation.run(until: .zero + .seconds(1), budget: 7) == .budget { slices += 1 }
     #expect(slices == (whole.simulation.events) / 7)

@@ -1,6 +1,6 @@
 faultline: 1
 name: glomers-1-echo
-description: A node returns what it gets.
+description: One node echoes client requests.
 duration: 26s
 cluster:
   nodes: 1

@@ -1,6 +1,6 @@
 faultline: 1
 name: glomers-2-unique-ids
-description: Three nodes generate identifiers without talking to each other.
+description: Three nodes generate unique IDs without coordination.
 duration: 26s
 cluster:
   nodes: 3

@@ -1,6 +1,6 @@
 faultline: 1
 name: glomers-3c-broadcast
-description: Five nodes spread messages despite partitions.
+description: Five nodes broadcast messages despite partitions.
 duration: 26s
 cluster:
   nodes: 5

@@ -1,6 +1,6 @@
 faultline: 1
 name: glomers-3d-broadcast
-description: 25 nodes spread messages soon.
+description: 25 nodes broadcast messages with low latency.
 duration: 26s
 cluster:
   nodes: 25

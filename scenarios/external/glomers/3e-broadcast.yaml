@@ -1,6 +1,6 @@
 faultline: 1
 name: glomers-3e-broadcast
-description: 25 nodes spread messages with fewer packets.
+description: 25 nodes broadcast messages with fewer packets.
 duration: 26s
 cluster:
   nodes: 25

@@ -1,6 +1,6 @@
 faultline: 1
 name: glomers-6c-transactions
-description: Two nodes run transactions that are always available and read committed, despite partitions.
+description: Two nodes run totally available read-committed transactions despite partitions.
 duration: 26s
 cluster:
   nodes: 2

@@ -2,8 +2,9 @@
 faultline: 1
 name: client-library-repeats
 description: >-
-  A client library repeats a write that got no answer, without a session by which the servers could
-  tell it from a new one. It is applied twice, and a later write is lost.
+  A client library retries a write that got no response, without a session that would let the servers deduplicate
+  it. The write is applied twice, and a later write is lost.
+expected_verdict: {violation: linearizable}
 seed: 2
 duration: 60s
 cluster: {nodes: 5, program: raft-kv, raft: {heartbeat: 100ms, election_timeout: 1s..2s}}

@@ -2,8 +2,9 @@
 faultline: 1
 name: lazy-fsync
 description: >-
-  Five servers acknowledge writes before they sync them. Two stand still, a third loses power, and
-  when it returns the first two go on while the others stand still: acknowledged writes are gone.
+  Five servers acknowledge writes before syncing them. Two are paused and a third loses power. When it restarts, the
+  first two resume while the others are paused, and acknowledged writes are lost.
+expected_verdict: {violation: leader-completeness}
 seed: 1
 duration: 90s
 on_violation: continue

@@ -2,8 +2,9 @@
 faultline: 1
 name: leader-answers-by-itself
 description: >-
-  A leader that was cut off answers reads from what it has, without asking the others whether it
-  still leads. Clients read old values.
+  A partitioned leader serves reads from its local state without confirming its leadership. Clients read stale
+  values.
+expected_verdict: {violation: linearizable}
 seed: 1
 duration: 20s
 cluster: {nodes: 3, program: raft-kv, raft: {check_quorum: false, leader_stickiness: false}}

@@ -1,6 +1,6 @@
 faultline: 1
 name: thousand-nodes
-description: An hour of a mesh of a thousand nodes, to measure what `identity` costs. Each node renews its SVID twice.
+description: A 1,000-node mesh runs for an hour to measure the overhead of `identity`. Each node renews its SVID twice.
 duration: 1h
 cluster:
   nodes: 1000

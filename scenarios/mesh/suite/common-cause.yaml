@@ -1,8 +1,8 @@
 faultline: 1
 name: common-cause
 description: >-
-  All hosts lose most of their processor at once, so that no node has anywhere to send its keys. After Epic Games,
-  "Epic Services & Stability Update" (January 2018), on the patches against Meltdown.
+  All hosts lose most of their CPU at once, so there is no healthy failover target. Based on Epic Games, "Epic
+  Services & Stability Update" (January 2018), on the patches against Meltdown.
 duration: 120s
 cluster:
   nodes: 10

@@ -1,7 +1,7 @@
 faultline: 1
 name: fail-slow-disk
 description: >-
-  The disks of three nodes become slow, and do not fail. After Gunawi et al., "Fail-Slow at Scale" (FAST 2018).
+  The disks of three nodes slow down without failing. Based on Gunawi et al., "Fail-Slow at Scale" (FAST 2018).
 duration: 120s
 cluster:
   nodes: 10

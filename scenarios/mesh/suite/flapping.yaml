@@ -1,8 +1,8 @@
 faultline: 1
 name: flapping
 description: >-
-  Hosts stall for a few seconds again and again, and are well before a remedy takes effect. After Dean and Barroso,
-  "The Tail at Scale" (2013), on background activities.
+  Hosts repeatedly stall for a few seconds, and recover before a remediation takes effect. Based on Dean and
+  Barroso, "The Tail at Scale" (2013), on background activities.
 duration: 120s
 cluster:
   nodes: 10

@@ -1,7 +1,7 @@
 faultline: 1
 name: gray-failure
 description: >-
-  Two nodes lose much of what they send, but answer often enough to count as alive. After Huang et al., "Gray
+  Two nodes lose many outgoing messages, but respond often enough to count as alive. Based on Huang et al., "Gray
   Failure" (HotOS 2017), section 2.1.
 duration: 120s
 cluster:

@@ -1,8 +1,8 @@
 faultline: 1
 name: little-headroom
 description: >-
-  Three hosts of a busy mesh become slower. If they give up their keys, the others are overloaded too. After the
-  outage of Gmail on 1 September 2009, in which overloaded routers refused their traffic one after another.
+  Three hosts in a busy mesh slow down. Failing over their keys overloads the other hosts too. Based on the Gmail
+  outage of September 1, 2009, in which overloaded routers rejected their traffic one after another.
 duration: 120s
 cluster:
   nodes: 10

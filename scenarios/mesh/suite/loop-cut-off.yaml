@@ -1,8 +1,8 @@
 faultline: 1
 name: loop-cut-off
 description: >-
-  The node that runs all loops is cut off while two others are overloaded. After the incident of Google Cloud on 2
-  June 2019, in which the network failure also hindered the tools that would repair it.
+  The node that runs all control loops is partitioned while two others are overloaded. Based on the Google Cloud
+  incident of June 2, 2019, in which the network failure also hindered the tools needed to repair it.
 duration: 120s
 cluster:
   nodes: 10

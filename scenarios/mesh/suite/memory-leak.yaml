@@ -1,8 +1,8 @@
 faultline: 1
 name: memory-leak
 description: >-
-  Half of the nodes leak memory, and would be ended at about the same time. After the incident of Amazon EBS on 22
-  October 2012.
+  Half of the nodes leak memory and would be killed at about the same time. Based on the Amazon EBS incident of
+  October 22, 2012.
 duration: 120s
 cluster:
   nodes: 10

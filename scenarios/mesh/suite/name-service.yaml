@@ -1,8 +1,8 @@
 faultline: 1
 name: name-service
 description: >-
-  The name service is cut off for longer than its answers are valid. After Moura et al., "When the Dike Breaks" (IMC
-  2018), on caches during attacks on DNS.
+  The name service is partitioned for longer than its TTL. Based on Moura et al., "When the Dike Breaks" (IMC 2018),
+  on caches during attacks on DNS.
 duration: 100s
 cluster:
   nodes: 10

@@ -1,8 +1,8 @@
 faultline: 1
 name: recurring
 description: >-
-  Another tenant takes the processor of one host after another. A restart is slow and never helps, and moving the keys always
-  does. After Zhang et al., "CPI²" (EuroSys 2013).
+  Another tenant saturates the CPU of one host after another. A restart is slow and never helps; a failover always
+  does. Based on Zhang et al., "CPI²" (EuroSys 2013).
 duration: 240s
 cluster:
   nodes: 10

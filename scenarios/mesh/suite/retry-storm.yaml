@@ -1,7 +1,7 @@
 faultline: 1
 name: retry-storm
 description: >-
-  A short burst fills the queues, and retries keep them full after it has ended. After Bronson et al., "Metastable
+  A short burst fills the queues, and retries keep them full after it ends. Based on Bronson et al., "Metastable
   Failures in Distributed Systems" (HotOS 2021), section 2.1.
 duration: 90s
 cluster:

@@ -1,8 +1,8 @@
 faultline: 1
 name: runaway
 description: >-
-  Bad input makes processes spin one after another, until they restart. After the outage of Stack Overflow on 20
-  July 2016, which a regular expression caused.
+  Bad input makes one process after another spin until it is restarted. Based on the Stack Overflow outage of July
+  20, 2016, which was caused by a regular expression.
 duration: 120s
 cluster:
   nodes: 10

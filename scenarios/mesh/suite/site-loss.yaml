@@ -1,7 +1,7 @@
 faultline: 1
 name: site-loss
 description: >-
-  A site of a wide-area mesh loses power, and the other sites have room for its keys. After Ford et al.,
+  One site of a wide-area mesh loses power, and the other sites have capacity for its keys. Based on Ford et al.,
   "Availability in Globally Distributed Storage Systems" (OSDI 2010), on correlated failures.
 duration: 120s
 cluster:

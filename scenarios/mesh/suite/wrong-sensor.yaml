@@ -1,8 +1,8 @@
 faultline: 1
 name: wrong-sensor
 description: >-
-  All nodes are told that their memory is nearly full, and it is not. After issue 43916 of Kubernetes, in which the
-  page cache counts as used memory and pods are evicted.
+  All nodes get false readings that their memory is nearly full. Based on Kubernetes issue 43916, in which the page
+  cache counts as used memory and pods are evicted.
 duration: 120s
 cluster:
   nodes: 10

@@ -1,7 +1,7 @@
-# Debian packages: etcd-server etcd-client
 faultline: 1
 name: calm
-description: Three members of etcd work for 25 minutes without a fault, and are scraped.
+description: Three etcd members run for 25 minutes without faults while their metrics are scraped.
+requires: {apt: [etcd-server, etcd-client]}
 duration: 25m
 cluster:
   nodes: 3
@@ -14,7 +14,7 @@ cluster:
     ready: {command: etcdctl endpoint health}
     leader: {from: became leader, until: became follower}
     metrics: {port: 2379, every: 30s, job: etcd}
-    client: {ready: etcd}
+    client: {builtin: etcd}
 network: {latency: 1ms..3ms}
 workload: {type: register, clients: 3, think: 1s, timeout: 5s}
 telemetry: {interval: 30s}

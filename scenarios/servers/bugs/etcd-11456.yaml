@@ -1,6 +1,7 @@
 name: etcd-11456
 extends: ../hunts/etcd.yaml
-description: A client that pauses for longer than its lease holds the lock at the same time as another one.
+description: A client that pauses for longer than its lease holds the lock at the same time as another client.
+expected_verdict: {violation: one-holder-at-a-time}
 seed: 2
 duration: 20s
 cluster.nodes: 1

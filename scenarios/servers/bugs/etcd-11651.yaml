@@ -1,7 +1,8 @@
-# conda-forge packages, in /opt/etcd-3.4.3: etcd=3.4.3
 name: etcd-11651
 extends: ../hunts/etcd.yaml
 description: With authentication, a member of etcd 3.4.3 no longer applies writes after a restart.
+requires: {conda: {/opt/etcd-3.4.3: [etcd=3.4.3]}}
+expected_verdict: {violation: linearizable}
 duration: 10s
 cluster.server.environment.PATH: /opt/etcd-3.4.3/bin:/usr/bin:/bin
 cluster.server.client.options: {user: root, password: x}

@@ -1,7 +1,8 @@
-# conda-forge packages, in /opt/etcd-3.4.3: etcd=3.4.3
 name: etcd-14370
 extends: ../hunts/etcd.yaml
 description: A single member of etcd 3.4.3 acknowledges a write before it is durable.
+requires: {conda: {/opt/etcd-3.4.3: [etcd=3.4.3]}}
+expected_verdict: {violation: linearizable}
 duration: 5s
 cluster.nodes: 1
 cluster.server.environment.PATH: /opt/etcd-3.4.3/bin:/usr/bin:/bin

@@ -1,6 +1,7 @@
 name: etcd-16596
 extends: ../hunts/etcd.yaml
-description: After a loss of power during the first write of its database, a member does not start.
+description: After a power loss during the first write of its database, a member does not start.
+expected_verdict: {violation: process-runs}
 seed: 11
 duration: 4s
 cluster.nodes: 1

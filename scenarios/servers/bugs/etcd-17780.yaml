@@ -1,6 +1,7 @@
 name: etcd-17780
 extends: ../hunts/etcd.yaml
 description: The revision decreases after a crash during a compaction.
+expected_verdict: {violation: one-event-for-each-revision}
 seed: 3
 duration: 10s
 cluster.nodes: 1

@@ -1,9 +1,10 @@
-# conda-forge packages, in /opt/etcd-3.4.16: etcd=3.4.16
 name: etcd-20418
 extends: ../hunts/etcd.yaml
-description: A late answer to a repeated read request convinces a deposed leader that it still leads.
+description: A delayed response to a retried read request convinces a deposed leader that it is still the leader.
+requires: {conda: {/opt/etcd-3.4.16: [etcd=3.4.16]}}
+expected_verdict: {violation: linearizable}
 duration: 11s
-cluster.server.folder: .
+cluster.server.directory: .
 cluster.server.client: {command: sh /scenario/etcd-20418.sh}
 network: {latency: 1ms}
 workload: {type: own, clients: 1, start: 4s, stop: 10900ms}

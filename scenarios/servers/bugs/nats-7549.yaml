@@ -1,6 +1,7 @@
 name: nats-7549
 extends: ../hunts/nats.yaml
-description: A flipped bit at one server of three loses acknowledged writes.
+description: A bit flip on one of three servers loses acknowledged writes.
+expected_verdict: {violation: linearizable}
 seed: 9
 workload.mix: {put: 100%}
 workload.keys: 100

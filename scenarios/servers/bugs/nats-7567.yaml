@@ -1,6 +1,7 @@
 name: nats-7567
 extends: ../hunts/nats.yaml
-description: A loss of power at one server of three is enough to lose acknowledged writes.
+description: A power loss on one of three servers is enough to lose acknowledged writes.
+expected_verdict: {violation: linearizable}
 seed: 6
 workload.start: 2s
 workload.stop: 16s

@@ -1,7 +1,8 @@
-# conda-forge packages, in /opt/postgresql-10.6: postgresql=10.6
 name: postgres-fsync
 extends: ../hunts/postgres.yaml
-description: PostgreSQL 10.6 repeats a sync that has failed, and trusts its success.
+description: PostgreSQL 10.6 retries a failed fsync and trusts the successful retry.
+requires: {conda: {/opt/postgresql-10.6: [postgresql=10.6]}}
+expected_verdict: {violation: linearizable}
 seed: 2
 cluster.server.environment.PATH: /opt/postgresql-10.6/bin:/usr/bin:/bin
 cluster.server.environment.SEGMENTS: ''

@@ -1,3 +1,4 @@
-# conda-forge packages, in /opt/postgresql-12.3: postgresql=12.3
 name: postgres-g2-item
 extends: ../workloads/postgres-12.yaml
+requires: {conda: {/opt/postgresql-12.3: [postgresql=12.3]}}
+expected_verdict: {violation: serializable, message: G2-item}

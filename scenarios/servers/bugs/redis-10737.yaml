@@ -1,7 +1,8 @@
-# conda-forge packages, in /opt/redis-7.0.0: redis-server=7.0.0
 name: redis-10737
 extends: ../hunts/redis.yaml
-description: Redis 7.0.0 renames the manifest of its log, and does not sync the folder.
+description: Redis 7.0.0 renames the manifest of its log, and does not sync the directory.
+requires: {conda: {/opt/redis-7.0.0: [redis-server=7.0.0]}}
+expected_verdict: violation
 duration: 4s
 cluster.server.environment.PATH: /opt/redis-7.0.0/bin:/usr/bin:/bin
 disks: {filesystem: posix}

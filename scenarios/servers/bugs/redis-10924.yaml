@@ -1,7 +1,8 @@
-# conda-forge packages, in /opt/redis-7.2.11: redis-server=7.2.11
 name: redis-10924
 extends: ../hunts/redis.yaml
-description: ACL SAVE does not sync its file, so that a loss of power removes all users.
+description: ACL SAVE does not sync its file, so a power loss removes all users.
+requires: {conda: {/opt/redis-7.2.11: [redis-server=7.2.11]}}
+expected_verdict: violation
 seed: 2
 duration: 5s
 disks: {filesystem: posix}

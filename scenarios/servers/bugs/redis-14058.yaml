@@ -1,6 +1,7 @@
 name: redis-14058
 extends: ../hunts/redis.yaml
-description: A loss of power leaves zeros at the end of the log, and Redis does not start.
+description: A power loss leaves zeros at the end of the log, and Redis does not start.
+expected_verdict: {violation: process-runs, message: Bad file format}
 seed: 3
 duration: 4s
 disks: {filesystem: posix}

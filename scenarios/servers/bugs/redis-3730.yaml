@@ -1,6 +1,7 @@
 name: redis-3730
 extends: ../hunts/redis.yaml
 description: The log has no checksums, and Redis serves a damaged key or value.
+expected_verdict: {violation: linearizable}
 seed: 7
 duration: 3s
 disks: {budget: unlimited}

@@ -1,2 +1,3 @@
 name: redis-sentinel
 extends: ../redis-sentinel.yaml
+expected_verdict: {violation: linearizable}

@@ -1,7 +1,7 @@
-# Debian packages: go-dqlite curl
 faultline: 1
 name: dqlite
-description: Three servers of dqlite, which writes its log with Linux AIO. All of them lose power.
+description: Three dqlite servers, which write their logs with Linux AIO, all lose power.
+requires: {apt: [go-dqlite, curl]}
 duration: 34s
 cluster:
   roles:

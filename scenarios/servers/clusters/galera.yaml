@@ -1,7 +1,7 @@
-# Debian packages: mariadb-server galera-4 rsync iproute2 procps
 faultline: 1
 name: galera
-description: Three MariaDB servers form a cluster with Galera. One of them crashes, and joins again.
+description: Three MariaDB servers form a Galera cluster. One crashes and rejoins.
+requires: {apt: [mariadb-server, galera-4, rsync, iproute2, procps]}
 duration: 25s
 cluster:
   roles:

@@ -1,9 +1,9 @@
-# Debian packages: keepalived curl python3
 faultline: 1
 name: keepalived
 description: >-
   Three web servers share one address by VRRP. The master loses power, and another node takes the address. Clients know only
   that address.
+requires: {apt: [keepalived, curl, python3]}
 duration: 25s
 cluster:
   nodes: 3

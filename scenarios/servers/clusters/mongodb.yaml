@@ -1,13 +1,13 @@
-# conda-forge packages, in /opt/mongodb: mongodb pymongo
 faultline: 1
 name: mongodb
-description: A replica set of MongoDB loses its primary. The clients write to a majority, and read linearizably.
+description: A MongoDB replica set loses its primary. The clients write to a majority, and read linearizably.
+requires: {conda: {/opt/mongodb: [mongodb, pymongo]}}
 duration: 22s
 cluster:
   nodes: 3
   program: server
   server:
-    folder: ..
+    directory: ..
     environment: {PATH: '/opt/mongodb/bin:/usr/bin:/bin'}
     init: python3 /scenario/clients/mongodb.py initiate
     command: mongod --dbpath /data --replSet set --bind_ip_all --wiredTigerCacheSizeGB 0.25 --quiet

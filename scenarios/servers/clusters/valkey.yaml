@@ -1,7 +1,7 @@
-# conda-forge packages, in /opt/valkey: valkey-server
 faultline: 1
 name: valkey
 description: Valkey in cluster mode, with three shards that have one replica each. A primary crashes, and its replica takes over.
+requires: {conda: {/opt/valkey: [valkey-server]}}
 duration: 16s
 cluster:
   nodes: 6

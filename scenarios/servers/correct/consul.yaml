@@ -1,7 +1,7 @@
-# conda-forge packages, in /opt/consul: consul
 faultline: 1
 name: consul
 description: Three Consul servers, for hunts that should find nothing.
+requires: {conda: {/opt/consul: [consul]}}
 duration: 10s
 cluster:
   nodes: 3

@@ -1,7 +1,7 @@
-# Debian packages: nats-server
 faultline: 1
 name: nats
-description: A replicated stream of NATS JetStream, for hunts that should find nothing.
+description: A replicated NATS JetStream stream, for hunts that should find nothing.
+requires: {apt: [nats-server]}
 duration: 28s
 cluster:
   nodes: 3
@@ -15,7 +15,7 @@ cluster:
         cluster {name: test, listen: "${ip}:6222", routes: [${peers|"nats://%name:6222"}]}
     leader: {from: new stream leader}
     ready: {port: 4222}
-    client: {ready: nats, options: {replicas: 3}}
+    client: {builtin: nats, options: {replicas: 3}}
 network: {latency: 1ms..3ms}
 # The first election takes up to nine seconds, and not every node logs its result.
 workload: {type: register, clients: 3, keys: 5, think: 500ms, start: 10s}

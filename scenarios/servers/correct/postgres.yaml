@@ -1,7 +1,7 @@
-# Debian packages: postgresql python3-psycopg2
 faultline: 1
 name: postgres
 description: PostgreSQL with two synchronous standbys, for hunts that should find nothing.
+requires: {apt: [postgresql, python3-psycopg2]}
 duration: 6s
 cluster:
   program: server
@@ -19,7 +19,7 @@ cluster:
         after: primary
         setup: pg_basebackup -h primary -D db --write-recovery-conf --no-sync --checkpoint=fast
   server:
-    # A power loss can leave an empty lock file, which the manual leaves to the operator.
+    # A power loss can leave an empty lock file. According to the manual, the operator must remove it.
     command: rm -f db/postmaster.pid; exec postgres
     environment: {PATH: '/usr/lib/postgresql/15/bin:/usr/bin:/bin', PGDATA: /data/db}
     files:
@@ -32,6 +32,6 @@ cluster:
         wal_retrieve_retry_interval = 1s
         recovery_init_sync_method = syncfs
     ready: {line: ready to accept connections|started streaming}
-    client: {ready: postgres, servers: primary}
+    client: {builtin: postgres, servers: primary}
 network: {latency: 1ms..3ms}
 workload: {type: register, clients: 2, keys: 5, think: 200ms}

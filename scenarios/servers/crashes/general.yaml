@@ -1,7 +1,10 @@
-# Faults for any store on one node. They know nothing about the defects that `bin/store` lists; build.sh builds it.
+# Generic faults for a single-node store, not tailored to the bugs that `bin/store` lists. build.sh builds the
+# store.
 # With `--set cluster.server.environment.DEFECT=NAME`, some seeds fail. With `TWIN=twin` as well, none does.
 faultline: 1
 name: general
+requires: {apt: [gcc, libc6-dev]}
+expected_verdict: {violation: linearizable}
 duration: 600ms
 cluster:
   nodes: 1
@@ -11,7 +14,7 @@ cluster:
     environment: {IP: "${ip}", DEFECT: rename-not-synced, TWIN: ""}
     threads: random
     client: {command: [/scenario/bin/client, "${number}", "${n1.ip}"]}
-  # A store that exits after a failed sync stays down until the loss of power, which empties the page cache.
+  # A store that exits after a failed sync stays down until the power loss, which empties the page cache.
   restart_after: 50ms
 network: {latency: 100us..500us}
 disks: {filesystem: posix}

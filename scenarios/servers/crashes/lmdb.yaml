@@ -1,13 +1,13 @@
-# Debian packages: python3-lmdb
 # For `faultline crashes`, after build.sh. With the variable WRITEMAP, LMDB writes to a mapped file.
 faultline: 1
 name: lmdb
+requires: {apt: [python3-lmdb]}
 duration: 800ms
 cluster:
   nodes: 1
   program: server
   server:
-    # LMDB promises nothing about a crash while it creates its files.
+    # LMDB makes no guarantees for a crash while it creates its files.
     setup: [/usr/bin/python3, -c, "import lmdb; lmdb.open('db')"]
     command: [/usr/bin/python3, /scenario/engines.py, lmdb]
     environment: {IP: "${ip}", PATIENT: yes}

@@ -1,7 +1,7 @@
-# Debian packages: postgresql python3-psycopg2
 # For `faultline crashes`, after build.sh. With `-c full_page_writes=off`, a torn page loses data.
 faultline: 1
 name: postgres
+requires: {apt: [postgresql, python3-psycopg2]}
 duration: 500ms
 cluster:
   nodes: 1

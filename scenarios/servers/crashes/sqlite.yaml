@@ -1,7 +1,7 @@
-# Debian packages: python3
-# For `faultline crashes`, after build.sh. With `synchronous = full`, a loss of power takes back a commit.
+# For `faultline crashes`, after build.sh. With `synchronous = full`, a power loss rolls back a commit.
 faultline: 1
 name: sqlite
+requires: {apt: [python3]}
 duration: 800ms
 cluster:
   nodes: 1

@@ -1,5 +1,6 @@
-# Debian packages: bind9 bind9-dnsutils
 name: bind-empty-journal
 extends: ../others/bind.yaml
-description: BIND does not load a zone again if it was killed while it created the zone's journal.
+description: BIND fails to load a zone after being killed while creating the zone's journal.
+requires: {apt: [bind9, bind9-dnsutils]}
+expected_verdict: {violation: recovers, message: no operation succeeded}
 faults: [{at: 1ms, when: {after: create, path: test.zone.jnl}, for: 100ms, crash: n1}]

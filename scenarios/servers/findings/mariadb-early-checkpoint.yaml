@@ -1,8 +1,9 @@
-# Debian packages: mariadb-server python3-pymysql
-# The race is narrow. This seed meets it with 10.11.19-0+deb12u1; for another build, hunt in this file.
+# The race window is narrow. This seed hits it with 10.11.19-0+deb12u1; for another build, run a hunt on this file.
 name: mariadb-early-checkpoint
 extends: mariadb-read-before-sync.yaml
-description: MariaDB writes a checkpoint before its pages are durable, and fails an assertion after a loss of power.
+description: MariaDB writes a checkpoint before its pages are durable, and fails an assertion after a power loss.
+requires: {apt: [mariadb-server, python3-pymysql]}
+expected_verdict: {violation: safety, message: tail.trx_no}
 seed: 596823645
 duration: 4077648329ns
 heal_at: 1350972182ns

@@ -1,7 +1,8 @@
-# Debian packages: mariadb-server python3-pymysql
 name: mariadb-read-before-sync
 extends: ../workloads/mariadb.yaml
-description: A serializable transaction in MariaDB reads a commit that is not durable yet, and that a loss of power undoes.
+description: A serializable transaction in MariaDB reads a commit that is not durable yet, and that a power loss undoes.
+requires: {apt: [mariadb-server, python3-pymysql]}
+expected_verdict: {violation: strict_serializable, message: incompatible-order}
 duration: 3s
 cluster.server.setup: mariadb-install-db --defaults-file=/data/my.cnf --auth-root-authentication-method=normal
 cluster.server.reuse_setup: true

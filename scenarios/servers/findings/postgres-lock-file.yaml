@@ -1,7 +1,8 @@
-# conda-forge packages, in /opt/postgresql: postgresql
 name: postgres-lock-file
 extends: ../hunts/postgres.yaml
-description: PostgreSQL does not start again if it was killed while it created its lock file.
+description: PostgreSQL fails to start after being killed while creating its lock file.
+requires: {conda: {/opt/postgresql: [postgresql]}}
+expected_verdict: {violation: process-runs}
 cluster.server.environment.PATH: /opt/postgresql/bin:/usr/bin:/bin
 cluster.server.command: postgres -c listen_addresses=0.0.0.0 -c unix_socket_directories=
 cluster.server.on_exit: violation

@@ -1,7 +1,7 @@
-# Debian packages: etcd-server etcd-client
 faultline: 1
 name: etcd
-description: One or three members of etcd with its general workloads, and the maintenance that its manual describes.
+description: One or three etcd members with general workloads and the maintenance operations from the etcd manual.
+requires: {apt: [etcd-server, etcd-client]}
 duration: 16s
 cluster:
   nodes: 3
@@ -13,7 +13,7 @@ cluster:
       --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://${name}:2379
     environment: {PATH: '/usr/bin:/bin'}
     leader: {from: became leader, until: became follower}
-    client: {ready: etcd}
+    client: {builtin: etcd}
 network: {latency: 1ms..3ms}
 workload: {type: register, clients: 3, keys: 3, think: 150ms, start: 2s}
 hunt:

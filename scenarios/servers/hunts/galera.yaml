@@ -1,7 +1,7 @@
-# Debian packages: mariadb-server galera-4 rsync iproute2 procps python3-pymysql
 faultline: 1
 name: galera
 description: Three MariaDB servers with Galera and its default settings.
+requires: {apt: [mariadb-server, galera-4, rsync, iproute2, procps, python3-pymysql]}
 duration: 10s
 cluster:
   roles:
@@ -33,7 +33,7 @@ cluster:
     # A node that finds no primary component exits, and waits for its operator.
     on_exit: restart
     ready: {line: Synchronized with group}
-    client: {ready: mariadb}
+    client: {builtin: mariadb}
 network: {latency: 1ms..3ms}
 workload: {type: register, clients: 6, keys: 1, think: 10ms, stop: 2s}
 # A cluster that has lost its majority has to be bootstrapped by its operator.

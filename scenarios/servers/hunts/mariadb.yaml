@@ -1,8 +1,8 @@
-# Debian packages: mariadb-server python3-pymysql
 faultline: 1
 name: mariadb
 extends: ../workloads/mariadb.yaml
-description: One server of MariaDB, with what each of its isolation levels promises.
+description: One MariaDB server, checked against the guarantees of each isolation level.
+requires: {apt: [mariadb-server, python3-pymysql]}
 duration: 8s
 cluster.server.command: mariadbd --defaults-file=/data/my.cnf --innodb-use-native-aio=0 --innodb-snapshot-isolation=$CHECK
 cluster.server.environment: {CHECK: "OFF"}

@@ -1,7 +1,7 @@
-# conda-forge packages, in /opt/mongodb-4.2.6: mongodb=4.2.6
 faultline: 1
 name: mongodb
-description: A replica set of MongoDB with its default write concern, and with the strongest one.
+description: A MongoDB replica set with its default write concern, and with the strongest one.
+requires: {apt: [python3-pymongo], conda: {/opt/mongodb-4.2.6: [mongodb=4.2.6]}}
 duration: 24s
 cluster:
   nodes: 3
@@ -14,7 +14,7 @@ cluster:
     command: mongod --dbpath /data --replSet set --bind_ip_all --oplogSize 10 --wiredTigerCacheSizeGB 0.25 --quiet --setParameter diagnosticDataCollectionEnabled=false
     leader: {from: transition to PRIMARY, until: transition to SECONDARY}
     ready: {port: 27017}
-    client: {ready: mongodb, options: {write_concern: '1'}}
+    client: {builtin: mongodb, options: {write_concern: '1'}}
 network: {latency: 1ms..3ms}
 workload: {type: set-full, clients: 2, think: 150ms, timeout: 3s, stop: 8s}
 hunt:

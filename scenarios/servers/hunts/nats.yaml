@@ -1,7 +1,7 @@
-# Debian packages: nats-server
 faultline: 1
 name: nats
 description: Three NATS servers with a replicated stream.
+requires: {apt: [nats-server]}
 duration: 40s
 cluster:
   nodes: 3
@@ -15,14 +15,14 @@ cluster:
         cluster {name: test, listen: "${ip}:6222", routes: [${peers|"nats://%name:6222"}]}
     leader: {from: new stream leader}
     ready: {line: Server is ready}
-    client: {ready: nats, options: {replicas: 3}}
+    client: {builtin: nats, options: {replicas: 3}}
 network: {latency: 1ms..3ms}
 # The first election takes up to nine seconds.
 workload: {type: register, clients: 3, keys: 4, think: 300ms, start: 10s, stop: 26s}
 expect: [safety, linearizable]
 sweep:
   vary:
-    # A register that is written again hides the loss of its earlier value.
+    # Overwriting a register masks the loss of its earlier value.
     hunt+workload.keys+workload.mix:
       - [{actions: [{upgrade: {nodes: all}}]}, 4, {get: 50%, put: 25%, cas: 25%}]
       - [{nodes: minority}, 40, {get: 30%, put: 70%}]

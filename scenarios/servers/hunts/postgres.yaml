@@ -1,21 +1,21 @@
-# Debian packages: postgresql python3-psycopg2
 faultline: 1
 name: postgres
-description: One server of PostgreSQL with its general workloads, and the maintenance that its manual describes.
+description: One PostgreSQL server with general workloads and the maintenance operations from its manual.
+requires: {apt: [postgresql, python3-psycopg2]}
 duration: 8s
 cluster:
   nodes: 1
   program: server
   server:
     setup: initdb --no-sync --auth=trust --no-locale $SEGMENTS && echo 'host all all all trust' >>db/pg_hba.conf
-    # The manual leaves a stale lock file to the operator.
+    # According to the manual, the operator must remove a stale lock file.
     command: >-
       rm -f db/postmaster.pid;
       exec postgres -c listen_addresses=* -c unix_socket_directories= -c shared_buffers=16MB -c deadlock_timeout=5ms -c log_min_error_statement=fatal
     environment: {PATH: '/usr/lib/postgresql/15/bin:/usr/bin:/bin', PGDATA: /data/db, PGHOST: localhost, PGDATABASE: postgres, SEGMENTS: --wal-segsize=1}
     on_exit: restart
     ready: {line: ready to accept connections}
-    client: {ready: postgres}
+    client: {builtin: postgres}
 network: {latency: 200us..1ms}
 workload: {type: list-append, clients: 6, think: 10ms, stop: 1500ms}
 hunt:

@@ -1,7 +1,7 @@
-# Debian packages: redis-server python3-redis
 faultline: 1
 name: redis
-description: One server of Redis that syncs each write and has a file of users, with the maintenance that its manual describes.
+description: One Redis server that syncs each write and has an ACL file, with the maintenance operations from its manual.
+requires: {apt: [redis-server, python3-redis]}
 duration: 8s
 cluster:
   nodes: 1
@@ -17,7 +17,7 @@ cluster:
         aclfile /data/users.acl
       users.acl: user app on nopass ~* +@all
     ready: {line: Ready to accept}
-    client: {ready: redis, options: {user: app, password: any}}
+    client: {builtin: redis, options: {user: app, password: any}}
 network: {latency: 1ms..3ms}
 workload: {type: register, clients: 2, keys: 8, think: 50ms}
 hunt:

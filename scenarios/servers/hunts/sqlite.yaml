@@ -1,14 +1,14 @@
-# Debian packages: python3
 # Build the client with ../crashes/build.sh.
 faultline: 1
 name: sqlite
-description: SQLite with its default of `synchronous`, in both kinds of journal.
+description: SQLite with the default `synchronous` setting, in both journal modes.
+requires: {apt: [python3]}
 duration: 800ms
 cluster:
   nodes: 1
   program: server
   server:
-    folder: ../crashes
+    directory: ../crashes
     command: [/usr/bin/python3, -S, /scenario/engines.py, sqlite]
     environment: {IP: '${ip}', PATIENT: yes, PRAGMAS: pragma journal_mode = delete}
     client: {command: [/scenario/bin/client, "${number}", "${n1.ip}"]}

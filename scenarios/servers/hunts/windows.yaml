@@ -1,7 +1,7 @@
-# Debian packages: gcc libc6-dev
 faultline: 1
 name: windows
-description: A small program whose defects each need one kind of feedback. With `TWIN=twin` it is correct.
+description: A small program with bugs that each require one kind of hunt feedback to find. `TWIN=twin` selects the fixed version.
+requires: {apt: [gcc, libc6-dev]}
 duration: 3s
 cluster:
   nodes: 1

@@ -1,8 +1,8 @@
-# Debian packages: zookeeper python3-kazoo
 faultline: 1
 name: zookeeper
 extends: ../workloads/zookeeper.yaml
-description: One server of ZooKeeper, on each kind of file system.
+description: One ZooKeeper server, on each kind of file system.
+requires: {apt: [zookeeper, python3-kazoo]}
 duration: 5s
 workload: {type: set-full, stale_reads: forbidden, clients: 2, think: 100ms}
 faults: []

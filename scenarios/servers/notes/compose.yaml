@@ -12,5 +12,5 @@ volumes:
 
 x-faultline:
   duration: 5s
-  client: {ready: http, options: {port: 8000}}
+  client: {builtin: http, options: {port: 8000}}
   workload: {type: register, clients: 2, keys: 4, think: 100ms}

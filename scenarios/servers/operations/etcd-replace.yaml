@@ -1,7 +1,7 @@
-# Debian packages: etcd-server etcd-client
 faultline: 1
 name: etcd-replace
-description: A member of etcd fails for good, and an operator replaces it by a new one. The new cluster then loses its leader.
+description: An etcd member fails permanently, and an operator replaces it. The new cluster then loses its leader.
+requires: {apt: [etcd-server, etcd-client]}
 duration: 25s
 cluster:
   nodes: 4
@@ -14,7 +14,7 @@ cluster:
       --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://${name}:2379
     ready: {command: etcdctl endpoint health}
     leader: {from: became leader, until: became follower}
-    client: {ready: etcd}
+    client: {builtin: etcd}
   variants:
     joining: {server: {environment: {ETCD_INITIAL_CLUSTER_STATE: existing}}}
 network: {latency: 1ms..3ms}

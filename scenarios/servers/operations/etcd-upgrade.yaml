@@ -1,7 +1,7 @@
-# conda-forge packages, in /opt/etcd-3.3: etcd=3.3
 faultline: 1
 name: etcd-upgrade
-description: Three members of etcd 3.3 are upgraded to Debian's 3.4, one after another, while clients use them.
+description: A rolling upgrade of three etcd members from 3.3 to Debian's 3.4, under client load.
+requires: {apt: [etcd-server, etcd-client], conda: {/opt/etcd-3.3: [etcd=3.3]}}
 duration: 20s
 cluster:
   nodes: 3

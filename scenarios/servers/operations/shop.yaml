@@ -1,15 +1,15 @@
-# Debian packages: postgresql python3-psycopg2 haproxy
 faultline: 1
 name: shop
 description: >-
   Two applications behind HAProxy keep their data in PostgreSQL. They restart one after another, the proxy reloads, and the database
   is backed up, stopped and restored.
+requires: {apt: [postgresql, python3-psycopg2, haproxy]}
 duration: 15s
 cluster:
   program: server
   server:
     environment: {PATH: '/usr/lib/postgresql/15/bin:/usr/sbin:/usr/bin:/bin', PGDATA: /data/db, PGHOST: db, PGDATABASE: postgres}
-    client: {ready: http, servers: proxy}
+    client: {builtin: http, servers: proxy}
   roles:
     db:
       server:

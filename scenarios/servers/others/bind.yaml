@@ -1,7 +1,7 @@
-# Debian packages: bind9 bind9-dnsutils
 faultline: 1
 name: bind
-description: The TXT records of BIND, read and updated over UDP, survive a loss of power.
+description: BIND's TXT records, read and updated over UDP, survive a power loss.
+requires: {apt: [bind9, bind9-dnsutils]}
 duration: 11s
 cluster:
   nodes: 1

@@ -1,7 +1,7 @@
-# Debian packages: gunicorn curl
 faultline: 1
 name: gunicorn
-description: A Python application in Gunicorn, with a worker process of four threads.
+description: A Python application in Gunicorn, with one worker process and four threads.
+requires: {apt: [gunicorn, curl]}
 duration: 11s
 cluster:
   nodes: 1

@@ -1,7 +1,7 @@
-# Debian packages: haproxy memcached netcat-openbsd
 faultline: 1
 name: haproxy
-description: HAProxy in front of memcached is killed and starts again.
+description: HAProxy in front of memcached is killed and restarts.
+requires: {apt: [haproxy, memcached, netcat-openbsd]}
 duration: 11s
 cluster:
   nodes: [{name: n1, server: {after: cache}}, {name: cache, server: {command: memcached}}]

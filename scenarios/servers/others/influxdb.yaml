@@ -1,7 +1,7 @@
-# Debian packages: influxdb curl
 faultline: 1
 name: influxdb
-description: InfluxDB, in which each write replaces the same point, is killed and starts again.
+description: InfluxDB, in which each write replaces the same point, is killed and restarts.
+requires: {apt: [influxdb, curl]}
 duration: 11s
 cluster:
   nodes: 1

@@ -1,7 +1,7 @@
-# Debian packages: mariadb-server
 faultline: 1
 name: mariadb
 description: MariaDB with InnoDB loses power.
+requires: {apt: [mariadb-server]}
 duration: 11s
 cluster:
   nodes: 1

@@ -1,7 +1,7 @@
-# Debian packages: memcached netcat-openbsd
 faultline: 1
 name: memcached
 description: memcached with four threads, which run in random order.
+requires: {apt: [memcached, netcat-openbsd]}
 duration: 11s
 cluster:
   nodes: 1

@@ -1,7 +1,7 @@
-# Debian packages: mosquitto mosquitto-clients
 faultline: 1
 name: mosquitto
 description: The retained messages of an MQTT broker as a key-value store.
+requires: {apt: [mosquitto, mosquitto-clients]}
 duration: 11s
 cluster:
   nodes: 1

@@ -1,7 +1,7 @@
-# Debian packages: nginx-light curl
 faultline: 1
 name: nginx
-description: nginx with two worker processes stores files by WebDAV, is killed, and starts again.
+description: nginx with two worker processes stores files over WebDAV, is killed, and restarts.
+requires: {apt: [nginx-light, curl]}
 duration: 11s
 cluster:
   nodes: 1

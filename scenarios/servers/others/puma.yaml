@@ -1,7 +1,7 @@
-# Debian packages: puma curl
 faultline: 1
 name: puma
 description: A Ruby application in Puma.
+requires: {apt: [puma, curl]}
 duration: 11s
 cluster:
   nodes: 1

@@ -1,7 +1,7 @@
-# Debian packages: rabbitmq-server curl
 faultline: 1
 name: rabbitmq
 description: The global parameters of RabbitMQ, set through its management plugin, as a key-value store.
+requires: {apt: [rabbitmq-server, curl]}
 duration: 12s
 cluster:
   nodes: 1

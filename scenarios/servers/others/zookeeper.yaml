@@ -1,7 +1,7 @@
-# Debian packages: zookeeper python3-kazoo
 faultline: 1
 name: zookeeper
 description: The leader of three ZooKeeper servers is killed.
+requires: {apt: [zookeeper, python3-kazoo]}
 duration: 11s
 cluster:
   nodes: 3

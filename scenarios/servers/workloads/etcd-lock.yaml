@@ -1,8 +1,10 @@
-# Debian packages: etcd-server
 faultline: 1
 name: etcd-lock
 description: >-
-  Clients that pause for longer than their lease hold a lock of etcd at the same time as others. With `type: fenced-lock`, the run passes.
+  Clients that pause for longer than their lease hold an etcd lock at the same time as other clients. With `type:
+  fenced-lock`, the run passes.
+requires: {apt: [etcd-server]}
+expected_verdict: {violation: one-holder-at-a-time, seeds: 1..2}
 duration: 58s
 cluster:
   nodes: 1
@@ -10,7 +12,7 @@ cluster:
   server:
     command: etcd --data-dir etcd --listen-client-urls http://${ip}:2379 --advertise-client-urls http://${name}:2379
     ready: {line: ready to serve client requests}
-    client: {ready: etcd}
+    client: {builtin: etcd}
 network: {latency: 1ms..3ms}
 workload: {type: lock, clients: 3, think: 100ms}
 faults:

@@ -1,7 +1,7 @@
-# Debian packages: etcd-server
 faultline: 1
 name: etcd-transactions
-description: Transactions on three members of etcd, whose leader is cut off and then loses power.
+description: Transactions on three etcd members, whose leader is partitioned and then loses power.
+requires: {apt: [etcd-server]}
 duration: 10s
 cluster:
   nodes: 3
@@ -14,7 +14,7 @@ cluster:
       --initial-cluster ${peers|%name=http://%name:2380}
     leader: {from: became leader, until: became follower}
     ready: {line: ready to serve client requests}
-    client: {ready: etcd}
+    client: {builtin: etcd}
 network: {latency: 1ms..3ms}
 workload: {type: list-append, clients: 3, think: 20ms, writes_per_key: 64, stop: 6s}
 faults:

@@ -1,7 +1,7 @@
-# Debian packages: nginx
 faultline: 1
 name: http-register
-description: The WebDAV module of nginx as a store, whose server crashes.
+description: nginx serves as a WebDAV store and crashes.
+requires: {apt: [nginx]}
 duration: 4500ms
 cluster:
   nodes: 1
@@ -20,7 +20,7 @@ cluster:
           server { listen 80; root /data; dav_methods PUT DELETE; log_not_found off; }
         }
     ready: {port: 80}
-    client: {ready: http}
+    client: {builtin: http}
 network: {latency: 1ms..3ms}
 workload: {type: register, keys: 3, clients: 3, think: 10ms}
 faults: [{at: 1500ms, for: 200ms, crash: n1}]

@@ -1,7 +1,7 @@
-# Debian packages: mariadb-server python3-pymysql
 faultline: 1
 name: mariadb-transactions
-description: Clients of MariaDB append to lists in serializable transactions.
+description: MariaDB clients append to lists in serializable transactions.
+requires: {apt: [mariadb-server, python3-pymysql]}
 duration: 2s
 cluster:
   nodes: 1
@@ -21,7 +21,7 @@ cluster:
         key_buffer_size = 1M
         aria_pagecache_buffer_size = 1M
     ready: {line: ready for connections}
-    client: {ready: mariadb, options: {isolation: serializable}}
+    client: {builtin: mariadb, options: {isolation: serializable}}
 network: {latency: 500us}
 workload: {type: list-append, clients: 8, rate: 500/s}
 expect: [safety, strict_serializable]

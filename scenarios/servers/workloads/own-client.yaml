@@ -1,7 +1,7 @@
-# Debian packages: redis-server python3-redis
 faultline: 1
 name: own-client
-description: A client of your own runs transactions on the lists of Redis.
+description: A custom client runs transactions on Redis lists.
+requires: {apt: [redis-server, python3-redis]}
 duration: 2500ms
 cluster:
   nodes: 1

@@ -1,7 +1,7 @@
-# Debian packages: postgresql python3-psycopg2
 faultline: 1
 name: postgres-transactions
-description: Clients of PostgreSQL append to lists in serializable transactions.
+description: PostgreSQL clients append to lists in serializable transactions.
+requires: {apt: [postgresql, python3-psycopg2]}
 duration: 2s
 cluster:
   nodes: 1
@@ -15,7 +15,7 @@ cluster:
       PATH: /usr/lib/postgresql/17/bin:/usr/lib/postgresql/16/bin:/usr/lib/postgresql/15/bin:/usr/bin:/bin
       PGDATA: /data/db
     ready: {command: pg_isready -h localhost}
-    client: {ready: postgres, options: {isolation: serializable}}
+    client: {builtin: postgres, options: {isolation: serializable}}
 network: {latency: 500us}
 workload: {type: list-append, clients: 8, rate: 500/s}
 expect: [safety, strict_serializable]

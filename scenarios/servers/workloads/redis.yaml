@@ -1,7 +1,7 @@
-# Debian packages: redis-server python3-redis
 faultline: 1
 name: redis-queue
-description: A queue in Redis, which syncs each write, survives a loss of power.
+description: A queue in Redis, which syncs each write, survives a power loss.
+requires: {apt: [redis-server, python3-redis]}
 duration: 4500ms
 cluster:
   nodes: 1
@@ -9,7 +9,7 @@ cluster:
   server:
     command: redis-server --protected-mode no --appendonly yes --appendfsync always
     ready: {line: Ready to accept}
-    client: {ready: redis}
+    client: {builtin: redis}
 network: {latency: 1ms..3ms}
 workload: {type: queue, clients: 3, think: 10ms}
 faults: [{at: 1500ms, for: 200ms, power: n1}]

@@ -41,13 +41,13 @@ extension ComposeFile {
     keys["depends_on"] = try dependencies(of: service)
     keys["health"] = try health(of: service)
     if isJob(service), keys.removeValue(forKey: "health") != nil { ignore("healthcheck", in: service.name) }
-    if keys["health"] == nil { keys["ready"] = Tree(["any_port_or": Tree("20s", at: location)], at: location) }
+    if keys["health"] == nil { keys["ready"] = Tree(["any_port_timeout": Tree("20s", at: location)], at: location) }
     try addNames(of: service, replica: replica, to: &keys)
     try addVolumes(of: service, to: &keys)
     var server = Tree(keys, at: location)
     guard let own = field.inner("x-faultline") else { return server }
     if own.inner("ready") != nil { server = server.without("ready") }
-    server.merge(own.value)
+    server.merge(try own.value.renamingKeys(at: ["cluster", "server"]))
     return server
   }
 

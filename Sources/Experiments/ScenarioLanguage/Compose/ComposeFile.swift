@@ -136,7 +136,7 @@ struct ComposeFile {
     guard field.entries != nil else {
       throw field.mismatch(expected: "a map of scenario keys, such as `workload`")
     }
-    return field.value
+    return try field.value.renamingKeys()
   }
 
   /// - Parameter directory: the directory that clients see as `/scenario`.
@@ -154,7 +154,7 @@ struct ComposeFile {
         nodes.append(Tree(["name": Tree(node, at: server.location), "server": server], at: server.location))
       }
     }
-    var shared = ["folder": directory, "notes": Tree(notes, at: location)]
+    var shared = ["directory": directory, "notes": Tree(notes, at: location)]
     shared["client"] = additions.whole.inner("client")?.value
     let cluster = [
       "program": Tree("server", at: location), "server": Tree(shared, at: location),

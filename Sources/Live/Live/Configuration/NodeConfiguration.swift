@@ -89,10 +89,10 @@ package struct NodeConfiguration: Sendable {
     }
     guard let raft = fields.optional("raft") else { return }
     if node.raft.randomizes || node.raft.begin.term > 0 {
-      throw raft.error("`randomise` and `begin` are only supported in scenarios")
+      throw raft.error("`randomize` and `initial_state` are only supported in scenarios")
     }
     if max(node.raft.rules.limits.bytesPerMessage, node.raft.rules.limits.snapshotChunkBytes) > 4 << 20 {
-      throw raft.error("expected at most 4MiB for `batch_size` and `snapshots.piece`")
+      throw raft.error("expected at most 4MiB for `batch_size` and `snapshots.chunk_size`")
     }
   }
 
@@ -102,7 +102,8 @@ package struct NodeConfiguration: Sendable {
         at: FileLocation(file: path),
         "the file is empty; expected a configuration as written by 'faultline-live init'")
     }
-    return try FieldReader(tree, name: "", keys: keys.names, whole: "the configuration")
+    return try FieldReader(
+      tree.renamingKeys(at: ["cluster"]), name: "", keys: keys.names, whole: "the configuration")
   }
 }
 

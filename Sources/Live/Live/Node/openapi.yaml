@@ -3,8 +3,8 @@ info:
   title: Faultline key-value store
   version: "1"
   description: >-
-    The messages are those of kv.proto in the JSON of protobuf: bytes are base64, 64-bit numbers are strings, and fields with
-    their default value are left out. A node that does not lead answers 307 with the leader's address.
+    The messages are those of kv.proto in the protobuf JSON mapping: bytes are base64, 64-bit numbers are strings, and fields with
+    their default value are omitted. A node that is not the leader returns 307 with the leader's address.
 servers: [{url: "http://127.0.0.1:7201"}]
 security: [{}, {token: []}, {certificate: []}]
 paths:
@@ -17,7 +17,7 @@ paths:
         content: {application/json: {schema: {$ref: "#/components/schemas/GetRequest"}}}
       responses:
         "200":
-          description: Done.
+          description: Success.
           content: {application/json: {schema: {$ref: "#/components/schemas/GetResponse"}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/put:
@@ -29,7 +29,7 @@ paths:
         content: {application/json: {schema: {$ref: "#/components/schemas/PutRequest"}}}
       responses:
         "200":
-          description: Done.
+          description: Success.
           content: {application/json: {schema: {$ref: "#/components/schemas/WriteResponse"}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/delete:
@@ -41,7 +41,7 @@ paths:
         content: {application/json: {schema: {$ref: "#/components/schemas/DeleteRequest"}}}
       responses:
         "200":
-          description: Done.
+          description: Success.
           content: {application/json: {schema: {$ref: "#/components/schemas/WriteResponse"}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/cas:
@@ -53,29 +53,29 @@ paths:
         content: {application/json: {schema: {$ref: "#/components/schemas/CompareAndSetRequest"}}}
       responses:
         "200":
-          description: Done.
+          description: Success.
           content: {application/json: {schema: {$ref: "#/components/schemas/CompareAndSetResponse"}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/scan:
     post:
       operationId: Scan
-      summary: Read one linearizable page of keys, in the order of their bytes.
+      summary: Read one linearizable page of keys, in byte order.
       parameters: [{$ref: "#/components/parameters/Timeout"}]
       requestBody:
         content: {application/json: {schema: {$ref: "#/components/schemas/ScanRequest"}}}
       responses:
         "200":
-          description: Done.
+          description: Success.
           content: {application/json: {schema: {$ref: "#/components/schemas/ScanResponse"}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/session:
     post:
       operationId: OpenSession
-      summary: Open a session, in which each write is applied once however often it is sent.
+      summary: Open a session, in which each write is applied only once even if it is retried.
       parameters: [{$ref: "#/components/parameters/Timeout"}]
       responses:
         "200":
-          description: Done.
+          description: Success.
           content: {application/json: {schema: {$ref: "#/components/schemas/Session"}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/status:
@@ -85,19 +85,19 @@ paths:
       parameters: [{$ref: "#/components/parameters/Timeout"}]
       responses:
         "200":
-          description: Done.
+          description: Success.
           content: {application/json: {schema: {$ref: "#/components/schemas/StatusResponse"}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/membership:
     post:
       operationId: ChangeMembership
-      summary: Change the members, and wait until that is committed.
+      summary: Change the membership, and wait until the change is committed.
       parameters: [{$ref: "#/components/parameters/Timeout"}]
       requestBody:
         content: {application/json: {schema: {$ref: "#/components/schemas/MembershipRequest"}}}
       responses:
         "200":
-          description: Done.
+          description: Success.
           content: {application/json: {schema: {$ref: "#/components/schemas/StatusResponse"}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/transfer:
@@ -109,28 +109,28 @@ paths:
         content: {application/json: {schema: {$ref: "#/components/schemas/TransferRequest"}}}
       responses:
         "200":
-          description: Done.
+          description: Success.
           content: {application/json: {schema: {$ref: "#/components/schemas/StatusResponse"}}}
         default: {$ref: "#/components/responses/Error"}
   /metrics:
     get:
       summary: Read the metrics.
       responses:
-        "200": {description: Done., content: {application/openmetrics-text: {}}}
+        "200": {description: Success., content: {application/openmetrics-text: {}}}
         default: {$ref: "#/components/responses/Error"}
   /healthz:
     get:
-      summary: Check that the program takes steps.
+      summary: Check that the node is processing events.
       security: [{}, {certificate: []}]
       responses:
-        "200": {description: Done., content: {text/plain: {}}}
+        "200": {description: Success., content: {text/plain: {}}}
         default: {$ref: "#/components/responses/Error"}
   /readyz:
     get:
       summary: Check that the node knows a leader, has applied what the leader has committed, has lost no data and is not stopping.
       security: [{}, {certificate: []}]
       responses:
-        "200": {description: Done., content: {text/plain: {}}}
+        "200": {description: Success., content: {text/plain: {}}}
         default: {$ref: "#/components/responses/Error"}
 components:
   securitySchemes:
@@ -165,8 +165,8 @@ components:
       required: [id]
       properties:
         id: {$ref: "#/components/schemas/Number"}
-        request: {$ref: "#/components/schemas/Number", description: "Ascending from 1. A repeated write has the same number."}
-        oldestOpen: {$ref: "#/components/schemas/Number", description: "The lowest number that still waits; by default request."}
+        request: {$ref: "#/components/schemas/Number", description: "The write's sequence number, starting at 1. A retry uses the same number."}
+        oldestOpen: {$ref: "#/components/schemas/Number", description: "The lowest sequence number still awaiting a response. Defaults to request."}
     GetRequest:
       type: object
       required: [key]
@@ -204,7 +204,7 @@ components:
         key: {$ref: "#/components/schemas/Bytes"}
         value: {$ref: "#/components/schemas/Bytes"}
         session: {$ref: "#/components/schemas/Session"}
-        expected: {$ref: "#/components/schemas/Bytes", description: "If it is missing, the key must be absent."}
+        expected: {$ref: "#/components/schemas/Bytes", description: "The expected value. If omitted, the key must be absent."}
     CompareAndSetResponse:
       type: object
       required: [swapped, index]

@@ -14,16 +14,18 @@ extension MachineSystem: MachineAccess {
 
   func dumpCrashes(of process: Int, into directory: String) {
     let host = hosts[process]
-    host.crashDirectory = directory
+    host.crashDump.directory = directory
     host.observer.inspectCrash = { [unowned host] in
-      do { host.crashStacks += try $0.dump(into: directory, host.image) } catch { host.crashStacks += "\(error)\n" }
+      do { host.crashDump.stacks += try $0.dump(into: directory, host.image) } catch {
+        host.crashDump.stacks += "\(error)\n"
+      }
     }
   }
 
   func dump(_ process: Int, into directory: String) throws -> String {
     let host = hosts[process]
     try host.disk?.directory.copy(to: "\(directory)/disk")
-    return try (host.virtual?.processes ?? []).reduce(host.crashStacks) {
+    return try (host.virtual?.processes ?? []).reduce(host.crashDump.stacks) {
       $0 + (try $1.dump(into: directory, host.image))
     }
   }

@@ -21,7 +21,7 @@ extension ServerSettings {
         .written { $0.readyWithin != ServerSettings(nodes: []).readyWithin }
       Key("absent", \.absent, .nodes(nodes), "The nodes that stay out of the cluster until an action starts them.")
         .written { !$0.absent.isEmpty }.otherwise("none")
-      Key("folder", \.directory, .directory, "The directory that all hosts can read as `/scenario`.").otherwise(
+      Key("directory", \.directory, .directory, "The directory that all hosts can read as `/scenario`.").otherwise(
         "the directory of the scenario")
       Key(
         "mounts", \.mounts, .mounts,
@@ -29,7 +29,7 @@ extension ServerSettings {
       ).written { !$0.mounts.isEmpty }.otherwise("none")
       Key(
         "allow_volumes", \.allowedVolumes, .list("paths", Format<String>.directory.read),
-        "Host paths outside `folder` that may be used as volumes or read by a Compose project."
+        "Host paths outside `directory` that may be used as volumes or read by a Compose project."
       )
       .written { !$0.allowedVolumes.isEmpty }.otherwise("none")
       Key("templates", \.templateDirectory, .text, "The directory of test templates, as the nodes see it.")
@@ -203,7 +203,7 @@ extension ServerSettings.Program.Readiness {
         "after_init", \.afterInit, placeholders.command,
         "Like `command`, but starts only after all `init` commands have run.")
       Key(
-        "any_port_or", \.settlingTime, .positiveDuration,
+        "any_port_timeout", \.settlingTime, .positiveDuration,
         "The server must either listen on any TCP port or run for this long.")
     } check: { readiness, fields throws(ScenarioError) in
       if readiness == Self() { _ = try fields.exactlyOne(of: ["port", "line", "command", "after_init"]) }
@@ -245,10 +245,10 @@ extension ServerSettings.Client {
         .names(nodes + Hosts.roles(of: nodes).filter { !nodes.contains($0) }, "names of nodes"),
         "The nodes or roles that clients send requests to."
       ).otherwise("all, or those of the client's role")
-      Key("ready", \.builtIn, .word, "A built-in client, such as `etcd`, `postgres` or `redis`.")
+      Key("builtin", \.builtIn, .word, "A built-in client, such as `etcd`, `postgres` or `redis`.")
         .page("how-to/clients.md")
       Key("image", \.image, .image, "The container image of the clients.").otherwise(
-        "the server image, or none with `ready`")
+        "the server image, or none with `builtin`")
       Key("options", \.options, .texts, "The options of a long-running client: `{isolation: read committed}`.")
         .otherwise(
           "none"

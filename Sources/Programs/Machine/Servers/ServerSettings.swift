@@ -206,7 +206,7 @@ extension ServerSettings: ProcessSettings {
       + (plan.finalReads == nil ? [] : plan.operations.base.finalReads.map(\.function))
     guard needed.allSatisfy(OperationCommand.functions.contains) else {
       throw (field.inner("type") ?? field).error(
-        "this workload needs a long-running client; expected cluster.server.client.ready or cluster.server.client.command"
+        "this workload needs a long-running client; expected cluster.server.client.builtin or cluster.server.client.command"
       )
     }
     guard let name = needed.first(where: { client.operations[$0] == nil })?.name else { return }

@@ -3,7 +3,7 @@ import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineWorld
 
-/// The keys of `begin`, which describes what the servers have stored when the run begins.
+/// The keys of `initial_state`, which describes what the servers have stored when the run begins.
 extension RaftSettings.Begin {
   static func keys(_ nodes: [String]) -> Section<RaftSettings.Begin> {
     Section("The servers' stored state at the start of the run.", RaftSettings.Begin()) {

@@ -20,7 +20,7 @@ extension RaftSettings {
         "Whether leaders replicate log entries. With `false`, they only send heartbeats, for experiments with elections."
       )
       Key(
-        "randomise", \.randomizes, .flag,
+        "randomize", \.randomizes, .flag,
         "Whether each seed chooses random limits, and random timeouts near the given ones. Some seeds also switch off rules such as `pre_vote`."
       ).page("reference/search.md")
       Key("snapshots", isOn: \.takesSnapshots, within: snapshotKeys).written { !$0.randomizesSnapshots }
@@ -29,21 +29,21 @@ extension RaftSettings {
         "voters", \.voters, .nodes(nodes, atLeastOne: "at least one node: a group needs a voter"),
         "The initial voters of the group. The other nodes wait until a membership change adds them."
       ).otherwise("all").page("reference/raft.md#membership")
-      Key("begin", \.begin, .begin(nodes), "The servers' stored state at the start of the run.")
+      Key("initial_state", \.begin, .begin(nodes), "The servers' stored state at the start of the run.")
         .written { $0.begin != Begin() }.otherwise("nothing").listing(Begin.keys(nodes))
       Key(
         "sessions", \.sessions, .integer(1...1_000_000),
         "The maximum number of open client sessions. If there are more, the least recently used one is closed.")
     } check: { raft, fields throws(ScenarioError) in
       try raft.rules.timing.check(fields)
-      if let begin = fields.optional("begin"), let leader = begin.inner("leader") {
+      if let begin = fields.optional("initial_state"), let leader = begin.inner("leader") {
         try raft.begin.validateLeader(leader, raft.voters ?? nodes.indices.map { NodeID(UInt32($0)) })
       }
       raft.randomizesSnapshots = raft.randomizes && fields.optional("snapshots") == nil
       guard raft.randomizes, let limit = limits.lazy.compactMap({ fields.optional($0.name) }).first else { return }
       throw ScenarioError(
         at: limit.keyLocation,
-        "\(limit.name) conflicts with 'randomise', which chooses it for each seed; expected only one of them")
+        "\(limit.name) conflicts with 'randomize', which chooses it for each seed; expected only one of them")
     }
   }
 
@@ -81,7 +81,7 @@ extension RaftSettings {
     wireVersion
   }
 
-  /// The limits, which each seed chooses at random if `randomise` is true.
+  /// The limits, which each seed chooses at random if `randomize` is true.
   @KeyList<RaftSettings>
   private static var limits: [Key<RaftSettings>] {
     Key(
@@ -138,7 +138,7 @@ extension RaftSettings {
       "keep", \.rules.limits.trailing, .integer(0...1_000_000_000),
       "The number of entries that stay in the log after a snapshot, for followers that are slightly behind.")
     Key(
-      "piece", \.rules.limits.snapshotChunkBytes, .limit,
+      "chunk_size", \.rules.limits.snapshotChunkBytes, .limit,
       "The maximum number of snapshot bytes in one InstallSnapshot message.")
     Key(
       "in_flight", \.rules.limits.snapshotBytesInFlight, .limit,

@@ -21,7 +21,7 @@ extension RaftSettings {
     guard !randomizes else {
       throw ScenarioError(
         at: field.keyLocation,
-        "\(field.name) conflicts with 'randomise', which chooses all settings; expected only one of them")
+        "\(field.name) conflicts with 'randomize', which chooses all settings; expected only one of them")
     }
     let settings = try Self.variantKeys.read(field, over: self)
     let version = field.inner("wire_version").map { _ in settings.wireVersion }

@@ -14,7 +14,7 @@ struct GuestBenchmark: BenchmarkGroup {
     faultline: 1
     name: gossip
     duration: \(seconds)s
-    cluster: {nodes: \(nodes), program: gossip, gossip: {interval: 100ms, fanout: 2, rumours: 10}}
+    cluster: {nodes: \(nodes), program: gossip, gossip: {interval: 100ms, fanout: 2, rumors: 10}}
     expect: [safety]
     """
 
@@ -50,7 +50,7 @@ struct GuestBenchmark: BenchmarkGroup {
 private struct GossipNode: Node {
   enum Message: Codable {
     case begin(Int)
-    case rumours([Int])
+    case rumors([Int])
   }
   typealias Stored = [Int]
 
@@ -65,7 +65,7 @@ private struct GossipNode: Node {
     let before = known.count
     switch message {
     case .begin(let rumor): learn(rumor)
-    case .rumours(let rumours): for rumor in rumours { learn(rumor) }
+    case .rumors(let rumors): for rumor in rumors { learn(rumor) }
     }
     if known.count > before { context.save(known) }
   }
@@ -78,7 +78,7 @@ private struct GossipNode: Node {
   mutating func timerFired(_ timer: String, _ context: inout Context<Self>) {
     for _ in 0..<2 where !known.isEmpty {
       let other = context.random(in: 0..<(context.nodeCount - 1), for: "peer")
-      context.send(.rumours(known), to: .node(other < context.id.number ? other : other + 1))
+      context.send(.rumors(known), to: .node(other < context.id.number ? other : other + 1))
     }
     context.setTimer("round", within: .microseconds(87_500)..<(.microseconds(112_500)))
   }

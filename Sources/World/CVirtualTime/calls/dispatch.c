@@ -86,7 +86,8 @@ static bool meets_conditions(const call *call) {
   bool has_conditions = false;
   for (size_t index = 0; index < COUNT(conditions); index++) {
     if (conditions[index].call != call->number) continue;
-    if ((call->arguments[conditions[index].argument] & conditions[index].mask) == conditions[index].value) return true;
+    if ((call->arguments[conditions[index].argument] & conditions[index].mask) == conditions[index].value)
+      return true;
     has_conditions = true;
   }
   return !has_conditions;
@@ -97,7 +98,8 @@ static bool meets_conditions(const call *call) {
 #define LOAD(member) (struct sock_filter) BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, member))
 #define RETURN(action) (struct sock_filter) BPF_STMT(BPF_RET | BPF_K, action)
 /// A BPF jump that skips `if_true` instructions if the test succeeds, and `if_false` instructions otherwise.
-#define SKIP(test, value, if_true, if_false) (struct sock_filter) BPF_JUMP(BPF_JMP | test | BPF_K, value, if_true, if_false)
+#define SKIP(test, value, if_true, if_false) \
+  (struct sock_filter) BPF_JUMP(BPF_JMP | test | BPF_K, value, if_true, if_false)
 
 unsigned short make_filter(struct sock_filter *code, const vt_settings *settings) {
   unsigned short length = 0;

@@ -73,7 +73,11 @@ static void print_bytes(buffer *line, const char *bytes, size_t count, bool is_t
   print(line, "\"");
   for (size_t index = 0; index < count; index++) {
     unsigned char byte = bytes[index];
-    const char *special = byte == '\n' ? "\\n" : byte == '\r' ? "\\r" : byte == '"' ? "\\\"" : byte == '\\' ? "\\\\" : NULL;
+    const char *special = byte == '\n' ? "\\n"
+      : byte == '\r'                   ? "\\r"
+      : byte == '"'                    ? "\\\""
+      : byte == '\\'                   ? "\\\\"
+                                       : NULL;
     if (special) {
       print(line, "%s", special);
     } else {
@@ -104,8 +108,8 @@ static void print_descriptor(const thread *self, buffer *line, int descriptor) {
     vt_socket_call end = {0};
     if (call_network(self->machine, socket, is_peer ? VT_PEER_ADDRESS : VT_LOCAL_ADDRESS, &end) || !end.port) break;
     print(
-      line, "%s%u.%u.%u.%u:%u", is_peer ? "->" : " ", end.ip >> 24, end.ip >> 16 & 255, end.ip >> 8 & 255, end.ip & 255,
-      end.port);
+      line, "%s%u.%u.%u.%u:%u", is_peer ? "->" : " ", end.ip >> 24, end.ip >> 16 & 255, end.ip >> 8 & 255,
+      end.ip & 255, end.port);
   }
   print(line, ">");
 }

@@ -149,7 +149,8 @@ shared_location find_shared_location(const process *process, pointer address, ch
     if (!fgets(rest, sizeof rest, maps)) break;
     *strchrnul(rest, '\n') = 0;
     if (address >= until) continue;
-    if (address >= from && access[3] == 's') found = (shared_location){makedev(high, low), inode, offset + address - from};
+    if (address >= from && access[3] == 's')
+      found = (shared_location){makedev(high, low), inode, offset + address - from};
     if (file) strcpy(file, rest + strspn(rest, " "));
     break;
   }

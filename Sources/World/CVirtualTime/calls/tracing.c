@@ -20,7 +20,9 @@ void trace(int request, pid_t tid, uint64_t address, void *data) {
 int next_stop(pid_t tid) {
   int status;
   pid_t found;
-  do { found = waitpid(tid, &status, __WALL); } while (found < 0 && errno == EINTR);
+  do {
+    found = waitpid(tid, &status, __WALL);
+  } while (found < 0 && errno == EINTR);
   return found < 0 ? -1 : status;
 }
 
@@ -78,7 +80,8 @@ int64_t perform_call(thread *self, long number, const uint64_t arguments[6]) {
     if (is_alive) trace(PTRACE_SETSIGMASK, self->tid, sizeof blocked, &blocked);
   }
   call->is_performed = true;
-  call->kernel_result = is_alive ? ptrace(PTRACE_PEEKUSER, self->tid, offsetof(struct user_regs_struct, rax), 0) : -EINTR;
+  call->kernel_result =
+    is_alive ? ptrace(PTRACE_PEEKUSER, self->tid, offsetof(struct user_regs_struct, rax), 0) : -EINTR;
   return call->kernel_result;
 }
 

@@ -15,21 +15,42 @@ typedef struct {
 #define RELATIVE(name, directory, access) {SYS_##name, directory, directory + 1, NO_ARGUMENT, access}
 
 static const path_argument path_arguments[] = {
-  {SYS_open, NO_ARGUMENT, 0, 1, VT_ACCESS_READ}, {SYS_openat, 0, 1, 2, VT_ACCESS_READ}, RELATIVE(openat2, 0, VT_ACCESS_READ),
-  PLAIN(stat, 0, VT_ACCESS_READ), PLAIN(lstat, 0, VT_ACCESS_READ), RELATIVE(newfstatat, 0, VT_ACCESS_READ),
-  RELATIVE(statx, 0, VT_ACCESS_READ), PLAIN(statfs, 0, VT_ACCESS_READ), PLAIN(chdir, 0, VT_ACCESS_READ),
-  PLAIN(access, 0, VT_ACCESS_READ), RELATIVE(faccessat, 0, VT_ACCESS_READ), RELATIVE(faccessat2, 0, VT_ACCESS_READ),
-  PLAIN(readlink, 0, VT_ACCESS_READ), RELATIVE(readlinkat, 0, VT_ACCESS_READ),
-  PLAIN(link, 0, VT_ACCESS_READ), RELATIVE(linkat, 0, VT_ACCESS_READ),
-  PLAIN(execve, 0, VT_ACCESS_EXECUTE), RELATIVE(execveat, 0, VT_ACCESS_EXECUTE),
+  {SYS_open, NO_ARGUMENT, 0, 1, VT_ACCESS_READ},
+  {SYS_openat, 0, 1, 2, VT_ACCESS_READ},
+  RELATIVE(openat2, 0, VT_ACCESS_READ),
+  PLAIN(stat, 0, VT_ACCESS_READ),
+  PLAIN(lstat, 0, VT_ACCESS_READ),
+  RELATIVE(newfstatat, 0, VT_ACCESS_READ),
+  RELATIVE(statx, 0, VT_ACCESS_READ),
+  PLAIN(statfs, 0, VT_ACCESS_READ),
+  PLAIN(chdir, 0, VT_ACCESS_READ),
+  PLAIN(access, 0, VT_ACCESS_READ),
+  RELATIVE(faccessat, 0, VT_ACCESS_READ),
+  RELATIVE(faccessat2, 0, VT_ACCESS_READ),
+  PLAIN(readlink, 0, VT_ACCESS_READ),
+  RELATIVE(readlinkat, 0, VT_ACCESS_READ),
+  PLAIN(link, 0, VT_ACCESS_READ),
+  RELATIVE(linkat, 0, VT_ACCESS_READ),
+  PLAIN(execve, 0, VT_ACCESS_EXECUTE),
+  RELATIVE(execveat, 0, VT_ACCESS_EXECUTE),
   {SYS_getdents64, 0, NO_ARGUMENT, NO_ARGUMENT, VT_ACCESS_LIST},
-  PLAIN(creat, 0, VT_ACCESS_WRITE), PLAIN(truncate, 0, VT_ACCESS_WRITE), PLAIN(rmdir, 0, VT_ACCESS_WRITE),
-  PLAIN(mkdir, 0, VT_ACCESS_WRITE), RELATIVE(mkdirat, 0, VT_ACCESS_WRITE),
-  PLAIN(unlink, 0, VT_ACCESS_WRITE), RELATIVE(unlinkat, 0, VT_ACCESS_WRITE),
-  PLAIN(link, 1, VT_ACCESS_WRITE), RELATIVE(linkat, 2, VT_ACCESS_WRITE),
-  PLAIN(symlink, 1, VT_ACCESS_WRITE), RELATIVE(symlinkat, 1, VT_ACCESS_WRITE),
-  PLAIN(rename, 0, VT_ACCESS_WRITE), RELATIVE(renameat, 0, VT_ACCESS_WRITE), RELATIVE(renameat2, 0, VT_ACCESS_WRITE),
-  PLAIN(rename, 1, VT_ACCESS_WRITE), RELATIVE(renameat, 2, VT_ACCESS_WRITE), RELATIVE(renameat2, 2, VT_ACCESS_WRITE),
+  PLAIN(creat, 0, VT_ACCESS_WRITE),
+  PLAIN(truncate, 0, VT_ACCESS_WRITE),
+  PLAIN(rmdir, 0, VT_ACCESS_WRITE),
+  PLAIN(mkdir, 0, VT_ACCESS_WRITE),
+  RELATIVE(mkdirat, 0, VT_ACCESS_WRITE),
+  PLAIN(unlink, 0, VT_ACCESS_WRITE),
+  RELATIVE(unlinkat, 0, VT_ACCESS_WRITE),
+  PLAIN(link, 1, VT_ACCESS_WRITE),
+  RELATIVE(linkat, 2, VT_ACCESS_WRITE),
+  PLAIN(symlink, 1, VT_ACCESS_WRITE),
+  RELATIVE(symlinkat, 1, VT_ACCESS_WRITE),
+  PLAIN(rename, 0, VT_ACCESS_WRITE),
+  RELATIVE(renameat, 0, VT_ACCESS_WRITE),
+  RELATIVE(renameat2, 0, VT_ACCESS_WRITE),
+  PLAIN(rename, 1, VT_ACCESS_WRITE),
+  RELATIVE(renameat, 2, VT_ACCESS_WRITE),
+  RELATIVE(renameat2, 2, VT_ACCESS_WRITE),
 };
 
 bool accesses_files(long call) {
@@ -41,7 +62,8 @@ bool accesses_files(long call) {
 
 static void report_access(const vt_machine *machine, vt_access access, const char *path) {
   // An isolated machine cannot change the host's files.
-  if (access != VT_ACCESS_WRITE || !machine->network) machine->tracker.report(machine->tracker.context, access, path);
+  if (access != VT_ACCESS_WRITE || !machine->network)
+    machine->tracker.report(machine->tracker.context, access, path);
 }
 
 static void report_argument(const thread *self, const path_argument *argument) {

@@ -49,10 +49,12 @@ HANDLER(io_setup, unsigned count, pointer to) {
   if (!read_memory(self, to, &id, sizeof id)) return -EFAULT;
   if (id || !count) return -EINVAL;
   if (count > MAX_EVENTS) return -EAGAIN;
-  int64_t page = perform_as(self, SYS_mmap, 0, PAGE_SIZE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  int64_t page =
+    perform_as(self, SYS_mmap, 0, PAGE_SIZE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   if (page < 0) return page;
   // Linux also allocates more slots than requested.
-  aio_context new = {.owner = self->process, .id = page, .free_slots = MAX(2 * count, 127), .next = machine->aio_contexts};
+  aio_context new = {
+    .owner = self->process, .id = page, .free_slots = MAX(2 * count, 127), .next = machine->aio_contexts};
   machine->aio_contexts = memcpy(allocate(sizeof new), &new, sizeof new);
   return copy_out(self, to, &new.id, sizeof new.id);
 }
@@ -81,7 +83,8 @@ static int64_t read_or_write(thread *self, const open_file *file, buffers *data,
   while (data->size) {
     size_t count = MIN(data->size, SCRATCH_SIZE);
     if (writes && !read_buffers(self, data, bytes, count)) return done ?: -EFAULT;
-    int64_t result = writes ? write_for(self, file, bytes, count, offset + done) : pread(file->copy, bytes, count, offset + done);
+    int64_t result =
+      writes ? write_for(self, file, bytes, count, offset + done) : pread(file->copy, bytes, count, offset + done);
     if (result <= 0) return done ?: writes || !result ? result : -errno;
     if (!writes && !write_buffers(self, data, bytes, result)) return done ?: -EFAULT;
     skip_bytes(data, result);
@@ -96,11 +99,15 @@ static int64_t submit(thread *self, aio_context *context, pointer address) {
   int command = request.aio_lio_opcode;
   bool writes = command == IOCB_CMD_PWRITE || command == IOCB_CMD_PWRITEV;
   bool reads = command == IOCB_CMD_PREAD || command == IOCB_CMD_PREADV;
-  bool syncs = command == IOCB_CMD_FSYNC || command == IOCB_CMD_FDSYNC, notifies = request.aio_flags & IOCB_FLAG_RESFD;
+  bool syncs = command == IOCB_CMD_FSYNC || command == IOCB_CMD_FDSYNC,
+       notifies = request.aio_flags & IOCB_FLAG_RESFD;
   SCOPED_FILE file = borrow_file(self, request.aio_fildes);
-  if (file.error || (!syncs && (fcntl(file.copy, F_GETFL) & O_ACCMODE) == (writes ? O_RDONLY : O_WRONLY))) return -EBADF;
-  bool is_file = S_ISREG(file.status.st_mode) && !(self->machine->network && file.status.st_dev == self->machine->proc_device);
-  if (!is_file || command == IOCB_CMD_POLL) return reject_call(self, EINVAL, "Linux AIO on anything but a regular file");
+  if (file.error || (!syncs && (fcntl(file.copy, F_GETFL) & O_ACCMODE) == (writes ? O_RDONLY : O_WRONLY)))
+    return -EBADF;
+  bool is_file =
+    S_ISREG(file.status.st_mode) && !(self->machine->network && file.status.st_dev == self->machine->proc_device);
+  if (!is_file || command == IOCB_CMD_POLL)
+    return reject_call(self, EINVAL, "Linux AIO on anything but a regular file");
   if (!(writes || reads || syncs) || request.aio_offset < 0 || request.aio_offset > INT64_MAX / 2) return -EINVAL;
   if (!context->free_slots) return -EAGAIN;
   buffers data;
@@ -134,8 +141,9 @@ HANDLER(io_submit, pointer id, long count, pointer requests) {
   if (!context || count < 0) return -EINVAL;
   long done = 0;
   for (pointer request; done < count; done++) {
-    int64_t error =
-      read_memory(self, requests + done * sizeof request, &request, sizeof request) ? submit(self, context, request) : -EFAULT;
+    int64_t error = read_memory(self, requests + done * sizeof request, &request, sizeof request)
+      ? submit(self, context, request)
+      : -EFAULT;
     if (error) return done ?: error;
   }
   return done;
@@ -147,8 +155,9 @@ HANDLER(io_getevents, pointer id, long min_events, long max_events, pointer to, 
   if (!context || min_events < 0 || min_events > max_events) return -EINVAL;
   if (duration < 0) return duration;
   long count = MIN((long)ELEMENT_COUNT(struct io_event, context->events), max_events);
-  int64_t result =
-    count && count >= min_events ? 0 : wait_for(self, CHANGE, min_events ? deadline(self, duration) : NO_WAIT, 0, count ? 0 : -EINTR);
+  int64_t result = count && count >= min_events
+    ? 0
+    : wait_for(self, CHANGE, min_events ? deadline(self, duration) : NO_WAIT, 0, count ? 0 : -EINTR);
   if (result || !count) return result;
   if (!write_memory(self, to, context->events.bytes, count * sizeof(struct io_event))) return -EFAULT;
   remove_bytes(&context->events, 0, count * sizeof(struct io_event));

@@ -17,7 +17,8 @@ static bool has_suffix(const char *text, const char *suffix) {
 bool is_compiled_source(const thread *self, int directory, const char *path) {
   if (!has_suffix(path, ".py")) return false;
   char sibling[PATH_MAX];
-  if (snprintf(sibling, sizeof sibling, "%.*s" DIRECTORY, (int)(basename(path) - path), path) >= PATH_MAX) return false;
+  if (snprintf(sibling, sizeof sibling, "%.*s" DIRECTORY, (int)(basename(path) - path), path) >= PATH_MAX)
+    return false;
   SCOPED_DESCRIPTOR found = find_file(self, directory, sibling, true, &(struct stat){0});
   return found >= 0;
 }
@@ -46,7 +47,8 @@ int64_t open_bytecode(thread *self, int directory, const char *path, int flags, 
   SCOPED_DESCRIPTOR found = find_file(self, AT_FDCWD, cached, false, &(struct stat){0});
   if (found < 0 && !(flags & O_CREAT)) return NATIVE;
   self->machine->has_cached_bytecode = true;
-  return perform_as(self, SYS_open, stage_argument(self, cached, strlen(cached) + 1), (unsigned)flags | O_NOFOLLOW, mode);
+  return perform_as(
+    self, SYS_open, stage_argument(self, cached, strlen(cached) + 1), (unsigned)flags | O_NOFOLLOW, mode);
 }
 
 int64_t rename_bytecode(thread *self, int old_directory, pointer old, int new_directory, pointer new) {

@@ -43,7 +43,9 @@ static int64_t read_side(thread *self, side source, size_t count, bool consumes)
   if (is_pipe(source)) {
     return consumes ? result_of(read(copy, machine->scratch, count)) : peek_at_pipe(copy, machine->scratch, count);
   }
-  if (!consumes) return result_of(pread(copy, machine->scratch, count, source.offset_at ? source.offset : lseek(copy, 0, SEEK_CUR)));
+  if (!consumes)
+    return result_of(
+      pread(copy, machine->scratch, count, source.offset_at ? source.offset : lseek(copy, 0, SEEK_CUR)));
   note_access(machine, source.file->inode);
   return source.offset_at ? 0 : result_of(lseek(copy, count, SEEK_CUR));
 }
@@ -55,7 +57,8 @@ static int64_t write_side(thread *self, side target, size_t count) {
     note_assertions(machine, machine->scratch, count);
     return count;
   }
-  if (is_regular(target)) return write_for(self, file, machine->scratch, count, target.offset_at ? target.offset : -1);
+  if (is_regular(target))
+    return write_for(self, file, machine->scratch, count, target.offset_at ? target.offset : -1);
   if (file->inode->output) {
     if (file->inode->output->count > 16 << 20) return -EINVAL;
     append(file->inode->output, machine->scratch, count);
@@ -64,7 +67,8 @@ static int64_t write_side(thread *self, side target, size_t count) {
   int64_t result;
   if (file->inode->socket) {
     result = call_network(
-      machine, file->inode->socket, VT_SEND, &(vt_socket_call){.bytes = machine->scratch, .count = count, .time_to_live = 64});
+      machine, file->inode->socket, VT_SEND,
+      &(vt_socket_call){.bytes = machine->scratch, .count = count, .time_to_live = 64});
     update_events(machine, file);
   } else {
     int flags = fcntl(file->copy, F_GETFL);
@@ -80,7 +84,8 @@ static int64_t check_side(thread *self, side *side, int forbidden_access) {
   const open_file *file = side->file;
   if (file->error) return -EBADF;
   if ((fcntl(file->copy, F_GETFL) & O_ACCMODE) == forbidden_access) return -EBADF;
-  bool is_emulated = file->inode->timer || (self->machine->network && file->status.st_dev == self->machine->proc_device);
+  bool is_emulated =
+    file->inode->timer || (self->machine->network && file->status.st_dev == self->machine->proc_device);
   if (is_emulated || is_host_pipe(self->machine, &file->status)) return -EINVAL;
   if (!side->offset_at) return 0;
   if (!is_regular(*side)) return is_pipe(*side) ? -ESPIPE : -EINVAL;
@@ -100,7 +105,9 @@ static int64_t copy_part(thread *self, side *source, side *target, size_t count,
   if (writes) result = write_side(self, *target, result);
   if (result == -EAGAIN) {
     const open_file *awaited = writes ? target->file : source->file;
-    int64_t due = may_wait && !is_nonblocking(awaited) ? deadline(self, timeout_of(awaited, writes ? POLLOUT : POLLIN)) : NO_WAIT;
+    int64_t due = may_wait && !is_nonblocking(awaited)
+      ? deadline(self, timeout_of(awaited, writes ? POLLOUT : POLLIN))
+      : NO_WAIT;
     return wait_for(self, CHANGE, due, -EAGAIN, -ERESTARTSYS);
   }
   if (result <= 0) return result;
@@ -126,12 +133,14 @@ static int64_t copy_bytes(thread *self, side source, side target, size_t count, 
     *progress += MAX(result, 0);
   } while (result > 0 && wants_all);
   if (result == WAITS || !*progress) return result;
-  return is_regular(target) && syncs_writes(target.file, 0) ? wait_for_sync(self, target.file, *progress) : (int64_t)*progress;
+  return is_regular(target) && syncs_writes(target.file, 0) ? wait_for_sync(self, target.file, *progress)
+                                                            : (int64_t)*progress;
 }
 
 HANDLER(sendfile, int to, int from, pointer offset, size_t count) {
   SCOPED_FILE source = borrow_file(self, from), target = borrow_file(self, to);
-  if (!source.error && !S_ISREG(source.status.st_mode)) return offset && S_ISFIFO(source.status.st_mode) ? -ESPIPE : -EINVAL;
+  if (!source.error && !S_ISREG(source.status.st_mode))
+    return offset && S_ISFIFO(source.status.st_mode) ? -ESPIPE : -EINVAL;
   return copy_bytes(self, (side){&source, offset, 0}, (side){&target, 0, 0}, count, true, true);
 }
 
@@ -148,17 +157,22 @@ HANDLER(copy_file_range, int from, pointer from_offset, int to, pointer to_offse
 HANDLER(splice, int from, pointer from_offset, int to, pointer to_offset, size_t count, unsigned flags) {
   SCOPED_FILE source = borrow_file(self, from), target = borrow_file(self, to);
   if (source.error || target.error) return -EBADF;
-  if (flags > 15 || source.inode == target.inode || (!S_ISFIFO(source.status.st_mode) && !S_ISFIFO(target.status.st_mode))) {
+  if (
+    flags > 15 || source.inode == target.inode
+    || (!S_ISFIFO(source.status.st_mode) && !S_ISFIFO(target.status.st_mode))) {
     return -EINVAL;
   }
   return copy_bytes(
-    self, (side){&source, from_offset, 0}, (side){&target, to_offset, 0}, count, !(flags & SPLICE_F_NONBLOCK), true);
+    self, (side){&source, from_offset, 0}, (side){&target, to_offset, 0}, count, !(flags & SPLICE_F_NONBLOCK),
+    true);
 }
 
 HANDLER(tee, int from, int to, size_t count, unsigned flags) {
   SCOPED_FILE source = borrow_file(self, from), target = borrow_file(self, to);
   if (source.error || target.error) return -EBADF;
-  if (flags > 15 || source.inode == target.inode || !S_ISFIFO(source.status.st_mode) || !S_ISFIFO(target.status.st_mode)) {
+  if (
+    flags > 15 || source.inode == target.inode || !S_ISFIFO(source.status.st_mode)
+    || !S_ISFIFO(target.status.st_mode)) {
     return -EINVAL;
   }
   return copy_bytes(self, (side){&source, 0, 0}, (side){&target, 0, 0}, count, !(flags & SPLICE_F_NONBLOCK), false);

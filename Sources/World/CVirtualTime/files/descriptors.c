@@ -6,7 +6,8 @@
 
 int copy_descriptor(const thread *self, int descriptor) {
   int copy = (int)syscall(SYS_pidfd_getfd, self->process->pidfd, descriptor, 0);
-  if (copy < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM)) vt_fail("duplicating a program's file descriptor");
+  if (copy < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM))
+    vt_fail("duplicating a program's file descriptor");
   return copy;
 }
 
@@ -42,7 +43,9 @@ char *path_of(int copy, char *path) {
 }
 
 bool is_nonblocking(const open_file *file) { return fcntl(file->copy, F_GETFL) & O_NONBLOCK; }
-bool is_ready(const open_file *file, short events) { return poll(&(struct pollfd){file->copy, events, 0}, 1, 0) > 0; }
+bool is_ready(const open_file *file, short events) {
+  return poll(&(struct pollfd){file->copy, events, 0}, 1, 0) > 0;
+}
 
 int64_t perform_nonblocking(thread *self, const open_file *file, long number, const uint64_t arguments[6]) {
   int flags = fcntl(file->copy, F_GETFL);

@@ -5,8 +5,12 @@
 #if IS_SUPPORTED
 #include <sys/mman.h>
 
-static bool is_shared(const vt_machine *machine, dev_t device) { return has_device(&machine->shared_devices, device); }
-bool is_disk_device(const vt_machine *machine, dev_t device) { return device == machine->disk_device || is_shared(machine, device); }
+static bool is_shared(const vt_machine *machine, dev_t device) {
+  return has_device(&machine->shared_devices, device);
+}
+bool is_disk_device(const vt_machine *machine, dev_t device) {
+  return device == machine->disk_device || is_shared(machine, device);
+}
 
 bool is_on_disk(const vt_machine *machine, const open_file *file) {
   if (machine->network) return is_disk_device(machine, file->status.st_dev);
@@ -34,7 +38,9 @@ static int64_t check_space(thread *self, const open_file *file, int64_t size) {
     return -ENOSPC;
   }
   // A `memfd_create` file uses memory, and can grow too fast for the periodic memory measurement.
-  if ((size_t)file->status.st_blocks * 512 > machine->max_memory && !file->status.st_nlink && !is_on_disk(machine, file)) {
+  if (
+    (size_t)file->status.st_blocks * 512 > machine->max_memory && !file->status.st_nlink
+    && !is_on_disk(machine, file)) {
     self->watchdog_result = TOO_LARGE;
     return -ENOMEM;
   }
@@ -50,7 +56,8 @@ static int64_t start_of_write(const open_file *file, int64_t offset, size_t coun
   return (flags & O_ACCMODE) == O_RDONLY || !count || offset > INT64_MAX - (int64_t)count ? -1 : offset;
 }
 
-static void report_write(vt_machine *machine, const open_file *file, int64_t start, const void *bytes, size_t count) {
+static void report_write(
+  vt_machine *machine, const open_file *file, int64_t start, const void *bytes, size_t count) {
   vt_change change = {VT_WRITTEN, file->status.st_ino, .offset = start, .bytes = bytes, .count = count};
   report_change(machine, file->status.st_dev, change);
 }
@@ -70,7 +77,8 @@ static int64_t write_half(thread *self, const transfer *transfer) {
   const struct iovec *part = transfer->data->parts;
   while (!part->iov_len) part++;
   long number = transfer->offset < 0 ? SYS_write : SYS_pwrite64;
-  return perform_as(self, number, self->call.arguments[0], (pointer)part->iov_base, (part->iov_len + 1) / 2, transfer->offset);
+  return perform_as(
+    self, number, self->call.arguments[0], (pointer)part->iov_base, (part->iov_len + 1) / 2, transfer->offset);
 }
 
 bool syncs_writes(const open_file *file, int file_flags) {
@@ -86,7 +94,8 @@ int64_t write_to_file(thread *self, const open_file *file, const transfer *trans
   int64_t error = fault < 0 ? fault : check_space(self, file, start + transfer->data->size);
   if (error) return error;
   touch(machine, file->inode, MODIFIED | CHANGED);
-  bool syncs = flags & O_DSYNC || transfer->file_flags & (RWF_DSYNC | RWF_SYNC), reports = is_reported(machine, file);
+  bool syncs = flags & O_DSYNC || transfer->file_flags & (RWF_DSYNC | RWF_SYNC),
+       reports = is_reported(machine, file);
   if (!syncs && !reports && !self->call.has_trigger_point) return NATIVE;
   int64_t result = fault == SHORT ? write_half(self, transfer) : perform(self);
   if (result > 0 && reports) report_buffers(self, file, start, transfer->data, result);
@@ -123,13 +132,15 @@ static int64_t resize(thread *self, const open_file *file, int64_t size) {
 
 HANDLER(ftruncate, int descriptor, off_t size) {
   SCOPED_FILE file = borrow_file(self, descriptor);
-  return file.error || size < 0 || !S_ISREG(file.status.st_mode) || !is_writable(&file) ? NATIVE : resize(self, &file, size);
+  return file.error || size < 0 || !S_ISREG(file.status.st_mode) || !is_writable(&file) ? NATIVE
+                                                                                        : resize(self, &file, size);
 }
 
 HANDLER(truncate, pointer path, off_t size) {
   char name[PATH_MAX];
   open_file file = {0};
-  SCOPED_DESCRIPTOR found = file.copy = read_path(self, path, name) ? -1 : find_file(self, AT_FDCWD, name, true, &file.status);
+  SCOPED_DESCRIPTOR found = file.copy =
+    read_path(self, path, name) ? -1 : find_file(self, AT_FDCWD, name, true, &file.status);
   if (found < 0 || size < 0 || !S_ISREG(file.status.st_mode)) return NATIVE;
   file.inode = find_inode(machine, file.status.st_dev, file.status.st_ino);
   return resize(self, &file, size);
@@ -140,12 +151,16 @@ HANDLER(fallocate, int descriptor, int mode, off_t offset, off_t size) {
   if (file.error || offset < 0 || size <= 0 || offset > INT64_MAX - size) return NATIVE;
   if (!S_ISREG(file.status.st_mode) || !is_writable(&file)) return NATIVE;
   bool punches = mode == (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE);
-  if (mode & ~FALLOC_FL_KEEP_SIZE && !punches) return reject_call(self, EOPNOTSUPP, "fallocate that zeroes, moves or unshares a range");
-  int64_t result = begin_file_action(self, VT_AT_TRUNCATE, &file) ?: punches ? perform(self) : check_space(self, &file, offset + size);
+  if (mode & ~FALLOC_FL_KEEP_SIZE && !punches)
+    return reject_call(self, EOPNOTSUPP, "fallocate that zeroes, moves or unshares a range");
+  int64_t result = begin_file_action(self, VT_AT_TRUNCATE, &file)
+    ?: punches ? perform(self)
+               : check_space(self, &file, offset + size);
   if (result) return result;
   touch(machine, file.inode, MODIFIED | CHANGED);
   if (punches && is_reported(machine, &file)) {
-    report_change(machine, file.status.st_dev, (vt_change){VT_ZEROED, file.status.st_ino, .offset = offset, .count = size});
+    report_change(
+      machine, file.status.st_dev, (vt_change){VT_ZEROED, file.status.st_ino, .offset = offset, .count = size});
   }
   if (mode || offset + size <= file.status.st_size) return 0;
   // Servers preallocate hundreds of megabytes for their logs. A hole also reads as zeros, and uses no memory.
@@ -159,8 +174,10 @@ HANDLER(fallocate, int descriptor, int mode, off_t offset, off_t size) {
 static void note_shared_mapping(thread *self, const open_file *file, int protection) {
   // The mapping can be made writable later.
   if ((fcntl(file->copy, F_GETFL) & O_ACCMODE) != O_RDWR || !is_on_disk(self->machine, file)) return;
-  report_change(self->machine, file->status.st_dev, (vt_change){VT_MAPPED, file->status.st_ino, .descriptor = file->copy});
-  if (protection & PROT_WRITE) record_approximation(self, "Writes to a mapped file do not update its timestamps until msync.");
+  report_change(
+    self->machine, file->status.st_dev, (vt_change){VT_MAPPED, file->status.st_ino, .descriptor = file->copy});
+  if (protection & PROT_WRITE)
+    record_approximation(self, "Writes to a mapped file do not update its timestamps until msync.");
 }
 
 HANDLER(mmap, pointer address, size_t size, int protection, int flags, int descriptor, off_t offset) {
@@ -189,7 +206,8 @@ static vt_change sync_of(const vt_machine *machine, const open_file *file) {
 /// Queues a sync and reports it to the observer. `change` identifies the data to make durable.
 static pending_sync *add_sync(vt_machine *machine, vt_change change, void *owner, void (*finish)(pending_sync *)) {
   pending_sync **link = &machine->syncs, *new = allocate(sizeof *new);
-  *new = (pending_sync){.number = ++machine->sync_count, .may_fail = true, .owner = owner, .finish = finish, .notified = -1};
+  *new = (pending_sync){
+    .number = ++machine->sync_count, .may_fail = true, .owner = owner, .finish = finish, .notified = -1};
   change.kind = VT_SYNC_BEGUN;
   change.sync = new->number;
   machine->observer.on_change(machine->observer.context, &change);
@@ -197,7 +215,8 @@ static pending_sync *add_sync(vt_machine *machine, vt_change change, void *owner
   return *link = new;
 }
 
-pending_sync *request_sync(vt_machine *machine, const open_file *file, void *owner, void (*finish)(pending_sync *)) {
+pending_sync *request_sync(
+  vt_machine *machine, const open_file *file, void *owner, void (*finish)(pending_sync *)) {
   return is_on_disk(machine, file) ? add_sync(machine, sync_of(machine, file), owner, finish) : NULL;
 }
 
@@ -283,7 +302,8 @@ HANDLER(msync, pointer address, size_t size, int flags) {
   shared_location location = find_shared_location(self->process, address, path);
   if (!location.device || (machine->network && !is_disk_device(machine, location.device))) return NATIVE;
   touch(machine, find_inode(machine, location.device, location.inode), MODIFIED | CHANGED);
-  vt_change change = {.inode = location.inode, .is_data_only = true, .is_shared = is_shared(machine, location.device)};
+  vt_change change = {
+    .inode = location.inode, .is_data_only = true, .is_shared = is_shared(machine, location.device)};
   return await(self, change, NULL, begin_action(self, VT_AT_SYNC, path, NULL), 0);
 }
 

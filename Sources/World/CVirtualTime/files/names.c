@@ -34,10 +34,13 @@ int find_file(const thread *self, int directory, const char *name, bool follows_
   }
   strcat(path, name + length);
   struct open_how how = {
-    .flags = O_PATH | O_CLOEXEC | (follows_symlinks ? 0 : O_NOFOLLOW), .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
+    .flags = O_PATH | O_CLOEXEC | (follows_symlinks ? 0 : O_NOFOLLOW),
+    .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
   int file;
   // Resolving a path with `..` fails with EAGAIN if any file on the host is renamed concurrently.
-  do { file = (int)syscall(SYS_openat2, self->machine->root, path, &how, sizeof how); } while (file < 0 && errno == EAGAIN);
+  do {
+    file = (int)syscall(SYS_openat2, self->machine->root, path, &how, sizeof how);
+  } while (file < 0 && errno == EAGAIN);
   if (file < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM)) vt_fail("looking up a file");
   if (file >= 0 && fstat(file, status)) vt_fail("fstat");
   return file < 0 ? -errno : file;
@@ -88,7 +91,8 @@ static void find_entry_at(thread *self, int start, char *path, entry *found) {
   SCOPED_DESCRIPTOR copy = directory.copy = find_file(self, start, path, true, &directory.status);
   *found = (entry){.name = ""};
   if (copy == -ELOOP || (copy < 0 && !strncmp(path, "/proc/", 6))) {
-    record_approximation(self, "A power loss may undo a directory change made through a /proc symlink, even after a sync.");
+    record_approximation(
+      self, "A power loss may undo a directory change made through a /proc symlink, even after a sync.");
   }
   if (copy < 0) return;
   found->directory = find_inode(self->machine, directory.status.st_dev, directory.status.st_ino);
@@ -96,7 +100,8 @@ static void find_entry_at(thread *self, int start, char *path, entry *found) {
   if (strcmp(path_of(copy, found->path), "/")) strcat(found->path, "/");
   found->name = strcpy(strchr(found->path, 0), name);
   struct stat status;
-  if (!fstatat(copy, name, &status, AT_SYMLINK_NOFOLLOW)) found->file = find_inode(self->machine, status.st_dev, status.st_ino);
+  if (!fstatat(copy, name, &status, AT_SYMLINK_NOFOLLOW))
+    found->file = find_inode(self->machine, status.st_dev, status.st_ino);
 }
 
 static void find_entry(thread *self, file_name file, entry *found) {
@@ -105,7 +110,9 @@ static void find_entry(thread *self, file_name file, entry *found) {
   find_entry_at(self, file.directory, path, found);
 }
 
-static vt_name name_of(const entry *entry) { return (vt_name){entry->directory ? entry->directory->number : 0, entry->name}; }
+static vt_name name_of(const entry *entry) {
+  return (vt_name){entry->directory ? entry->directory->number : 0, entry->name};
+}
 
 static void touch_entry(vt_machine *machine, const entry *entry) {
   touch(machine, entry->file, CHANGED);
@@ -119,9 +126,11 @@ static void note_new_file(thread *self, const entry *new) {
   SCOPED_DESCRIPTOR file = new->directory ? find_file(self, AT_FDCWD, new->path, false, &status) : -1;
   if (file < 0) return;
   touch_entry(self->machine, new);
-  touch(self->machine, find_inode(self->machine, status.st_dev, status.st_ino), ACCESSED | MODIFIED | CHANGED | BORN);
+  touch(
+    self->machine, find_inode(self->machine, status.st_dev, status.st_ino), ACCESSED | MODIFIED | CHANGED | BORN);
   ssize_t length = S_ISLNK(status.st_mode) ? readlinkat(file, "", target, sizeof target) : 0;
-  vt_change change = {VT_CREATED, status.st_ino, name_of(new), .mode = status.st_mode, .bytes = target, .count = MAX(length, 0)};
+  vt_change change = {VT_CREATED,      status.st_ino,          name_of(new), .mode = status.st_mode,
+                      .bytes = target, .count = MAX(length, 0)};
   if (new->is_on_disk) report_change(self->machine, status.st_dev, change);
 }
 
@@ -154,10 +163,12 @@ static int64_t add_link(thread *self, file_name file) {
 static int64_t remove_name(thread *self, file_name file) {
   entry old;
   find_entry(self, file, &old);
-  int64_t result = (old.is_on_disk && old.file ? begin_action(self, VT_AT_REMOVE, old.path, NULL) : 0) ?: perform(self);
+  int64_t result =
+    (old.is_on_disk && old.file ? begin_action(self, VT_AT_REMOVE, old.path, NULL) : 0) ?: perform(self);
   if (result) return result;
   touch_entry(self->machine, &old);
-  if (old.is_on_disk) report_change(self->machine, old.directory->device, (vt_change){VT_REMOVED, .name = name_of(&old)});
+  if (old.is_on_disk)
+    report_change(self->machine, old.directory->device, (vt_change){VT_REMOVED, .name = name_of(&old)});
   return 0;
 }
 
@@ -168,7 +179,8 @@ static int64_t change_name(thread *self, file_name from, file_name to, bool exch
   find_entry(self, from, &old);
   find_entry(self, to, &new);
   bool is_on_disk = old.is_on_disk || new.is_on_disk;
-  int64_t result = (is_on_disk && old.file ? begin_action(self, VT_AT_RENAME, old.path, new.path) : 0) ?: perform(self);
+  int64_t result =
+    (is_on_disk && old.file ? begin_action(self, VT_AT_RENAME, old.path, new.path) : 0) ?: perform(self);
   if (result) return result;
   touch_entry(self->machine, &old);
   touch_entry(self->machine, &new);
@@ -225,7 +237,8 @@ static int64_t set_microseconds(thread *self, file_name file, pointer address) {
   if (!address || !read_memory(self, address, given, sizeof given)) return set_times(self, file, NULL);
   if ((uint64_t)given[0].tv_usec >= 1000000 || (uint64_t)given[1].tv_usec >= 1000000) return -EINVAL;
   return set_times(
-    self, file, (struct timespec[]){{given[0].tv_sec, given[0].tv_usec * 1000}, {given[1].tv_sec, given[1].tv_usec * 1000}});
+    self, file,
+    (struct timespec[]){{given[0].tv_sec, given[0].tv_usec * 1000}, {given[1].tv_sec, given[1].tv_usec * 1000}});
 }
 
 HANDLER(mkdir, pointer path) { return create(self, named(path)); }
@@ -239,7 +252,9 @@ HANDLER(unlink, pointer path) { return remove_name(self, named(path)); }
 HANDLER(rmdir, pointer path) { return remove_name(self, named(path)); }
 HANDLER(unlinkat, int directory, pointer path) { return remove_name(self, named_in(directory, path)); }
 HANDLER(link, pointer old, pointer new) { return add_link(self, named(new)); }
-HANDLER(linkat, int old_directory, pointer old, int new_directory, pointer new) { return add_link(self, named_in(new_directory, new)); }
+HANDLER(linkat, int old_directory, pointer old, int new_directory, pointer new) {
+  return add_link(self, named_in(new_directory, new));
+}
 HANDLER(rename, pointer old, pointer new) { return change_name(self, named(old), named(new), false); }
 
 HANDLER(renameat, int old_directory, pointer old, int new_directory, pointer new) {
@@ -267,7 +282,9 @@ HANDLER(lremovexattr, pointer path) { return change_attributes(self, named(path)
 HANDLER(fremovexattr, int descriptor) { return change_attributes(self, named_in(descriptor, 0)); }
 
 HANDLER(utimes, pointer path, pointer times) { return set_microseconds(self, followed(path), times); }
-HANDLER(futimesat, int directory, pointer path, pointer times) { return set_microseconds(self, with_flags(directory, path, 0), times); }
+HANDLER(futimesat, int directory, pointer path, pointer times) {
+  return set_microseconds(self, with_flags(directory, path, 0), times);
+}
 
 HANDLER(utime, pointer path, pointer times) {
   struct utimbuf given;
@@ -277,7 +294,9 @@ HANDLER(utime, pointer path, pointer times) {
 
 HANDLER(utimensat, int directory, pointer path, pointer times, int flags) {
   struct timespec given[2];
-  return set_times(self, with_flags(directory, path, flags), times && read_memory(self, times, given, sizeof given) ? given : NULL);
+  return set_times(
+    self, with_flags(directory, path, flags),
+    times && read_memory(self, times, given, sizeof given) ? given : NULL);
 }
 
 // MARK: Opening
@@ -311,8 +330,9 @@ static int64_t open_pipe(thread *self, file_name file, int flags, int found) {
     self->copies->fd = reopen(found, O_RDONLY);
     self->file_count = 1;
   }
-  int64_t result =
-    reads && self->copies->fd >= 0 && !has_writer(self->copies->fd) ? -ENXIO : perform_open(self, file, flags | O_NONBLOCK, 0);
+  int64_t result = reads && self->copies->fd >= 0 && !has_writer(self->copies->fd)
+    ? -ENXIO
+    : perform_open(self, file, flags | O_NONBLOCK, 0);
   if (result == -ENXIO) return wait_for(self, CHANGE, NEVER, 0, -ERESTARTSYS);
   SCOPED_DESCRIPTOR copy = result < 0 ? -1 : copy_descriptor(self, (int)result);
   if (copy >= 0) fcntl(copy, F_SETFL, flags);
@@ -376,7 +396,8 @@ static int64_t open_file_for(thread *self, file_name file, int flags, mode_t mod
   if (found >= 0 && (flags & (O_CREAT | O_EXCL)) == (O_CREAT | O_EXCL)) return NATIVE;
   if (found >= 0 && S_ISFIFO(status.st_mode) && status.st_dev != machine->pipe_device) {
     if (is_host_pipe(machine, &status)) return -EACCES;
-    return flags & O_NONBLOCK || (flags & O_ACCMODE) == O_RDWR ? open_pipe_nonblocking(self) : open_pipe(self, file, flags, found);
+    return flags & O_NONBLOCK || (flags & O_ACCMODE) == O_RDWR ? open_pipe_nonblocking(self)
+                                                               : open_pipe(self, file, flags, found);
   }
   // A terminal can generate signals.
   if (found >= 0 && status.st_dev == machine->terminal_device) machine->has_hidden_signals = true;
@@ -403,11 +424,14 @@ HANDLER(open, pointer path, int flags, mode_t mode) { return open_file_for(self,
 HANDLER(openat, int directory, pointer path, int flags, mode_t mode) {
   return open_file_for(self, named_in(directory, path), flags, mode);
 }
-HANDLER(creat, pointer path, mode_t mode) { return open_file_for(self, named(path), O_CREAT | O_WRONLY | O_TRUNC, mode); }
+HANDLER(creat, pointer path, mode_t mode) {
+  return open_file_for(self, named(path), O_CREAT | O_WRONLY | O_TRUNC, mode);
+}
 
 HANDLER(openat2, int directory, pointer path, pointer how_at, size_t size) {
   struct open_how how;
-  if (size < sizeof how || !read_memory(self, how_at, &how, sizeof how)) return size < sizeof how ? -EINVAL : -EFAULT;
+  if (size < sizeof how || !read_memory(self, how_at, &how, sizeof how))
+    return size < sizeof how ? -EINVAL : -EFAULT;
   // With this flag, the tracer and the kernel would resolve the path to different files.
   if (how.resolve & RESOLVE_IN_ROOT) return reject_call(self, ENOSYS, "openat2 with RESOLVE_IN_ROOT");
   return open_file_for(self, named_in(directory, path), (int)how.flags, (mode_t)how.mode);

@@ -24,21 +24,25 @@ static bool copy_files(thread *self, nfds_t count) {
   bool are_open = true;
   for (nfds_t index = 0; index < count; index++) {
     struct pollfd each = self->files[index];
-    self->copies[index] = (struct pollfd){.fd = each.fd < 0 ? -1 : copy_descriptor(self, each.fd), .events = each.events};
+    self->copies[index] =
+      (struct pollfd){.fd = each.fd < 0 ? -1 : copy_descriptor(self, each.fd), .events = each.events};
     if (each.fd >= 0 && self->copies[index].fd < 0) are_open = false;
   }
   self->file_count = count;
   return are_open;
 }
 
-static bool is_select(const thread *self) { return self->call.number == SYS_select || self->call.number == SYS_pselect6; }
+static bool is_select(const thread *self) {
+  return self->call.number == SYS_select || self->call.number == SYS_pselect6;
+}
 
 bool has_ready_file(thread *self) {
   if (!self->file_count || poll(self->copies, self->file_count, 0) <= 0) return false;
   if (!is_select(self)) return true;
   // `poll` reports a hangup for every descriptor, but `select` only for descriptors in the read set.
   for (const struct pollfd *each = self->copies; each < self->copies + self->file_count; each++) {
-    int accepted = each->events | (each->events & POLLIN ? POLLHUP | POLLERR : 0) | (each->events & POLLOUT ? POLLERR : 0);
+    int accepted =
+      each->events | (each->events & POLLIN ? POLLHUP | POLLERR : 0) | (each->events & POLLOUT ? POLLERR : 0);
     if (each->revents & accepted) return true;
   }
   return false;
@@ -82,7 +86,8 @@ static timing in_milliseconds(int index, int timeout, int mask_index) {
 static void write_time_left(thread *self, timing timing) {
   pointer to = self->call.arguments[timing.timeout_index];
   if (timing.form < REMAINING_TIMESPEC || !to || self->call.deadline == NEVER) return;
-  struct timespec left = to_timespec(MIN(MAX(self->call.deadline - current_time(self->machine), 0), timing.duration));
+  struct timespec left =
+    to_timespec(MIN(MAX(self->call.deadline - current_time(self->machine), 0), timing.duration));
   if (timing.form == REMAINING_TIMEVAL) left.tv_nsec /= 1000;
   write_memory(self, to, &left, sizeof left);
 }
@@ -105,7 +110,8 @@ static int64_t let_kernel_poll(thread *self, timing timing) {
 static int64_t poll_in_thread(thread *self, timing timing) {
   uint64_t arguments[6];
   memcpy(arguments, self->call.arguments, sizeof arguments);
-  arguments[timing.timeout_index] = timing.form == MILLISECONDS ? 0 : stage_argument(self, &(struct timespec){0}, sizeof(struct timespec));
+  arguments[timing.timeout_index] =
+    timing.form == MILLISECONDS ? 0 : stage_argument(self, &(struct timespec){0}, sizeof(struct timespec));
   if (timing.mask_index) arguments[timing.mask_index] = 0;
   return perform_call(self, self->call.number, arguments);
 }
@@ -193,13 +199,16 @@ HANDLER(select, int limit, pointer readable, pointer writable, pointer exception
   return select_files(self, limit, (pointer[]){readable, writable, exceptional}, timing);
 }
 
-HANDLER(pselect6, int limit, pointer readable, pointer writable, pointer exceptional, pointer timeout, pointer mask_and_size) {
+HANDLER(
+  pselect6, int limit, pointer readable, pointer writable, pointer exceptional, pointer timeout,
+  pointer mask_and_size) {
   uint64_t mask[2] = {0};
   if (mask_and_size && !read_memory(self, mask_and_size, mask, sizeof mask)) return -EFAULT;
   if (mask[0] && mask[1] != sizeof(uint64_t)) return -EINVAL;
   self->call.blocked_signals = mask[0];
   return select_files(
-    self, limit, (pointer[]){readable, writable, exceptional}, (timing){read_timespec(self, timeout), 4, REMAINING_TIMESPEC, 5});
+    self, limit, (pointer[]){readable, writable, exceptional},
+    (timing){read_timespec(self, timeout), 4, REMAINING_TIMESPEC, 5});
 }
 
 static int64_t wait_for_epoll(thread *self, int descriptor, int max_events, pointer mask, timing timing) {
@@ -217,7 +226,8 @@ HANDLER(epoll_wait, int descriptor, pointer events, int max_events, int timeout)
 }
 
 HANDLER(epoll_pwait, int descriptor, pointer events, int max_events, int timeout, pointer mask) {
-  return wait_for_epoll(self, descriptor, max_events, mask, in_milliseconds(3, adjust_poll_timeout(self, timeout), 4));
+  return wait_for_epoll(
+    self, descriptor, max_events, mask, in_milliseconds(3, adjust_poll_timeout(self, timeout), 4));
 }
 
 HANDLER(epoll_pwait2, int descriptor, pointer events, int max_events, pointer timeout, pointer mask) {

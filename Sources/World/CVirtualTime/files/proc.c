@@ -27,7 +27,9 @@ static char state_of(const query *query) {
   const thread *subject = query->subject;
   if (!subject) return query->is_init ? 'S' : 'Z';
   if (subject->process->is_stopped) return 'T';
-  return subject->waits == READY || subject->waits == DELAY || subject->waits == SPIN ? 'R' : subject->waits == SYNC ? 'D' : 'S';
+  return subject->waits == READY || subject->waits == DELAY || subject->waits == SPIN ? 'R'
+    : subject->waits == SYNC                                                          ? 'D'
+                                                                                      : 'S';
 }
 
 static void note_memory(const query *query) {
@@ -39,14 +41,15 @@ static void describe_stat(const query *query, buffer *text) {
   int parent, group, session, terminal, foreground, threads;
   if (!name_end) return;
   sscanf(
-    name_end, ") %*c %d %d %d %d %d %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %d", &parent, &group, &session, &terminal,
-    &foreground, &threads);
+    name_end, ") %*c %d %d %d %d %d %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %d", &parent, &group, &session,
+    &terminal, &foreground, &threads);
   const process *process = query->subject ? query->subject->process : &(struct process){0};
   int64_t time = query->subject && query->is_thread ? query->subject->cpu_time : process->cpu_time;
   append(text, query->real, name_end - query->real);
   print(text, ") %c %d %d %d %d %d 4194304 0 0 0 0", state_of(query), parent, group, session, terminal, foreground);
   print(
-    text, " %lld 0 %lld 0 %d %d %d 0", time / TICK, process->children_time / TICK, 20 + process->nice, process->nice, threads);
+    text, " %lld 0 %lld 0 %d %d %d 0", time / TICK, process->children_time / TICK, 20 + process->nice,
+    process->nice, threads);
   print(text, " %lld %d %d %lu", process->started / TICK, VIRTUAL_SIZE << 10, RESIDENT_SIZE / 4, RLIM_INFINITY);
   print(text, " 0 0 0 0 0 0 0 0 0 0 0 0 17 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n");
   note_memory(query);
@@ -77,7 +80,9 @@ static void describe_status(const query *query, buffer *text) {
   copy_lines(query, text, (const char *[]){"NStgid", "NSpid", "NSpgid", "NSsid", NULL});
   if (state != 'Z') {
     print(text, "VmPeak:\t%8d kB\nVmSize:\t%8d kB\nVmLck:\t%8d kB\n", VIRTUAL_SIZE, VIRTUAL_SIZE, 0);
-    print(text, "VmHWM:\t%8d kB\nVmRSS:\t%8d kB\nRssAnon:\t%8d kB\nVmSwap:\t%8d kB\n", RESIDENT_SIZE, RESIDENT_SIZE, RESIDENT_SIZE, 0);
+    print(
+      text, "VmHWM:\t%8d kB\nVmRSS:\t%8d kB\nRssAnon:\t%8d kB\nVmSwap:\t%8d kB\n", RESIDENT_SIZE, RESIDENT_SIZE,
+      RESIDENT_SIZE, 0);
     note_memory(query);
   }
   copy_lines(query, text, (const char *[]){"Threads", NULL});
@@ -95,10 +100,12 @@ static void describe_statm(const query *query, buffer *text) {
 
 static void describe_limits(const query *query, buffer *text) {
   static const char *const names[][2] = {
-    {"cpu time", "seconds"}, {"file size", "bytes"}, {"data size", "bytes"}, {"stack size", "bytes"}, {"core file size", "bytes"},
-    {"resident set", "bytes"}, {"processes", "processes"}, {"open files", "files"}, {"locked memory", "bytes"},
-    {"address space", "bytes"}, {"file locks", "locks"}, {"pending signals", "signals"}, {"msgqueue size", "bytes"},
-    {"nice priority", ""}, {"realtime priority", ""}, {"realtime timeout", "us"}};
+    {"cpu time", "seconds"},    {"file size", "bytes"},      {"data size", "bytes"},
+    {"stack size", "bytes"},    {"core file size", "bytes"}, {"resident set", "bytes"},
+    {"processes", "processes"}, {"open files", "files"},     {"locked memory", "bytes"},
+    {"address space", "bytes"}, {"file locks", "locks"},     {"pending signals", "signals"},
+    {"msgqueue size", "bytes"}, {"nice priority", ""},       {"realtime priority", ""},
+    {"realtime timeout", "us"}};
   const struct rlimit *limits = query->subject ? query->subject->process->limits : initial_limits;
   print(text, "%-25s %-20s %-20s %-10s\n", "Limit", "Soft Limit", "Hard Limit", "Units");
   for (size_t resource = 0; resource < COUNT(names); resource++) {
@@ -120,15 +127,17 @@ static void describe_maps(const query *query, buffer *text) {
     int length = 0;
     // Copy the line, because `sscanf` would call `strlen` on the entire remaining text.
     memcpy(fields, line, MIN((size_t)(end - line), sizeof fields - 1));
-    if (sscanf(fields, "%lx-%lx %4s %lx %x:%x %lu %n", &from, &until, access, &offset, &high, &low, &number, &length) < 7) {
+    if (
+      sscanf(fields, "%lx-%lx %4s %lx %x:%x %lu %n", &from, &until, access, &offset, &high, &low, &number, &length)
+      < 7) {
       continue;
     }
     if (is_in_clock_page(from)) continue;
     dev_t device = number ? virtual_device(machine, makedev(high, low)) : 0;
     number = number ? virtual_inode(machine, makedev(high, low), number) : 0;
     snprintf(
-      fields, sizeof fields, "%08lx-%08lx %s %08lx %02x:%02x %lu ", from, until, access, offset, major(device), minor(device),
-      number);
+      fields, sizeof fields, "%08lx-%08lx %s %08lx %02x:%02x %lu ", from, until, access, offset, major(device),
+      minor(device), number);
     print(text, "%-*s%.*s\n", line + length < end ? 73 : 0, fields, (int)(end - line - length), line + length);
   }
 }
@@ -142,8 +151,8 @@ static void describe_processor_time(const query *query, buffer *text) {
     print(text, "%s %lld 0 0 %lld 0 0 0 0 0 0\n", line ? "cpu0" : "cpu ", busy / TICK, (up - busy) / TICK);
   }
   print(
-    text, "intr 0\nctxt 0\nbtime %lld\nprocesses %d\nprocs_running 1\nprocs_blocked 0\n", (machine->wall - up) / SECOND,
-    machine->last_virtual_tid);
+    text, "intr 0\nctxt 0\nbtime %lld\nprocesses %d\nprocs_running 1\nprocs_blocked 0\n",
+    (machine->wall - up) / SECOND, machine->last_virtual_tid);
 }
 
 static void describe_uptime(const query *query, buffer *text) {
@@ -153,7 +162,9 @@ static void describe_uptime(const query *query, buffer *text) {
 }
 
 static void describe_load(const query *query, buffer *text) {
-  print(text, "0.00 0.00 0.00 1/%zu %d\n", query->reader->machine->thread_count + 1, query->reader->machine->last_virtual_tid);
+  print(
+    text, "0.00 0.00 0.00 1/%zu %d\n", query->reader->machine->thread_count + 1,
+    query->reader->machine->last_virtual_tid);
 }
 
 static void describe_memory(const query *query, buffer *text) {
@@ -169,7 +180,8 @@ static void describe_memory(const query *query, buffer *text) {
 
 static void print_identifier(buffer *text, uint64_t high, uint64_t low) {
   print(
-    text, "%08lx-%04lx-4%03lx-8%03lx-%012lx\n", high >> 32, high >> 16 & 0xFFFF, high & 0xFFF, low >> 52, low & 0xFFFFFFFFFFFF);
+    text, "%08lx-%04lx-4%03lx-8%03lx-%012lx\n", high >> 32, high >> 16 & 0xFFFF, high & 0xFFF, low >> 52,
+    low & 0xFFFFFFFFFFFF);
 }
 
 static void describe_random(const query *query, buffer *text) {
@@ -215,7 +227,8 @@ static const struct {
   {"*/oom_score", "0\n"},
   {"*/wchan", "0"},
   {"*/loginuid", "4294967295"},
-  {"cpuinfo", "processor\t: 0\nmodel name\t: x86-64\ncpu MHz\t\t: 1000.000\ncpu cores\t: 1\nflags\t\t: sse sse2\n\n"},
+  {"cpuinfo",
+   "processor\t: 0\nmodel name\t: x86-64\ncpu MHz\t\t: 1000.000\ncpu cores\t: 1\nflags\t\t: sse sse2\n\n"},
   {"version", "Linux version " RELEASE " #1 SMP\n"},
   {"cmdline", "root=/dev/sda2\n"},
   {"filesystems", "\text4\nnodev\tproc\n"},

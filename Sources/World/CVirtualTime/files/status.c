@@ -28,7 +28,8 @@ void touch(vt_machine *machine, inode *file, int times) {
 
 void note_access(vt_machine *machine, inode *file) {
   touch(machine, file, 0);
-  bool is_old = file->accessed <= MAX(file->modified, file->changed) || file->accessed < machine->wall - 86400 * SECOND;
+  bool is_old =
+    file->accessed <= MAX(file->modified, file->changed) || file->accessed < machine->wall - 86400 * SECOND;
   if (is_old) touch(machine, file, ACCESSED);
 }
 
@@ -36,7 +37,8 @@ uint64_t virtual_inode(vt_machine *machine, dev_t device, ino_t number) {
   inode *file = find_inode(machine, device, number);
   // The kernel may evict and renumber an inode in `/proc`. That must not affect the numbers of other files.
   if (!file->virtual_number) {
-    file->virtual_number = device == machine->proc_device ? ++machine->virtual_proc_inode_count : ++machine->virtual_inode_count;
+    file->virtual_number =
+      device == machine->proc_device ? ++machine->virtual_proc_inode_count : ++machine->virtual_inode_count;
   }
   return file->virtual_number;
 }
@@ -51,11 +53,14 @@ dev_t virtual_device(const vt_machine *machine, dev_t device) {
 /// Whether a path belongs to an installed package. Such files have the same timestamps on every host.
 static bool is_installed(const char *name) {
   // The other directories are symlinks into `/usr`.
-  return !strncmp(name, "/usr/", 5) || !strncmp(name, "/bin/", 5) || !strncmp(name, "/sbin/", 6) || !strncmp(name, "/lib", 4);
+  return !strncmp(name, "/usr/", 5) || !strncmp(name, "/bin/", 5) || !strncmp(name, "/sbin/", 6)
+    || !strncmp(name, "/lib", 4);
 }
 
-/// Whether programs see the real modification time of a regular file. Python and Java compare it with the time in their caches.
-static bool keeps_real_time(const thread *self, const inode *file, const struct stat *status, int directory, pointer path) {
+/// Whether programs see the real modification time of a regular file. Python and Java compare it with the time in
+/// their caches.
+static bool keeps_real_time(
+  const thread *self, const inode *file, const struct stat *status, int directory, pointer path) {
   const vt_machine *machine = self->machine;
   if (file->changes || !status->st_nlink || file->device == machine->proc_device) return false;
   if (has_device(&machine->overlay_devices, file->device)) return true;
@@ -92,7 +97,8 @@ static struct timespec virtualize_status(const thread *self, struct stat *status
   }
   if (S_ISDIR(status->st_mode)) status->st_size = device == machine->proc_device ? 0 : 4096;
   if (is_mounted || device == machine->proc_device) status->st_nlink = 1;
-  status->st_uid = status->st_gid = is_mounted || (device == machine->proc_device && status->st_uid != USER) ? 0 : USER;
+  status->st_uid = status->st_gid =
+    is_mounted || (device == machine->proc_device && status->st_uid != USER) ? 0 : USER;
   // Report the calling user as the owner: any user can modify the file, and servers check that they own their data.
   if (machine->is_container && !is_image_file) {
     status->st_uid = self->credentials.user.effective;
@@ -108,7 +114,8 @@ static struct timespec virtualize_status(const thread *self, struct stat *status
 static int64_t describe_file(thread *self, int directory, pointer path, pointer to) {
   struct stat status;
   const call *call = &self->call;
-  int64_t result = path ? perform_on_file(self, call->number, call->arguments, call->number == SYS_newfstatat) : perform(self);
+  int64_t result =
+    path ? perform_on_file(self, call->number, call->arguments, call->number == SYS_newfstatat) : perform(self);
   if (result || !read_memory(self, to, &status, sizeof status)) return result;
   virtualize_status(self, &status, directory, path);
   return copy_out(self, to, &status, sizeof status);
@@ -158,7 +165,11 @@ static int64_t describe_file_system(thread *self, pointer to) {
   if (result || !read_memory(self, to, &real, sizeof real)) return result;
   // 0x20 is ST_VALID, which marks the other flags as valid.
   struct statfs reported = {
-    .f_type = real.f_type, .f_bsize = 4096, .f_frsize = 4096, .f_namelen = 255, .f_flags = 0x20 | (real.f_flags & ST_RDONLY)};
+    .f_type = real.f_type,
+    .f_bsize = 4096,
+    .f_frsize = 4096,
+    .f_namelen = 255,
+    .f_flags = 0x20 | (real.f_flags & ST_RDONLY)};
   if (
     real.f_type != PROC_SUPER_MAGIC && real.f_type != DEVPTS_SUPER_MAGIC && real.f_type != PIPEFS_MAGIC
     && real.f_type != SOCKFS_MAGIC) {
@@ -181,7 +192,9 @@ HANDLER(fstatfs, int descriptor, pointer to) { return describe_file_system(self,
 static int64_t read_link(thread *self, int directory, pointer path, pointer to, int capacity) {
   vt_machine *machine = self->machine;
   char name[PATH_MAX], text[ARGUMENT_AREA_SIZE + 1] = "", kind[24];
-  if (capacity <= 0 || read_path(self, path, name) || (*name == '/' && strncmp(name, "/proc/", 6) && strncmp(name, "/dev/", 5))) {
+  if (
+    capacity <= 0 || read_path(self, path, name)
+    || (*name == '/' && strncmp(name, "/proc/", 6) && strncmp(name, "/dev/", 5))) {
     return NATIVE;
   }
   int64_t length = perform_as(self, SYS_readlinkat, directory, path, ARGUMENT_AREA, ARGUMENT_AREA_SIZE);
@@ -191,14 +204,17 @@ static int64_t read_link(thread *self, int directory, pointer path, pointer to, 
   if (sscanf(text, "%20[a-z_]:[%lu]", kind, &number) == 2) {
     bool is_pipe = !strcmp(kind, "pipe"), is_socket = !strcmp(kind, "socket");
     dev_t device = is_pipe ? machine->pipe_device : is_socket ? machine->socket_device : 0;
-    length = is_pipe && find_inode(machine, device, number)->timer ? sprintf(text, "anon_inode:[timerfd]")
+    length = is_pipe && find_inode(machine, device, number)->timer
+      ? sprintf(text, "anon_inode:[timerfd]")
       : sprintf(text, "%s:[%lu]", kind, virtual_inode(machine, device, number));
   }
   return copy_out(self, to, text, MIN(length, capacity)) ?: MIN(length, capacity);
 }
 
 HANDLER(readlink, pointer path, pointer to, int capacity) { return read_link(self, AT_FDCWD, path, to, capacity); }
-HANDLER(readlinkat, int directory, pointer path, pointer to, int capacity) { return read_link(self, directory, path, to, capacity); }
+HANDLER(readlinkat, int directory, pointer path, pointer to, int capacity) {
+  return read_link(self, directory, path, to, capacity);
+}
 
 // MARK: Directories
 // Directory entries are sorted by name, because the real order depends on the file system and on the creation
@@ -252,8 +268,8 @@ HANDLER(getdents64, int descriptor, pointer to, unsigned capacity) {
   if (!position || machine->listing.directory != directory.inode) {
     free_listing(machine);
     machine->listing.directory = directory.inode;
-    machine->listing.count =
-      scandirat64(directory.copy, ".", &machine->listing.entries, NULL, is_in_proc ? compare_in_proc : compare_names);
+    machine->listing.count = scandirat64(
+      directory.copy, ".", &machine->listing.entries, NULL, is_in_proc ? compare_in_proc : compare_names);
   }
   struct dirent64 **entries = machine->listing.entries;
   int count = machine->listing.count;

@@ -22,7 +22,8 @@ static bool is_stream_socket(const open_file *file) {
 
 /// Whether the thread's call must be executed as one or more different system calls.
 static bool is_indirect(const thread *self) {
-  return self->call.number == SYS_vmsplice || self->call.number == SYS_sendmmsg || self->call.number == SYS_recvmmsg;
+  return self->call.number == SYS_vmsplice || self->call.number == SYS_sendmmsg
+    || self->call.number == SYS_recvmmsg;
 }
 
 /// Transfers as much data as possible without blocking. After a partial transfer, continues with one buffer at a
@@ -37,8 +38,11 @@ static int64_t transfer_part(thread *self, const open_file *file, const transfer
   }
   const struct iovec *part = transfer->data->parts;
   while (!part->iov_len) part++;
-  long number = transfer->is_message ? (transfer->writes ? SYS_sendto : SYS_recvfrom) : transfer->writes ? SYS_write : SYS_read;
-  return perform_nonblocking(self, file, number, (uint64_t[6]){descriptor, (pointer)part->iov_base, part->iov_len, flags});
+  long number = transfer->is_message ? (transfer->writes ? SYS_sendto : SYS_recvfrom)
+    : transfer->writes               ? SYS_write
+                                     : SYS_read;
+  return perform_nonblocking(
+    self, file, number, (uint64_t[6]){descriptor, (pointer)part->iov_base, part->iov_len, flags});
 }
 
 /// Sleeps briefly in real time, because a kernel thread delivers a terminal's data and signals asynchronously.
@@ -51,7 +55,8 @@ static void settle_terminal(thread *self) {
 static int64_t transfer_in_parts(thread *self, const open_file *file, const transfer *transfer, bool may_wait) {
   uint64_t *progress = &self->call.progress;
   bool is_stream = !S_ISSOCK(file->status.st_mode) || is_stream_socket(file);
-  bool wants_all = may_wait && is_stream && (transfer->writes || (transfer->flags & (MSG_WAITALL | MSG_PEEK)) == MSG_WAITALL);
+  bool wants_all =
+    may_wait && is_stream && (transfer->writes || (transfer->flags & (MSG_WAITALL | MSG_PEEK)) == MSG_WAITALL);
   skip_bytes(transfer->data, *progress);
   int64_t result;
   while ((result = transfer_part(self, file, transfer)) > 0) {
@@ -98,7 +103,8 @@ static int64_t read_notifications(thread *self, const transfer *transfer) {
   int64_t size = perform(self);
   char *bytes = self->machine->scratch;
   if (size <= 0 || size > SCRATCH_SIZE || !read_buffers(self, transfer->data, bytes, size)) return size;
-  for (struct inotify_event *event = (void *)bytes; (char *)event < bytes + size; event = (void *)(event->name + event->len)) {
+  for (struct inotify_event *event = (void *)bytes; (char *)event < bytes + size;
+       event = (void *)(event->name + event->len)) {
     if (!event->cookie) continue;
     size_t index = ELEMENT_COUNT(uint32_t, *cookies);
     while (index && ELEMENTS(uint32_t, *cookies)[index - 1] != event->cookie) index--;
@@ -131,7 +137,8 @@ static int64_t read_file(thread *self, const open_file *file, const transfer *tr
     return begin_file_action(self, VT_AT_READ, file) ?: self->call.has_trigger_point ? perform(self) : NATIVE;
   }
   if (transfer->offset >= 0) return NATIVE;
-  bool is_simple = !is_indirect(self) && !(transfer->flags & (MSG_WAITALL | MSG_OOB)) && !is_terminal(&file->status);
+  bool is_simple =
+    !is_indirect(self) && !(transfer->flags & (MSG_WAITALL | MSG_OOB)) && !is_terminal(&file->status);
   if (!is_simple) return transfer_in_parts(self, file, transfer, may_wait_for(file, transfer));
   if (is_ready(file, POLLIN)) {
     bool may_be_inotify = machine->uses_inotify && !S_ISFIFO(mode) && !S_ISSOCK(mode);
@@ -139,10 +146,12 @@ static int64_t read_file(thread *self, const open_file *file, const transfer *tr
   }
   int flags = fcntl(file->copy, F_GETFL);
   if ((flags & O_ACCMODE) == O_WRONLY || (!transfer->data->size && !transfer->is_message)) return NATIVE;
-  if (flags & O_NONBLOCK || transfer->flags & (MSG_DONTWAIT | MSG_ERRQUEUE)) return wait_for(self, CHANGE, NO_WAIT, NATIVE, 0);
+  if (flags & O_NONBLOCK || transfer->flags & (MSG_DONTWAIT | MSG_ERRQUEUE))
+    return wait_for(self, CHANGE, NO_WAIT, NATIVE, 0);
   if (signals_to_read(self) && is_anonymous(file, "signalfd")) return NATIVE;
   // A named pipe that never had a writer is at end of file, although `poll` does not report that.
-  if (S_ISFIFO(mode) && file->status.st_dev != machine->pipe_device) return transfer_in_parts(self, file, transfer, true);
+  if (S_ISFIFO(mode) && file->status.st_dev != machine->pipe_device)
+    return transfer_in_parts(self, file, transfer, true);
   return wait_for_file(self, file, POLLIN);
 }
 
@@ -184,8 +193,9 @@ static int64_t write_file(thread *self, const open_file *file, const transfer *t
   if (error) return error;
   bool may_wait = may_wait_for(file, transfer), is_simple = !is_indirect(self) && !is_terminal(&file->status);
   bool is_short = transfer->data->size <= ATOMIC_WRITE && !transfer->name && !self->call.is_performed;
-  return is_simple && (!may_wait || (is_short && is_ready(file, POLLOUT))) ? NATIVE
-                                                                          : transfer_in_parts(self, file, transfer, may_wait);
+  return is_simple && (!may_wait || (is_short && is_ready(file, POLLOUT)))
+    ? NATIVE
+    : transfer_in_parts(self, file, transfer, may_wait);
 }
 
 // MARK: Handlers
@@ -217,8 +227,10 @@ static int64_t transfer_several(thread *self, int descriptor, pointer vector, ui
   return find_buffers(self, vector, count, transfer.data = &data) ?: transfer_bytes(self, descriptor, &transfer);
 }
 
-#define READ(...) (transfer){.writes = false, __VA_ARGS__}
-#define WRITE(...) (transfer){.writes = true, __VA_ARGS__}
+#define READ(...) \
+  (transfer) { .writes = false, __VA_ARGS__ }
+#define WRITE(...) \
+  (transfer) { .writes = true, __VA_ARGS__ }
 
 HANDLER(read, int descriptor, pointer bytes, size_t count) {
   return transfer_one(self, descriptor, bytes, count, READ(.offset = -1));
@@ -254,12 +266,16 @@ HANDLER(pwritev, int descriptor, pointer vector, uint64_t count, off_t offset) {
 
 HANDLER(preadv2, int descriptor, pointer vector, uint64_t count, off_t offset, long unused, int flags) {
   if (flags & RWF_NOWAIT) return -EOPNOTSUPP;
-  return offset < -1 ? -EINVAL : transfer_several(self, descriptor, vector, count, READ(.offset = offset, .file_flags = flags));
+  return offset < -1
+    ? -EINVAL
+    : transfer_several(self, descriptor, vector, count, READ(.offset = offset, .file_flags = flags));
 }
 
 HANDLER(pwritev2, int descriptor, pointer vector, uint64_t count, off_t offset, long unused, int flags) {
   if (flags & RWF_NOWAIT) return -EOPNOTSUPP;
-  return offset < -1 ? -EINVAL : transfer_several(self, descriptor, vector, count, WRITE(.offset = offset, .file_flags = flags));
+  return offset < -1
+    ? -EINVAL
+    : transfer_several(self, descriptor, vector, count, WRITE(.offset = offset, .file_flags = flags));
 }
 
 HANDLER(vmsplice, int descriptor, pointer vector, uint64_t count, unsigned flags) {
@@ -272,12 +288,14 @@ HANDLER(vmsplice, int descriptor, pointer vector, uint64_t count, unsigned flags
 
 HANDLER(sendto, int descriptor, pointer bytes, size_t count, int flags, pointer name, socklen_t size) {
   return transfer_one(
-    self, descriptor, bytes, count, WRITE(.offset = -1, .is_message = true, .flags = flags, .name = name, .name_size = size));
+    self, descriptor, bytes, count,
+    WRITE(.offset = -1, .is_message = true, .flags = flags, .name = name, .name_size = size));
 }
 
 HANDLER(recvfrom, int descriptor, pointer bytes, size_t count, int flags, pointer name, pointer size) {
   return transfer_one(
-    self, descriptor, bytes, count, READ(.offset = -1, .is_message = true, .flags = flags, .name = name, .name_size_at = size));
+    self, descriptor, bytes, count,
+    READ(.offset = -1, .is_message = true, .flags = flags, .name = name, .name_size_at = size));
 }
 
 static int64_t transfer_message(thread *self, int descriptor, bool writes, pointer header_at, int flags) {
@@ -285,18 +303,30 @@ static int64_t transfer_message(thread *self, int descriptor, bool writes, point
   if (!read_memory(self, header_at, &header, sizeof header)) return -EFAULT;
   if (header.msg_iovlen > UIO_MAXIOV) return -EMSGSIZE;
   transfer transfer = {
-    .writes = writes, .offset = -1, .is_message = true, .flags = flags, .name = (pointer)header.msg_name,
-    .name_size = header.msg_namelen, .name_size_at = header_at + offsetof(struct msghdr, msg_namelen), .header = header_at,
-    .control = (pointer)header.msg_control, .control_size = header.msg_controllen,
+    .writes = writes,
+    .offset = -1,
+    .is_message = true,
+    .flags = flags,
+    .name = (pointer)header.msg_name,
+    .name_size = header.msg_namelen,
+    .name_size_at = header_at + offsetof(struct msghdr, msg_namelen),
+    .header = header_at,
+    .control = (pointer)header.msg_control,
+    .control_size = header.msg_controllen,
   };
   return transfer_several(self, descriptor, (pointer)header.msg_iov, header.msg_iovlen, transfer);
 }
 
-HANDLER(sendmsg, int descriptor, pointer header, int flags) { return transfer_message(self, descriptor, true, header, flags); }
-HANDLER(recvmsg, int descriptor, pointer header, int flags) { return transfer_message(self, descriptor, false, header, flags); }
+HANDLER(sendmsg, int descriptor, pointer header, int flags) {
+  return transfer_message(self, descriptor, true, header, flags);
+}
+HANDLER(recvmsg, int descriptor, pointer header, int flags) {
+  return transfer_message(self, descriptor, false, header, flags);
+}
 
 /// Emulates `sendmmsg` and `recvmmsg`. Blocks only for the first message.
-static int64_t transfer_messages(thread *self, int descriptor, bool writes, pointer headers, unsigned count, int flags) {
+static int64_t transfer_messages(
+  thread *self, int descriptor, bool writes, pointer headers, unsigned count, int flags) {
   unsigned done = 0;
   for (pointer at = headers; done < MIN(count, UIO_MAXIOV); done++, at += sizeof(struct mmsghdr)) {
     int64_t result = transfer_message(self, descriptor, writes, at, flags | (done ? MSG_DONTWAIT : 0));

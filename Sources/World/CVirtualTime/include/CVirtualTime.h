@@ -21,8 +21,24 @@ typedef struct vt_program vt_program;
 // MARK: Sockets
 
 typedef enum {
-  VT_OPEN_STREAM, VT_OPEN_DATAGRAM, VT_BIND, VT_LISTEN, VT_CONNECT, VT_ACCEPT, VT_SEND, VT_RECEIVE, VT_PEEK, VT_SHUTDOWN,
-  VT_CLOSE, VT_LOCAL_ADDRESS, VT_PEER_ADDRESS, VT_CONFIGURE, VT_TAKE_ERROR, VT_COUNT_UNREAD, VT_COUNT_UNSENT, VT_JOIN_GROUP,
+  VT_OPEN_STREAM,
+  VT_OPEN_DATAGRAM,
+  VT_BIND,
+  VT_LISTEN,
+  VT_CONNECT,
+  VT_ACCEPT,
+  VT_SEND,
+  VT_RECEIVE,
+  VT_PEEK,
+  VT_SHUTDOWN,
+  VT_CLOSE,
+  VT_LOCAL_ADDRESS,
+  VT_PEER_ADDRESS,
+  VT_CONFIGURE,
+  VT_TAKE_ERROR,
+  VT_COUNT_UNREAD,
+  VT_COUNT_UNSENT,
+  VT_JOIN_GROUP,
   VT_LEAVE_GROUP,
   /// Opens a raw socket for the IP protocol in `port`. Its datagrams have no IP header.
   VT_OPEN_RAW,
@@ -31,7 +47,8 @@ typedef enum {
   /// Queues the bytes on a datagram socket as if they had arrived from the network.
   VT_DELIVER,
   // The remaining operations apply to the machine rather than to a socket.
-  VT_ADD_ADDRESS, VT_REMOVE_ADDRESS,
+  VT_ADD_ADDRESS,
+  VT_REMOVE_ADDRESS,
   /// Announces to the other machines that this machine owns the address (gratuitous ARP).
   VT_ANNOUNCE_ADDRESS,
   /// Writes up to `count` `vt_socket_row`s to `bytes`, and returns their number.
@@ -90,7 +107,10 @@ void vt_wake_socket(vt_machine *machine, int socket);
 typedef enum {
   /// A file was created. `name.directory` is 0 for an unnamed file. For a symlink, `bytes` is the target.
   VT_CREATED,
-  VT_LINKED, VT_REMOVED, VT_RENAMED, VT_EXCHANGED,
+  VT_LINKED,
+  VT_REMOVED,
+  VT_RENAMED,
+  VT_EXCHANGED,
   VT_WRITTEN,
   /// A file was resized to `offset` bytes.
   VT_RESIZED,
@@ -135,8 +155,16 @@ typedef struct {
 /// The action that a thread performs at a trigger point. All except the last three operate on a file on the
 /// simulated disk.
 typedef enum {
-  VT_AT_WRITE, VT_AT_TRUNCATE, VT_AT_SYNC, VT_AT_CREATE, VT_AT_RENAME, VT_AT_REMOVE, VT_AT_READ,
-  VT_AT_SEND, VT_AT_OUTPUT, VT_AT_FUNCTION,
+  VT_AT_WRITE,
+  VT_AT_TRUNCATE,
+  VT_AT_SYNC,
+  VT_AT_CREATE,
+  VT_AT_RENAME,
+  VT_AT_REMOVE,
+  VT_AT_READ,
+  VT_AT_SEND,
+  VT_AT_OUTPUT,
+  VT_AT_FUNCTION,
 } vt_action;
 
 /// A point in a program's execution at which the caller can halt the machine to inject a fault.
@@ -224,7 +252,10 @@ void vt_release_held(vt_machine *machine);
 // MARK: Machines
 
 typedef enum {
-  VT_DIRECTORY, VT_FILE, VT_SYMLINK, VT_MOUNT,
+  VT_DIRECTORY,
+  VT_FILE,
+  VT_SYMLINK,
+  VT_MOUNT,
   /// An empty directory that is not on the simulated disk.
   VT_TEMPORARY,
   /// The shared library for assertions. Programs find the entry at VT_LIBRARY_PATH as `/usr/lib/libvoidstar.so`.
@@ -376,7 +407,8 @@ typedef enum {
   /// The tracer killed the program because a thread blocked in the kernel, in a system call that is not emulated.
   VT_STUCK,
   /// The tracer killed the program because the machine exceeded a limit in `vt_settings`.
-  VT_TOO_MANY_THREADS, VT_TOO_MUCH_MEMORY,
+  VT_TOO_MANY_THREADS,
+  VT_TOO_MUCH_MEMORY,
   /// A process was killed from outside the machine, for example by the host's OOM killer.
   VT_KILLED_OUTSIDE,
 } vt_condition;

@@ -4,8 +4,10 @@
 #include "../tracer.h"
 #if IS_SUPPORTED
 
-// The shared library is assembled here, so that no compiler is needed to run a node, and it needs no C library. It is one ELF
-// segment (System V ABI, chapters 4 and 5). It is writable because older loaders change the dynamic section.
+// The shared library is assembled here, so that no compiler is needed to run a node, and it needs no C library. It
+// is one ELF segment (System V ABI, chapters 4 and 5). It is writable because older loaders change the dynamic
+// section.
+// clang-format off
 #define FUNCTIONS(each)                                                                                                       \
   each(fuzz_json_data, send) each(fuzz_json_data_unfilterable, send) each(fuzz_get_random, random) each(fuzz_flush, zero)     \
   each(init_coverage_module, zero) each(notify_coverage, zero) each(__sanitizer_cov_pcs_init, zero)                           \
@@ -49,6 +51,7 @@ __asm__(
   ".Lgeneration: .quad 0\n"
   "vt_library_end:\n"
   ".popsection\n");
+// clang-format on
 
 extern const char vt_library[], vt_library_end[];
 
@@ -73,7 +76,9 @@ static bool names_library(const thread *self, pointer path) {
 
 static int64_t check_access(thread *self, int argument_index) {
   const call *call = &self->call;
-  return names_library(self, call->arguments[argument_index]) ? perform_on_file(self, call->number, call->arguments, argument_index) : NATIVE;
+  return names_library(self, call->arguments[argument_index])
+    ? perform_on_file(self, call->number, call->arguments, argument_index)
+    : NATIVE;
 }
 
 HANDLER(access) { return check_access(self, 0); }

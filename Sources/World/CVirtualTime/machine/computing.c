@@ -94,7 +94,8 @@ static bool may_others_run_soon(const thread *self) {
 static bool waits_for_timer(thread *self, int64_t computed) {
   vt_machine *machine = self->machine;
   int64_t hang_timeout = machine->hang_timeout * SECOND, next = next_deadline(machine);
-  if (is_only_thread(self) || computed >= 2 * hang_timeout || next > self->computing_began + hang_timeout) return false;
+  if (is_only_thread(self) || computed >= 2 * hang_timeout || next > self->computing_began + hang_timeout)
+    return false;
   interrupt(self, MAX(next, machine->monotonic) + MILLISECOND);
   return true;
 }
@@ -116,7 +117,8 @@ bool handle_computation(thread *self) {
   }
   int64_t computed = time - self->computing_since;
   if (computed >= machine->hang_timeout * SECOND) {
-    if (!waits_for_timer(self, computed)) end_program(machine, self->process->program, VT_COMPUTE_TIMEOUT, (int)self->call.number);
+    if (!waits_for_timer(self, computed))
+      end_program(machine, self->process->program, VT_COMPUTE_TIMEOUT, (int)self->call.number);
     return false;
   }
   if (computed < MAX_TURN_TIME || is_only_thread(self) || !may_others_run_soon(self)) return true;

@@ -5,21 +5,45 @@
 
 // The operand encoding that follows each opcode:
 //
-//   .  nothing            m  a ModR/M byte       b, w, d  1, 2 or 4 bytes    z  2 or 4 bytes, by the size of the operand
-//   B  both m and b       Z  both m and z        e  3 bytes                  v  2, 4 or 8 bytes
-//   o  an address         g  m, and b for TEST   G  m, and z for TEST        p  the opcode, because this is a prefix
-//   x  invalid opcode
+//   .  nothing            m  a ModR/M byte       b, w, d  1, 2 or 4 bytes    z  2 or 4 bytes, by the size of the
+//   operand B  both m and b       Z  both m and z        e  3 bytes                  v  2, 4 or 8 bytes o  an
+//   address         g  m, and b for TEST   G  m, and z for TEST        p  the opcode, because this is a prefix x
+//   invalid opcode
 static const char one_byte[] =
-  "mmmmbzxxmmmmbzx." "mmmmbzxxmmmmbzxx" "mmmmbzpxmmmmbzpx" "mmmmbzpxmmmmbzpx"
-  "pppppppppppppppp" "................" "xx.mppppzZbB...." "bbbbbbbbbbbbbbbb"
-  "BZxBmmmmmmmmmmmm" "..........x....." "oooo....bz......" "bbbbbbbbvvvvvvvv"
-  "BBw...BZe.w..bx." "mmmmxxx.mmmmmmmm" "bbbbbbbbddxb...." "p.pp..gG......mm";
+  "mmmmbzxxmmmmbzx."
+  "mmmmbzxxmmmmbzxx"
+  "mmmmbzpxmmmmbzpx"
+  "mmmmbzpxmmmmbzpx"
+  "pppppppppppppppp"
+  "................"
+  "xx.mppppzZbB...."
+  "bbbbbbbbbbbbbbbb"
+  "BZxBmmmmmmmmmmmm"
+  "..........x....."
+  "oooo....bz......"
+  "bbbbbbbbvvvvvvvv"
+  "BBw...BZe.w..bx."
+  "mmmmxxx.mmmmmmmm"
+  "bbbbbbbbddxb...."
+  "p.pp..gG......mm";
 /// The operand encodings of two-byte opcodes, indexed by the byte after 0F.
 static const char two_bytes[] =
-  "mmmmx.....x.xm.B" "mmmmmmmmmmmmmmmm" "mmmmxxxxmmmmmmmm" "........xxxxxxxx"
-  "mmmmmmmmmmmmmmmm" "mmmmmmmmmmmmmmmm" "mmmmmmmmmmmmmmmm" "BBBBmmm.mmmmmmmm"
-  "dddddddddddddddd" "mmmmmmmmmmmmmmmm" "...mBmmm...mBmmm" "mmmmmmmmmmBmmmmm"
-  "mmBmBBBm........" "mmmmmmmmmmmmmmmm" "mmmmmmmmmmmmmmmm" "mmmmmmmmmmmmmmmm";
+  "mmmmx.....x.xm.B"
+  "mmmmmmmmmmmmmmmm"
+  "mmmmxxxxmmmmmmmm"
+  "........xxxxxxxx"
+  "mmmmmmmmmmmmmmmm"
+  "mmmmmmmmmmmmmmmm"
+  "mmmmmmmmmmmmmmmm"
+  "BBBBmmm.mmmmmmmm"
+  "dddddddddddddddd"
+  "mmmmmmmmmmmmmmmm"
+  "...mBmmm...mBmmm"
+  "mmmmmmmmmmBmmmmm"
+  "mmBmBBBm........"
+  "mmmmmmmmmmmmmmmm"
+  "mmmmmmmmmmmmmmmm"
+  "mmmmmmmmmmmmmmmm";
 
 /// The length of a ModR/M byte with its SIB byte and its displacement.
 static size_t operand_length(const unsigned char *code) {

@@ -126,7 +126,8 @@ static bool handle_signal(thread *self, int signal) {
   }
   if (signal == SIGTRAP && reaches_breakpoint(self)) return self->waits == READY;
   if (signal == SIGTRAP && reaches_probe(self)) return true;
-  if (emulate_instruction(self, signal, &reads_time)) return reads_time ? !throttle_if_busy(self) : count_silent_stop(self);
+  if (emulate_instruction(self, signal, &reads_time))
+    return reads_time ? !throttle_if_busy(self) : count_silent_stop(self);
   if (signal == SIGSYS && reject_32_bit_call(self)) return !throttle_if_busy(self);
   if (signal == SIGCHLD) {
     siginfo_t information = {0};

@@ -6,7 +6,10 @@
 
 static vt_thread describe_thread(const thread *each) {
   vt_thread described = {
-    .pid = each->process->pid, .tid = each->tid, .virtual_pid = each->process->virtual_pid, .virtual_tid = each->virtual_tid,
+    .pid = each->process->pid,
+    .tid = each->tid,
+    .virtual_pid = each->process->virtual_pid,
+    .virtual_tid = each->virtual_tid,
     .call = each->call.is_pending ? (int)each->call.number : -1,
   };
   _Static_assert(sizeof described.registers == sizeof(struct user_regs_struct), "the register layouts must match");
@@ -22,7 +25,8 @@ size_t vt_list_threads(const vt_machine *machine, vt_thread *threads, size_t cou
 }
 
 void report_crash(const thread *self, int signal) {
-  bool is_defect = signal == SIGSEGV || signal == SIGABRT || signal == SIGBUS || signal == SIGILL || signal == SIGFPE;
+  bool is_defect =
+    signal == SIGSEGV || signal == SIGABRT || signal == SIGBUS || signal == SIGILL || signal == SIGFPE;
   vt_thread crashed = describe_thread(self);
   allow_rdtsc();
   if (is_defect) self->machine->observer.on_crash(self->machine->observer.context, &crashed, signal);
@@ -31,12 +35,15 @@ void report_crash(const thread *self, int signal) {
 bool vt_waits_for_input(const vt_machine *machine, const vt_program *program) {
   const inode *input = program->streams[0].inode;
   int unread = 0;
-  if (!input || program->streams[0].pending.count || ioctl(program->streams[0].pipe, FIONREAD, &unread) || unread) return false;
+  if (!input || program->streams[0].pending.count || ioctl(program->streams[0].pipe, FIONREAD, &unread) || unread)
+    return false;
   for (size_t index = 0; index < machine->thread_count; index++) {
     const thread *each = machine->threads[index];
     for (nfds_t file = 0; each->waits == FILES && file < each->file_count; file++) {
       struct stat status;
-      if (!fstat(each->copies[file].fd, &status) && status.st_ino == input->number && status.st_dev == input->device) return true;
+      if (
+        !fstat(each->copies[file].fd, &status) && status.st_ino == input->number && status.st_dev == input->device)
+        return true;
     }
   }
   return false;

@@ -74,14 +74,16 @@ static uint64_t function_at(const elf_file *file, uint64_t address) {
     int64_t middle = (low + high) / 2;
     *(table + number_at(file, table + 12 + 8 * middle) <= address ? &low : &high) = middle;
   }
-  uint64_t start = table + number_at(file, table + 12 + 8 * low), description = table + number_at(file, table + 16 + 8 * low);
+  uint64_t start = table + number_at(file, table + 12 + 8 * low),
+           description = table + number_at(file, table + 16 + 8 * low);
   bool is_same = description + 8 + number_at(file, description + 8) == start;
   return is_same && address - start < (uint32_t)number_at(file, description + 12) ? start : 0;
 }
 
 static size_t prefix_length(const unsigned char *code, size_t capacity) {
   size_t length = 0;
-  while (length < capacity && (code[length] == 0x66 || code[length] == 0xF3 || (code[length] & 0xF0) == 0x40)) length++;
+  while (length < capacity && (code[length] == 0x66 || code[length] == 0xF3 || (code[length] & 0xF0) == 0x40))
+    length++;
   return length;
 }
 
@@ -125,12 +127,15 @@ static bool has_go_marker(const elf_file *file, const Elf64_Phdr *segment) {
 
 static void scan(int descriptor, scanned_file *found) {
   size_t size = found->status.st_size;
-  const Elf64_Ehdr *header = size < sizeof *header ? MAP_FAILED : mmap(NULL, size, PROT_READ, MAP_PRIVATE, descriptor, 0);
+  const Elf64_Ehdr *header =
+    size < sizeof *header ? MAP_FAILED : mmap(NULL, size, PROT_READ, MAP_PRIVATE, descriptor, 0);
   if (header == MAP_FAILED) return;
-  bool is_valid = !memcmp(header->e_ident, ELFMAG, SELFMAG) && header->e_machine == EM_X86_64 && header->e_phoff % 8 == 0
-    && header->e_phoff < size && header->e_phnum * sizeof(Elf64_Phdr) <= size - header->e_phoff;
+  bool is_valid = !memcmp(header->e_ident, ELFMAG, SELFMAG) && header->e_machine == EM_X86_64
+    && header->e_phoff % 8 == 0 && header->e_phoff < size
+    && header->e_phnum * sizeof(Elf64_Phdr) <= size - header->e_phoff;
   if (is_valid) {
-    elf_file file = {(const void *)header, size, (const void *)((const char *)header + header->e_phoff), header->e_phnum};
+    elf_file file = {
+      (const void *)header, size, (const void *)((const char *)header + header->e_phoff), header->e_phnum};
     found->entry = header->e_entry;
     for (const Elf64_Phdr *each = file.segments; each < file.segments + file.segment_count; each++) {
       if (each->p_type == PT_LOAD && each->p_flags & PF_X) scan_segment(&file, each, found);
@@ -148,7 +153,8 @@ static const scanned_file *find_sites(int descriptor, const struct stat *status)
   scanned_file *found = known;
   for (; found; found = found->next) {
     const struct stat *old = &found->status;
-    bool is_same = old->st_ino == status->st_ino && old->st_dev == status->st_dev && old->st_size == status->st_size;
+    bool is_same =
+      old->st_ino == status->st_ino && old->st_dev == status->st_dev && old->st_size == status->st_size;
     if (is_same && !memcmp(&old->st_ctim, &status->st_ctim, sizeof old->st_ctim)) break;
   }
   if (!found) {
@@ -168,7 +174,8 @@ static const scanned_file *find_and_name_sites(const thread *self, int descripto
   char path[PATH_MAX];
   if (found->has_others) {
     record_approximation(
-      self, "%.200s may execute rdrand or rdseed, whose results would not be deterministic.", path_of(descriptor, path));
+      self, "%.200s may execute rdrand or rdseed, whose results would not be deterministic.",
+      path_of(descriptor, path));
   }
   return found;
 }
@@ -222,7 +229,7 @@ static void describe_processor(struct user_regs_struct *registers) {
   share_traps();
   if (leaf == 1) {
     c &= ~(1u << 30);  // rdrand
-    b &= 0xFFFFFF;     // APIC ID
+    b &= 0xFFFFFF;  // APIC ID
   } else if (leaf == 7 && part == 0) {
     b &= ~(1u << 18);  // rdseed
   } else if (leaf == 11 || leaf == 31) {
@@ -238,10 +245,10 @@ static void describe_processor(struct user_regs_struct *registers) {
 static bool emulate_replaced(thread *self, const unsigned char code[8], struct user_regs_struct *registers) {
   size_t length = prefix_length(code, 4);
   if (code[length] != 0x0F || code[length + 1] != INVALID_OPCODE || code[length + 2] < 0xF0) return false;
-  unsigned long long *all[] = {
-    &registers->rax, &registers->rcx, &registers->rdx, &registers->rbx, &registers->rsp, &registers->rbp, &registers->rsi,
-    &registers->rdi, &registers->r8,  &registers->r9,  &registers->r10, &registers->r11, &registers->r12, &registers->r13,
-    &registers->r14, &registers->r15};
+  unsigned long long *all[] = {&registers->rax, &registers->rcx, &registers->rdx, &registers->rbx,
+                               &registers->rsp, &registers->rbp, &registers->rsi, &registers->rdi,
+                               &registers->r8,  &registers->r9,  &registers->r10, &registers->r11,
+                               &registers->r12, &registers->r13, &registers->r14, &registers->r15};
   int rex = length && (code[length - 1] & 0xF0) == 0x40 ? code[length - 1] : 0;
   unsigned long long *target = all[(rex & 1) << 3 | (code[length + 2] & 7)];
   registers->rip += length + 3;
@@ -251,7 +258,9 @@ static bool emulate_replaced(thread *self, const unsigned char code[8], struct u
     return true;
   }
   uint64_t random = next_random(self->process->program);
-  *target = rex & 8 ? random : memchr(code, 0x66, length) ? (*target & ~0xFFFFull) | (uint16_t)random : (uint32_t)random;
+  *target = rex & 8              ? random
+    : memchr(code, 0x66, length) ? (*target & ~0xFFFFull) | (uint16_t)random
+                                 : (uint32_t)random;
   const uint64_t carry = 1, arithmetic_flags = 0x8D5;
   registers->eflags = (registers->eflags & ~arithmetic_flags) | carry;
   record_approximation(self, "The instructions rdrand and rdseed return numbers derived from the seed.");
@@ -264,7 +273,8 @@ bool emulate_instruction(thread *self, int signal, bool *reads_time) {
   unsigned char code[8] = {0};
   trace(PTRACE_GETREGS, self->tid, 0, &registers);
   // The instruction may be at the end of its mapping.
-  for (size_t size = sizeof code; size && !read_memory(self, registers.rip, code, size); size--) {}
+  for (size_t size = sizeof code; size && !read_memory(self, registers.rip, code, size); size--) {
+  }
   bool is_rdtscp = !memcmp(code, "\x0F\x01\xF9", 3);
   if (signal == SIGILL) {
     if (!emulate_replaced(self, code, &registers)) return false;

@@ -36,8 +36,10 @@ static bool mount_host_path(const char *source, const char *target, bool is_read
   access_files_as(0);
   bool is_mounted = !mount(source, target, NULL, MS_BIND | MS_REC, NULL);
   access_files_as(USER);
-  // A `struct mount_attr` with MOUNT_ATTR_RDONLY and MOUNT_ATTR_NODEV, and AT_RECURSIVE. Older C libraries declare neither.
-  const uint64_t no_devices = strncmp(target, "dev/", 4) ? 4 : 0, attributes[4] = {is_read_only | no_devices}, recursive = 0x8000;
+  // A `struct mount_attr` with MOUNT_ATTR_RDONLY and MOUNT_ATTR_NODEV, and AT_RECURSIVE. Older C libraries declare
+  // neither.
+  const uint64_t no_devices = strncmp(target, "dev/", 4) ? 4 : 0, attributes[4] = {is_read_only | no_devices},
+                 recursive = 0x8000;
   return is_mounted && !syscall(SYS_mount_setattr, AT_FDCWD, target, recursive, attributes, sizeof attributes);
 }
 
@@ -47,7 +49,8 @@ static bool mount_overlay(const char *source, const char *target) {
   access_files_as(0);
   int lower = open(source, O_PATH | O_DIRECTORY);
   access_files_as(USER);
-  if (lower < 0 || dup2(lower, 9) < 0 || mkdir(target, 0755) || mount("tmpfs", "proc", "tmpfs", 0, "size=4g")) return false;
+  if (lower < 0 || dup2(lower, 9) < 0 || mkdir(target, 0755) || mount("tmpfs", "proc", "tmpfs", 0, "size=4g"))
+    return false;
   // With `xino`, all files share one device ID, and directories keep their inode numbers after cache eviction.
   const char *options = "lowerdir=/proc/self/fd/9,upperdir=proc/upper,workdir=proc/work,userxattr,xino=on";
   if (mkdir("proc/upper", 0755) || mkdir("proc/work", 0755)) return false;
@@ -69,14 +72,16 @@ static bool add_entry(const vt_entry *entry) {
   case VT_OVERLAY: return mount_overlay(entry->content, entry->path);
   case VT_FILE: return write_file(entry->path, entry->content);
   case VT_LIBRARY: return write_library(entry->path);
-  case VT_TEMPORARY: return !mkdir(entry->path, 0755) && !mount("tmpfs", entry->path, "tmpfs", 0, "size=4g,mode=755");
+  case VT_TEMPORARY:
+    return !mkdir(entry->path, 0755) && !mount("tmpfs", entry->path, "tmpfs", 0, "size=4g,mode=755");
   }
 }
 
 static const char *make_root(const vt_settings *settings) {
   // `/sys` serves as the mount point of the new root, because no entry has its source there.
-  if (mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) || mount("tmpfs", "/sys", "tmpfs", 0, "size=4g,mode=755")
-      || chdir("/sys")) {
+  if (
+    mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) || mount("tmpfs", "/sys", "tmpfs", 0, "size=4g,mode=755")
+    || chdir("/sys")) {
     return "mounts in user namespaces";
   }
   if (mkdir("proc", 0755)) return "mounting /proc";
@@ -132,7 +137,8 @@ bool map_users(pid_t init) {
   if (!geteuid() && write_map(init, "uid_map", users)) return write_map(init, "gid_map", users);
   snprintf(users, sizeof users, "%d %u 1", USER, geteuid());
   snprintf(groups, sizeof groups, "%d %u 1", USER, getegid());
-  return write_map(init, "setgroups", "deny") && write_map(init, "uid_map", users) && write_map(init, "gid_map", groups);
+  return write_map(init, "setgroups", "deny") && write_map(init, "uid_map", users)
+    && write_map(init, "gid_map", groups);
 }
 
 // MARK: Host sockets and pipes
@@ -151,7 +157,8 @@ bool is_own_device(const vt_machine *machine, dev_t device) {
 
 bool is_host_pipe(const vt_machine *machine, const struct stat *status) {
   dev_t device = status->st_dev;
-  return machine->network && S_ISFIFO(status->st_mode) && device != machine->pipe_device && !is_own_device(machine, device);
+  return machine->network && S_ISFIFO(status->st_mode) && device != machine->pipe_device
+    && !is_own_device(machine, device);
 }
 
 int64_t check_destination(const thread *self, pointer name, socklen_t size) {
@@ -168,7 +175,8 @@ int64_t check_destination(const thread *self, pointer name, socklen_t size) {
   // Other abstract addresses belong to the machine's network namespace.
   if (!to.named.sun_path[0]) return memcmp(&to.named, &listener, sizeof listener) ? 0 : -ECONNREFUSED;
   struct stat status;
-  SCOPED_DESCRIPTOR file = find_file(self, AT_FDCWD, (char *)&to + offsetof(struct sockaddr_un, sun_path), true, &status);
+  SCOPED_DESCRIPTOR file =
+    find_file(self, AT_FDCWD, (char *)&to + offsetof(struct sockaddr_un, sun_path), true, &status);
   return file < 0 ? file : is_own_device(self->machine, status.st_dev) ? 0 : -EACCES;
 }
 #endif

@@ -63,7 +63,9 @@ int64_t wait_for(thread *self, wait_kind kind, int64_t due, int64_t at_timeout, 
 
 // MARK: Scheduling
 
-static bool can_run(const thread *self) { return self->waits == READY && !self->process->is_stopped && !self->is_held; }
+static bool can_run(const thread *self) {
+  return self->waits == READY && !self->process->is_stopped && !self->is_held;
+}
 
 static thread *next_ready_thread(vt_machine *machine) {
   thread *first = NULL;
@@ -166,9 +168,8 @@ vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall) {
       share_traps();
       run_thread(prefer_main_thread(next));
     } else if (
-      !fire_timer(machine) && !deliver_signal(machine) && !end_due_wait(machine) && !wake_first(machine, waits_for_ready_file)
-      && !wake_first(machine, waits_for_past_change)
-    ) {
+      !fire_timer(machine) && !deliver_signal(machine) && !end_due_wait(machine)
+      && !wake_first(machine, waits_for_ready_file) && !wake_first(machine, waits_for_past_change)) {
       break;
     }
   }

@@ -46,7 +46,8 @@ static int compare(registers one, registers other) {
   return memcmp(&one, &other, sizeof one);
 }
 
-/// Executes one instruction. Returns false if that is a system call or a trap, or if the thread stops for another reason.
+/// Executes one instruction. Returns false if that is a system call or a trap, or if the thread stops for another
+/// reason.
 static bool step(thread *self, registers *now) {
   long code = ptrace(PTRACE_PEEKTEXT, self->tid, now->rip, 0);
   const int syscall = 0x050F, interrupt = 0xCD, breakpoint = 0xCC;
@@ -101,7 +102,8 @@ static bool hash_mapping(const thread *self, int page_map, pointer from, pointer
     for (size_t index = 0; index < count; index++) {
       // The two highest bits say that the page is present or swapped.
       pointer address = from + index * PAGE_SIZE;
-      if (entries[index] >> 62 && read_memory(self, address, page, PAGE_SIZE)) add_hash(hashes, address, page, PAGE_SIZE);
+      if (entries[index] >> 62 && read_memory(self, address, page, PAGE_SIZE))
+        add_hash(hashes, address, page, PAGE_SIZE);
     }
     if (ELEMENT_COUNT(page_hash, *hashes) > MAX_MEMORY / PAGE_SIZE) return false;
   }
@@ -121,7 +123,8 @@ static bool hash_state(const thread *self, buffer *hashes) {
   FILE *maps = fopen(path, "re");
   if (!maps) return false;
   bool fits = true;
-  for (pointer from, until, addresses = 0; fits && fscanf(maps, "%lx-%lx %4s%*[^\n]", &from, &until, access) == 3;) {
+  for (pointer from, until, addresses = 0;
+       fits && fscanf(maps, "%lx-%lx %4s%*[^\n]", &from, &until, access) == 3;) {
     if (access[1] != 'w') continue;
     addresses += until - from;
     fits = addresses <= MAX_ADDRESS_SPACE && hash_mapping(self, page_map, from, until, hashes);
@@ -140,18 +143,22 @@ typedef struct {
 /// Finds the memory words that one iteration changes. Returns false if any of them is not a counter.
 static bool find_counters(thread *self, loop loop, buffer *counters) {
   SCOPED_BUFFER before = {0}, after = {0}, addresses = {0};
-  if (!hash_state(self, &before) || !runs_round(self, loop) || !hash_state(self, &after) || before.count != after.count) {
+  if (
+    !hash_state(self, &before) || !runs_round(self, loop) || !hash_state(self, &after)
+    || before.count != after.count) {
     return false;
   }
   for (size_t index = 0; index < ELEMENT_COUNT(page_hash, before); index++) {
     const page_hash *old = &ELEMENTS(page_hash, before)[index];
-    if (memcmp(old, &ELEMENTS(page_hash, after)[index], sizeof *old)) append(&addresses, &old->address, sizeof old->address);
+    if (memcmp(old, &ELEMENTS(page_hash, after)[index], sizeof *old))
+      append(&addresses, &old->address, sizeof old->address);
   }
   if (ELEMENT_COUNT(pointer, addresses) > MAX_COUNTERS) return false;
   for (size_t index = 0; index < ELEMENT_COUNT(pointer, addresses); index++) {
     pointer page = ELEMENTS(pointer, addresses)[index];
     uint64_t old[PAGE_SIZE / 8], new[PAGE_SIZE / 8];
-    bool is_read = read_memory(self, page, old, sizeof old) && runs_round(self, loop) && read_memory(self, page, new, sizeof new);
+    bool is_read = read_memory(self, page, old, sizeof old) && runs_round(self, loop)
+      && read_memory(self, page, new, sizeof new);
     if (!is_read || !memcmp(old, new, sizeof old)) return false;
     for (size_t word = 0; word < COUNT(old); word++) {
       counter found = {page + 8 * word, 0, new[word] - old[word]};
@@ -171,7 +178,8 @@ static bool ignores_counters(thread *self, loop loop, counter *counters, size_t 
   }
   int done = follow(self, loop);
   bool is_same = done == loop.length;
-  if (!is_same && !self->missed_stop) trace(PTRACE_SETREGS, self->tid, 0, (void *)&loop.steps[(done + 1) % loop.length]);
+  if (!is_same && !self->missed_stop)
+    trace(PTRACE_SETREGS, self->tid, 0, (void *)&loop.steps[(done + 1) % loop.length]);
   for (counter *each = counters; each < counters + count; each++) {
     uint64_t found = PROBE;
     read_memory(self, each->address, &found, sizeof found);
@@ -191,7 +199,8 @@ static bool advance_counters(thread *self, loop loop, counter *counters, size_t 
   for (counter *each = counters; each < counters + count; each++) {
     write_memory(self, each->address, &(uint64_t){each->value + rounds * each->increment}, sizeof each->value);
   }
-  record_approximation(self, "A thread counted its spin loop iterations and was fast-forwarded by billions of them.");
+  record_approximation(
+    self, "A thread counted its spin loop iterations and was fast-forwarded by billions of them.");
   // Run one more iteration so that the CPU flags reflect the new values.
   return runs_round(self, loop);
 }
@@ -216,9 +225,12 @@ static int find_loop(thread *self) {
   void *end = extend(&steps, lowest * sizeof now);
   memcpy(end, steps.bytes, lowest * sizeof now);
   loop loop = {ELEMENTS(registers, steps) + lowest, length};
-  if (!take_steps(self, lowest, &now) || compare(now, loop.steps[0]) || !find_counters(self, loop, &counters)) return 0;
-  return !counters.count || advance_counters(self, loop, ELEMENTS(counter, counters), ELEMENT_COUNT(counter, counters)) ? length
-                                                                                                                        : 0;
+  if (!take_steps(self, lowest, &now) || compare(now, loop.steps[0]) || !find_counters(self, loop, &counters))
+    return 0;
+  return !counters.count
+      || advance_counters(self, loop, ELEMENTS(counter, counters), ELEMENT_COUNT(counter, counters))
+    ? length
+    : 0;
 }
 
 /// Returns the length of the thread's loop if another iteration yields the same registers, and 0 otherwise.

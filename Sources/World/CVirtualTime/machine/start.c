@@ -106,7 +106,8 @@ static void do_task(struct launch *launch) {
     if (!vfork()) load(&launch->command);
     break;
   case REAP_ORPHANS:
-    while (syscall(SYS_wait4, -1, NULL, WNOHANG | __WALL, NULL) > 0) {}
+    while (syscall(SYS_wait4, -1, NULL, WNOHANG | __WALL, NULL) > 0) {
+    }
     break;
   case REMOVE_SYSTEM_V_OBJECTS: remove_system_v_objects(); break;
   case SEND_SIGNAL: syscall(SYS_kill, launch->receiver, launch->signal); break;
@@ -288,15 +289,25 @@ vt_machine *vt_create(const vt_settings *settings, const char **step) {
   prepare_tracer();
   vt_machine *machine = allocate(sizeof *machine);
   *machine = (vt_machine){
-    .hang_timeout = settings->hang_timeout, .max_threads = settings->max_threads, .max_memory = settings->max_memory,
-    .logs_calls = settings->logs_calls, .network = settings->network, .context = settings->context, .ip = settings->ip,
-    .observer = settings->observer, .booted = -FIRST_UPTIME, .root = -1, .listener = -1, .hangups = epoll_create1(EPOLL_CLOEXEC), .scratch = allocate(SCRATCH_SIZE),
+    .hang_timeout = settings->hang_timeout,
+    .max_threads = settings->max_threads,
+    .max_memory = settings->max_memory,
+    .logs_calls = settings->logs_calls,
+    .network = settings->network,
+    .context = settings->context,
+    .ip = settings->ip,
+    .observer = settings->observer,
+    .booted = -FIRST_UPTIME,
+    .root = -1,
+    .listener = -1,
+    .hangups = epoll_create1(EPOLL_CLOEXEC),
+    .scratch = allocate(SCRATCH_SIZE),
     .is_container = settings->is_container,
     .launch = mmap(NULL, sizeof(struct launch), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0),
   };
   machine->tracker = settings->tracker;
-  bool is_allocated =
-    machine->hangups >= 0 && machine->launch != MAP_FAILED && asprintf(&machine->directory, "%s/", settings->directory) > 0;
+  bool is_allocated = machine->hangups >= 0 && machine->launch != MAP_FAILED
+    && asprintf(&machine->directory, "%s/", settings->directory) > 0;
   if (!is_allocated) vt_fail("creating a machine");
   reset_addresses(machine);
   start_watching(machine);
@@ -358,9 +369,9 @@ void vt_destroy(vt_machine *machine) {
   tdestroy(machine->inodes, free);
   tdestroy(machine->listed_names, free);
   tdestroy(machine->approximations, free);
-  const buffer owned[] = {
-    machine->thread_storage, machine->zombies, machine->names, machine->cookies, machine->addresses, machine->sockets,
-    machine->temporary_devices, machine->overlay_devices, machine->shared_devices};
+  const buffer owned[] = {machine->thread_storage,    machine->zombies,         machine->names,
+                          machine->cookies,           machine->addresses,       machine->sockets,
+                          machine->temporary_devices, machine->overlay_devices, machine->shared_devices};
   for (size_t position = 0; position < COUNT(owned); position++) free_buffer(&owned[position]);
   for (int list = 0; list < VT_LIST_COUNT; list++) free_buffer(&machine->lists[list]);
   free(machine->scratch);
@@ -439,10 +450,14 @@ vt_program *vt_start(vt_machine *machine, const vt_command *command) {
   next_stop((pid_t)pid);
   vt_program *program = allocate(sizeof *program);
   *program = (vt_program){
-    .random = command->seed, .shuffle = command->seed, .shuffles_threads = command->shuffles_threads,
+    .random = command->seed,
+    .shuffle = command->seed,
+    .shuffles_threads = command->shuffles_threads,
     .is_covered = command->is_covered,
     // Frequent and rare delays expose different races.
-    .delay_bits = 3 + (int)(command->seed % 3) * 2, .max_polls = MAX_POLLS, .next = machine->programs,
+    .delay_bits = 3 + (int)(command->seed % 3) * 2,
+    .max_polls = MAX_POLLS,
+    .next = machine->programs,
   };
   machine->programs = program;
   // Virtual PIDs start above all host PIDs, so that the two can be distinguished. Each node gets a different range.
@@ -452,7 +467,8 @@ vt_program *vt_start(vt_machine *machine, const vt_command *command) {
   if (!machine->wall_offset) machine->wall_offset = (int64_t)(1 + next_random(program) % 900000);
   program->first = add_process(machine, program, (pid_t)pid, NULL);
   thread *first = add_thread(machine, (pid_t)pid, program->first);
-  first->credentials = machine->is_container ? credentials_of(command->user, command->group) : credentials_of(USER, USER);
+  first->credentials =
+    machine->is_container ? credentials_of(command->user, command->group) : credentials_of(USER, USER);
   machine->launch_wall = 0;
   int error = await_image(first, command->has_no_input);
   if (error) {
@@ -466,7 +482,8 @@ vt_program *vt_start(vt_machine *machine, const vt_command *command) {
     vt_end(machine, program);
   } else {
     prepare_image(first);
-    if (has_default_pids) record_approximation(first, "All nodes have the same process IDs, because ns_last_pid cannot be written.");
+    if (has_default_pids)
+      record_approximation(first, "All nodes have the same process IDs, because ns_last_pid cannot be written.");
   }
   errno = error;
   return error ? NULL : program;

@@ -9,18 +9,27 @@
 
 void vt_observe(vt_machine *machine, vt_interest interest) { machine->interest = interest; }
 
-static bool is_observed(const vt_machine *machine, vt_action action) { return machine->interest.actions >> action & 1; }
+static bool is_observed(const vt_machine *machine, vt_action action) {
+  return machine->interest.actions >> action & 1;
+}
 
 static vt_trigger_point trigger_point_of(const thread *self, vt_action action, bool is_after) {
   const char *path = action <= VT_AT_READ ? self->trigger_paths.bytes : "";
   return (vt_trigger_point){
-    action, is_after, path, *path ? strchr(path, 0) + 1 : "", .tid = self->tid, .instruction = self->registers.rip,
-    .stack = self->registers.rsp, .frame = self->registers.rbp};
+    action,
+    is_after,
+    path,
+    *path ? strchr(path, 0) + 1 : "",
+    .tid = self->tid,
+    .instruction = self->registers.rip,
+    .stack = self->registers.rsp,
+    .frame = self->registers.rbp};
 }
 
 static bool halts_at(thread *self, vt_trigger_point trigger) {
   vt_machine *machine = self->machine;
-  if (!is_observed(machine, trigger.action) || !machine->observer.halts_at(machine->observer.context, &trigger)) return false;
+  if (!is_observed(machine, trigger.action) || !machine->observer.halts_at(machine->observer.context, &trigger))
+    return false;
   machine->is_halted = true;
   machine->halted = self;
   return true;
@@ -31,7 +40,8 @@ static bool halts_at(thread *self, vt_trigger_point trigger) {
 static void keep_path(thread *self, const char *path) {
   size_t length = strlen(self->machine->directory);
   if (!path) path = "";
-  bool is_inside = !strncmp(path, self->machine->directory, length - 1) && (!path[length - 1] || path[length - 1] == '/');
+  bool is_inside =
+    !strncmp(path, self->machine->directory, length - 1) && (!path[length - 1] || path[length - 1] == '/');
   if (is_inside) path = path[length - 1] ? path + length : ".";
   append(&self->trigger_paths, path, strlen(path) + 1);
 }
@@ -86,7 +96,8 @@ typedef struct {
 
 static breakpoint *find_breakpoint(const process *process, pointer address) {
   for (size_t index = 0; index < ELEMENT_COUNT(breakpoint, process->breakpoints); index++) {
-    if (ELEMENTS(breakpoint, process->breakpoints)[index].address == address) return &ELEMENTS(breakpoint, process->breakpoints)[index];
+    if (ELEMENTS(breakpoint, process->breakpoints)[index].address == address)
+      return &ELEMENTS(breakpoint, process->breakpoints)[index];
   }
   return NULL;
 }
@@ -106,7 +117,8 @@ void set_breakpoints(thread *self, int descriptor, pointer start, uint64_t offse
     pointer address = size ? start + each->offset - offset : start + each->address;
     unsigned char byte;
     if ((size && each->offset - offset >= size) || !read_memory(self, address, &byte, 1)) continue;
-    breakpoint *point = find_breakpoint(self->process, address) ?: extend(&self->process->breakpoints, sizeof *point);
+    breakpoint *point =
+      find_breakpoint(self->process, address) ?: extend(&self->process->breakpoints, sizeof *point);
     // Another library may have been at this address before.
     if (byte != TRAP) *point = (breakpoint){address, byte, 0};
     point->functions |= 1ull << each->function;
@@ -155,7 +167,8 @@ void leave_breakpoint(thread *self) {
 
 // MARK: Suspending threads
 
-/// Whether the function begins by comparing the stack pointer with the guard of its goroutine: `cmp 16(%r14), %rsp` or `%r12`.
+/// Whether the function begins by comparing the stack pointer with the guard of its goroutine: `cmp 16(%r14), %rsp`
+/// or `%r12`.
 static bool can_preempt(const thread *self) {
   unsigned char code[24];
   if (!self->breakpoint || !read_memory(self, self->breakpoint, code, sizeof code)) return false;

@@ -44,7 +44,8 @@ static int attach(const char *path) {
   struct stat status;
   if (fstat(tree, &status)) return -1;
   // `isolate` created the mount point as a directory.
-  if (!S_ISDIR(status.st_mode) && (unlinkat(root, path, AT_REMOVEDIR) || mknodat(root, path, S_IFREG | 0644, 0))) return -1;
+  if (!S_ISDIR(status.st_mode) && (unlinkat(root, path, AT_REMOVEDIR) || mknodat(root, path, S_IFREG | 0644, 0)))
+    return -1;
   return (int)syscall(SYS_move_mount, tree, "", root, path, MOVE_MOUNT_F_EMPTY_PATH);
 }
 
@@ -65,7 +66,8 @@ bool mount_volumes(vt_machine *machine, const vt_settings *settings) {
   for (size_t index = 0; index < settings->entry_count; index++) {
     const vt_entry *entry = &settings->entries[index];
     if (!entry->is_volume) continue;
-    int detached = call_in_init(store, entry->kind == VT_SHARED ? detach_writable : detach_read_only, entry->content);
+    int detached =
+      call_in_init(store, entry->kind == VT_SHARED ? detach_writable : detach_read_only, entry->content);
     SCOPED_DESCRIPTOR tree = copy_from_init(store, detached);
     if (tree < 0 || !send_descriptor(channel, tree) || call_in_init(machine, attach, entry->path) < 0) return false;
   }

@@ -58,7 +58,10 @@ static size_t measure_unnamed_files(vt_machine *machine, const process *process)
   if (!directory) return 0;
   for (struct dirent *entry; (entry = readdir(directory));) {
     struct stat status;
-    if (fstatat(dirfd(directory), entry->d_name, &status, 0) || status.st_nlink || is_own_device(machine, status.st_dev)) continue;
+    if (
+      fstatat(dirfd(directory), entry->d_name, &status, 0) || status.st_nlink
+      || is_own_device(machine, status.st_dev))
+      continue;
     inode *file = find_inode(machine, status.st_dev, status.st_ino);
     if (file->measured_tick != machine->watch->measured_tick) size += status.st_blocks * 512;
     file->measured_tick = machine->watch->measured_tick;
@@ -113,7 +116,8 @@ static void check_watch(struct watch *watch) {
     return;
   }
   watchdog_result found = examine(watch, pid, tid);
-  if (found <= watch->watchdog_result || !atomic_compare_exchange_strong(&watch->turn, &turn, turn | STOPPED)) return;
+  if (found <= watch->watchdog_result || !atomic_compare_exchange_strong(&watch->turn, &turn, turn | STOPPED))
+    return;
   watch->watchdog_result = found;
   // Only SIGKILL interrupts some calls, such as populating a huge mapping.
   syscall(SYS_tgkill, pid, tid, found == COMPUTING ? SIGSTOP : SIGKILL);

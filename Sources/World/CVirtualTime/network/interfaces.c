@@ -22,11 +22,14 @@ interface interface_at(const vt_machine *machine, int index) {
 
 int interface_named(const char *name) {
   // A label such as `eth0:1` names an address of the interface.
-  return !strncmp(name, "lo", 3) ? LOOPBACK_INDEX : !strncmp(name, "eth0", 5) || !strncmp(name, "eth0:", 5) ? ETHERNET_INDEX : 0;
+  return !strncmp(name, "lo", 3)                              ? LOOPBACK_INDEX
+    : !strncmp(name, "eth0", 5) || !strncmp(name, "eth0:", 5) ? ETHERNET_INDEX
+                                                              : 0;
 }
 
 void reset_addresses(vt_machine *machine) {
-  const interface_address own[] = {{LOOPBACK_INDEX, INADDR_LOOPBACK, 8, "lo"}, {ETHERNET_INDEX, machine->ip, 8, "eth0"}};
+  const interface_address own[] = {
+    {LOOPBACK_INDEX, INADDR_LOOPBACK, 8, "lo"}, {ETHERNET_INDEX, machine->ip, 8, "eth0"}};
   machine->addresses.count = 0;
   append(&machine->addresses, own, sizeof own);
 }
@@ -38,7 +41,8 @@ buffer list_sockets(vt_machine *machine) {
     capacity *= 4;
     rows.count = 0;
     count = call_network(
-      machine, NULL, VT_LIST_SOCKETS, &(vt_socket_call){.bytes = extend(&rows, capacity * sizeof(vt_socket_row)), .count = capacity});
+      machine, NULL, VT_LIST_SOCKETS,
+      &(vt_socket_call){.bytes = extend(&rows, capacity * sizeof(vt_socket_row)), .count = capacity});
   }
   return rows;
 }
@@ -46,7 +50,9 @@ buffer list_sockets(vt_machine *machine) {
 // MARK: ioctl
 
 static void set_address(struct ifreq *request, uint32_t ip) {
-  memcpy(&request->ifr_addr, &(struct sockaddr_in){.sin_family = AF_INET, .sin_addr = {htonl(ip)}}, sizeof request->ifr_addr);
+  memcpy(
+    &request->ifr_addr, &(struct sockaddr_in){.sin_family = AF_INET, .sin_addr = {htonl(ip)}},
+    sizeof request->ifr_addr);
 }
 
 static int64_t list_addresses(thread *self, pointer argument) {
@@ -134,7 +140,8 @@ static void print_address(buffer *text, bool is_ipv6, uint32_t ip, uint16_t port
 
 static void describe_sockets(vt_machine *machine, int protocol, bool is_ipv6, buffer *text) {
   SCOPED_BUFFER rows = list_sockets(machine);
-  print(text, is_ipv6 ? "  sl  local_address%25sremote_address%24s" : "  sl  local_address rem_address   %s%s", "", "");
+  print(
+    text, is_ipv6 ? "  sl  local_address%25sremote_address%24s" : "  sl  local_address rem_address   %s%s", "", "");
   print(text, "st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n");
   for (size_t position = 0, line = 0; position < ELEMENT_COUNT(vt_socket_row, rows); position++) {
     const vt_socket_row *row = &ELEMENTS(vt_socket_row, rows)[position];
@@ -143,7 +150,9 @@ static void describe_sockets(vt_machine *machine, int protocol, bool is_ipv6, bu
     print_address(text, is_ipv6, row->ip, row->port);
     print_address(text, is_ipv6, row->peer_ip, row->peer_port);
     const int listening = 10;
-    print(text, "%02X %08X:%08X 00:00000000 00000000", row->state, row->state == listening ? 0 : row->unsent, row->unread);
+    print(
+      text, "%02X %08X:%08X 00:00000000 00000000", row->state, row->state == listening ? 0 : row->unsent,
+      row->unread);
     print(text, " %5d        0 %lu 1 0000000000000000 100 0 0 10 0\n", USER, inode_of_socket(machine, row->socket));
   }
 }
@@ -164,15 +173,19 @@ static void describe_unix_sockets(const thread *self, const char *real, buffer *
     unix_socket each;
     char fields[256] = "";
     memcpy(fields, line, MIN((size_t)(end - line), sizeof fields - 1));
-    if (sscanf(fields, "%*s %*s %*s %x %x %*s %lu %111[^\n]", &each.flags, &each.type, &each.number, each.path) < 4) continue;
-    if ((each.flags || each.type == SOCK_DGRAM) && strncmp(each.path, "@faultline@", 11)) append(&found, &each, sizeof each);
+    if (sscanf(fields, "%*s %*s %*s %x %x %*s %lu %111[^\n]", &each.flags, &each.type, &each.number, each.path) < 4)
+      continue;
+    if ((each.flags || each.type == SOCK_DGRAM) && strncmp(each.path, "@faultline@", 11))
+      append(&found, &each, sizeof each);
   }
   if (found.count) qsort(found.bytes, ELEMENT_COUNT(unix_socket, found), sizeof(unix_socket), compare_paths);
   print(text, "Num       RefCount Protocol Flags    Type St Inode Path\n");
   for (size_t position = 0; position < ELEMENT_COUNT(unix_socket, found); position++) {
     const unix_socket *each = &ELEMENTS(unix_socket, found)[position];
     uint64_t number = virtual_inode(self->machine, self->machine->socket_device, each->number);
-    print(text, "0000000000000000: 00000002 00000000 %08X %04X 01 %5lu %s\n", each->flags, each->type, number, each->path);
+    print(
+      text, "0000000000000000: 00000002 00000000 %08X %04X 01 %5lu %s\n", each->flags, each->type, number,
+      each->path);
   }
   record_approximation(self, "Unix socket listings include only named listening and datagram sockets.");
 }

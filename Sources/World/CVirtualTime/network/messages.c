@@ -20,7 +20,8 @@ static int64_t apply_control(thread *self, const struct cmsghdr *header, vt_sock
     if (size != sizeof number || number < (is_ip ? 1 : -1) || number > 255) return -EINVAL;
     if (number >= 0) call->time_to_live = (uint8_t)number;
   } else if ((is_ip && type == IP_TOS) || (is_ipv6 && type == IPV6_TCLASS)) {
-    if ((size != sizeof number && !(is_ip && size == 1)) || number < (is_ip ? 0 : -1) || number > 255) return -EINVAL;
+    if ((size != sizeof number && !(is_ip && size == 1)) || number < (is_ip ? 0 : -1) || number > 255)
+      return -EINVAL;
     if (number >= 0) call->type_of_service = (uint8_t)number;
   } else if (is_ip && type == IP_PKTINFO) {
     if (size != sizeof(struct in_pktinfo)) return -EINVAL;
@@ -28,7 +29,9 @@ static int64_t apply_control(thread *self, const struct cmsghdr *header, vt_sock
   } else if (is_ipv6 && type == IPV6_PKTINFO) {
     if (size < sizeof(struct in6_pktinfo)) return -EINVAL;
     call->local_ip = ntohl(((const struct in6_pktinfo *)CMSG_DATA(header))->ipi6_addr.s6_addr32[3]);
-  } else if (is_ip || is_ipv6 || level == IPPROTO_UDP || (level == SOL_SOCKET && type != SCM_RIGHTS && type != SCM_CREDENTIALS)) {
+  } else if (
+    is_ip || is_ipv6 || level == IPPROTO_UDP
+    || (level == SOL_SOCKET && type != SCM_RIGHTS && type != SCM_CREDENTIALS)) {
     record_approximation(self, "Sending control message %d at level %d fails with EINVAL.", type, level);
     return -EINVAL;
   }
@@ -56,7 +59,8 @@ static void announce_address(vt_machine *machine, const virtual_socket *socket, 
   memcpy(&message, frame + start, sizeof message);
   uint32_t ip;
   memcpy(&ip, message.arp_spa, sizeof ip);
-  bool is_gratuitous = message.arp_pro == htons(ETHERTYPE_IP) && !memcmp(message.arp_spa, message.arp_tpa, sizeof ip);
+  bool is_gratuitous =
+    message.arp_pro == htons(ETHERTYPE_IP) && !memcmp(message.arp_spa, message.arp_tpa, sizeof ip);
   if (is_gratuitous) call_network(machine, NULL, VT_ANNOUNCE_ADDRESS, &(vt_socket_call){.ip = ntohl(ip)});
 }
 
@@ -83,9 +87,11 @@ static bool is_too_long(const vt_machine *machine, const virtual_socket *socket,
     && size + headers > interface_at(machine, is_local ? LOOPBACK_INDEX : ETHERNET_INDEX).mtu;
 }
 
-static int64_t send_datagram(thread *self, const virtual_socket *socket, const transfer *transfer, vt_socket_call *call) {
-  int64_t error =
-    transfer->name && transfer->name_size ? read_address(self, socket, transfer->name, transfer->name_size, call) : 0;
+static int64_t send_datagram(
+  thread *self, const virtual_socket *socket, const transfer *transfer, vt_socket_call *call) {
+  int64_t error = transfer->name && transfer->name_size
+    ? read_address(self, socket, transfer->name, transfer->name_size, call)
+    : 0;
   if (error) return error;
   // A local receiver may have closed its socket during this `vt_run`.
   close_sockets(self->machine);
@@ -93,15 +99,16 @@ static int64_t send_datagram(thread *self, const virtual_socket *socket, const t
   if (!call->has_address) call_network(self->machine, socket, VT_PEER_ADDRESS, &peer);
   bool is_ipv6 = peer.ip <= VT_IPV6_OTHER && socket->family == AF_INET6;
   int time_to_live = is_ipv6 ? socket_option(socket, IPPROTO_IPV6, IPV6_UNICAST_HOPS)
-    : socket_option(socket, IPPROTO_IP, IN_MULTICAST(peer.ip) ? IP_MULTICAST_TTL : IP_TTL);
+                             : socket_option(socket, IPPROTO_IP, IN_MULTICAST(peer.ip) ? IP_MULTICAST_TTL : IP_TTL);
   call->time_to_live = time_to_live < 0 ? 64 : (uint8_t)time_to_live;
-  call->type_of_service =
-    (uint8_t)(is_ipv6 ? MAX(socket_option(socket, IPPROTO_IPV6, IPV6_TCLASS), 0) : socket_option(socket, IPPROTO_IP, IP_TOS));
+  call->type_of_service = (uint8_t)(is_ipv6 ? MAX(socket_option(socket, IPPROTO_IPV6, IPV6_TCLASS), 0)
+                                            : socket_option(socket, IPPROTO_IP, IP_TOS));
   error = transfer->control_size ? read_control(self, transfer, call) : 0;
   if (error) return error;
   if (is_too_long(self->machine, socket, peer.ip, call->count)) return -EMSGSIZE;
   bool has_header = socket->type == SOCK_RAW && socket_option(socket, IPPROTO_IP, IP_HDRINCL);
-  return has_header ? send_with_header(self->machine, socket, call) : call_network(self->machine, socket, VT_SEND, call);
+  return has_header ? send_with_header(self->machine, socket, call)
+                    : call_network(self->machine, socket, VT_SEND, call);
 }
 
 static int64_t send_message(thread *self, virtual_socket *socket, const transfer *transfer, vt_socket_call *call) {
@@ -144,12 +151,15 @@ static void note_timestamp(const thread *self) {
 }
 
 static bool has_nanoseconds(int option) { return option == SO_TIMESTAMPNS_OLD || option == SO_TIMESTAMPNS_NEW; }
-bool is_timestamp(int option) { return option == SO_TIMESTAMP_OLD || option == SO_TIMESTAMP_NEW || has_nanoseconds(option); }
+bool is_timestamp(int option) {
+  return option == SO_TIMESTAMP_OLD || option == SO_TIMESTAMP_NEW || has_nanoseconds(option);
+}
 
 void replace_timestamp(const thread *self, const transfer *transfer) {
   struct msghdr message;
   struct cmsghdr first;
-  if (!read_memory(self, transfer->header, &message, sizeof message) || message.msg_controllen < sizeof first) return;
+  if (!read_memory(self, transfer->header, &message, sizeof message) || message.msg_controllen < sizeof first)
+    return;
   // Linux puts the timestamp before credentials and descriptors.
   if (!read_memory(self, transfer->control, &first, sizeof first)) return;
   if (first.cmsg_level != SOL_SOCKET || !is_timestamp(first.cmsg_type)) return;
@@ -172,14 +182,16 @@ static void describe_datagram(thread *self, const vt_socket_call *call, control 
   int time_to_live = call->time_to_live, type_of_service = call->type_of_service;
   struct in6_pktinfo ipv6 = {.ipi6_ifindex = interface};
   to_ipv6(call->local_ip, &ipv6.ipi6_addr);
-  if (socket->family == AF_INET6) add_control(control, IPPROTO_IPV6, IPV6_RECVPKTINFO, IPV6_PKTINFO, &ipv6, sizeof ipv6);
+  if (socket->family == AF_INET6)
+    add_control(control, IPPROTO_IPV6, IPV6_RECVPKTINFO, IPV6_PKTINFO, &ipv6, sizeof ipv6);
   if (is_ipv6) {
     add_control(control, IPPROTO_IPV6, IPV6_RECVHOPLIMIT, IPV6_HOPLIMIT, &time_to_live, sizeof(int));
     add_control(control, IPPROTO_IPV6, IPV6_RECVTCLASS, IPV6_TCLASS, &type_of_service, sizeof(int));
     return;
   }
   bool is_to_group = IN_MULTICAST(call->local_ip) || (call->local_ip & 0xFFFFFF) == 0xFFFFFF;
-  struct in_pktinfo ipv4 = {interface, {htonl(is_to_group ? self->machine->ip : call->local_ip)}, {htonl(call->local_ip)}};
+  struct in_pktinfo ipv4 = {
+    interface, {htonl(is_to_group ? self->machine->ip : call->local_ip)}, {htonl(call->local_ip)}};
   add_control(control, IPPROTO_IP, IP_PKTINFO, IP_PKTINFO, &ipv4, sizeof ipv4);
   add_control(control, IPPROTO_IP, IP_RECVTTL, IP_TTL, &time_to_live, sizeof(int));
   add_control(control, IPPROTO_IP, IP_RECVTOS, IP_TOS, &call->type_of_service, 1);
@@ -187,8 +199,14 @@ static void describe_datagram(thread *self, const vt_socket_call *call, control 
 
 static struct iphdr header_of(const virtual_socket *socket, const vt_socket_call *call, size_t size) {
   struct iphdr header = {
-    .version = 4, .ihl = 5, .tos = call->type_of_service, .tot_len = htons((uint16_t)size), .ttl = call->time_to_live,
-    .protocol = (uint8_t)socket->protocol, .saddr = htonl(call->ip), .daddr = htonl(call->local_ip),
+    .version = 4,
+    .ihl = 5,
+    .tos = call->type_of_service,
+    .tot_len = htons((uint16_t)size),
+    .ttl = call->time_to_live,
+    .protocol = (uint8_t)socket->protocol,
+    .saddr = htonl(call->ip),
+    .daddr = htonl(call->local_ip),
   };
   // RFC 1071
   uint16_t words[sizeof header / 2];
@@ -200,9 +218,11 @@ static struct iphdr header_of(const virtual_socket *socket, const vt_socket_call
   return header;
 }
 
-static int64_t receive_message(thread *self, virtual_socket *socket, const transfer *transfer, vt_socket_call *call) {
+static int64_t receive_message(
+  thread *self, virtual_socket *socket, const transfer *transfer, vt_socket_call *call) {
   char *bytes = call->bytes;
-  size_t capacity = call->count, header_size = socket->type == SOCK_RAW && socket->family == AF_INET ? sizeof(struct iphdr) : 0;
+  size_t capacity = call->count,
+         header_size = socket->type == SOCK_RAW && socket->family == AF_INET ? sizeof(struct iphdr) : 0;
   call->bytes = bytes + header_size;
   call->count = MIN(capacity, SCRATCH_SIZE - header_size);
   // The returned datagram size can exceed the buffer size.
@@ -220,7 +240,9 @@ static int64_t receive_message(thread *self, virtual_socket *socket, const trans
     if (control.bytes.count) write_memory(self, transfer->control, control.bytes.bytes, control.bytes.count);
     uint64_t size_and_flags[2] = {
       control.bytes.count, (count < (size_t)size ? MSG_TRUNC : 0) | (control.is_truncated ? MSG_CTRUNC : 0)};
-    write_memory(self, transfer->header + offsetof(struct msghdr, msg_controllen), size_and_flags, sizeof(size_t) + sizeof(int));
+    write_memory(
+      self, transfer->header + offsetof(struct msghdr, msg_controllen), size_and_flags,
+      sizeof(size_t) + sizeof(int));
     free(control.bytes.bytes);
   }
   return transfer->flags & MSG_TRUNC ? size : (int64_t)count;
@@ -237,8 +259,8 @@ int64_t transfer_on_socket(thread *self, const open_file *file, const transfer *
     return reject_call(self, EOPNOTSUPP, "Sending or receiving with MSG_OOB or MSG_FASTOPEN");
   }
   if (transfer->writes && socket->family != AF_NETLINK && begin_action(self, VT_AT_SEND, NULL, NULL)) return WAITS;
-  bool wants_all =
-    socket->type == SOCK_STREAM && (transfer->writes || (transfer->flags & (MSG_WAITALL | MSG_PEEK)) == MSG_WAITALL);
+  bool wants_all = socket->type == SOCK_STREAM
+    && (transfer->writes || (transfer->flags & (MSG_WAITALL | MSG_PEEK)) == MSG_WAITALL);
   skip_bytes(transfer->data, *progress);
   while (true) {
     vt_socket_call call = {.bytes = self->machine->scratch, .count = MIN(transfer->data->size, SCRATCH_SIZE)};

@@ -29,13 +29,15 @@ typedef struct {
 static void deliver(reply *reply) {
   if (!reply->bytes.count) return;
   call_network(
-    reply->machine, reply->socket, VT_DELIVER, &(vt_socket_call){.bytes = reply->bytes.bytes, .count = reply->bytes.count});
+    reply->machine, reply->socket, VT_DELIVER,
+    &(vt_socket_call){.bytes = reply->bytes.bytes, .count = reply->bytes.count});
   reply->bytes.count = 0;
 }
 
 static void add_bytes(reply *reply, const void *bytes, size_t size) {
   memcpy(memset(extend(&reply->bytes, NLMSG_ALIGN(size)), 0, NLMSG_ALIGN(size)), bytes, size);
-  ((struct nlmsghdr *)(reply->bytes.bytes + reply->start))->nlmsg_len = (uint32_t)(reply->bytes.count - reply->start);
+  ((struct nlmsghdr *)(reply->bytes.bytes + reply->start))->nlmsg_len =
+    (uint32_t)(reply->bytes.count - reply->start);
 }
 
 static void add_message(reply *reply, int type, const void *body, size_t size) {
@@ -52,15 +54,20 @@ static void add_attribute(reply *reply, int type, const void *value, size_t size
   add_bytes(reply, value, size);
 }
 
-static void add_number(reply *reply, int type, uint32_t number) { add_attribute(reply, type, &number, sizeof number); }
-static void add_text(reply *reply, int type, const char *text) { add_attribute(reply, type, text, strlen(text) + 1); }
+static void add_number(reply *reply, int type, uint32_t number) {
+  add_attribute(reply, type, &number, sizeof number);
+}
+static void add_text(reply *reply, int type, const char *text) {
+  add_attribute(reply, type, text, strlen(text) + 1);
+}
 
 /// Copies the request attribute `type` to `value`. Attributes start after `body_size` bytes of body. Returns false
 /// if it is absent.
-static bool find_attribute(const struct nlmsghdr *request, size_t body_size, int type, void *value, size_t capacity) {
+static bool find_attribute(
+  const struct nlmsghdr *request, size_t body_size, int type, void *value, size_t capacity) {
   int rest = (int)request->nlmsg_len - (int)NLMSG_SPACE(body_size);
-  for (const struct rtattr *each = (const void *)((const char *)request + NLMSG_SPACE(body_size)); RTA_OK(each, rest);
-       each = RTA_NEXT(each, rest)) {
+  for (const struct rtattr *each = (const void *)((const char *)request + NLMSG_SPACE(body_size));
+       RTA_OK(each, rest); each = RTA_NEXT(each, rest)) {
     if (each->rta_type != type) continue;
     memcpy(value, RTA_DATA(each), MIN(RTA_PAYLOAD(each), capacity));
     return true;
@@ -91,7 +98,8 @@ static void add_link(reply *reply, int index) {
   add_text(reply, IFLA_QDISC, "noqueue");
   add_attribute(reply, IFLA_ADDRESS, link.address, sizeof link.address);
   add_attribute(
-    reply, IFLA_BROADCAST, is_loopback ? (const void *)link.address : "\xFF\xFF\xFF\xFF\xFF\xFF", sizeof link.address);
+    reply, IFLA_BROADCAST, is_loopback ? (const void *)link.address : "\xFF\xFF\xFF\xFF\xFF\xFF",
+    sizeof link.address);
 }
 
 static int get_links(reply *reply, const struct nlmsghdr *request) {
@@ -122,7 +130,8 @@ static void add_address(reply *reply, int type, const interface_address *address
 }
 
 static int get_addresses(reply *reply, int family) {
-  for (size_t position = 0; family != AF_INET6 && position < ELEMENT_COUNT(interface_address, reply->machine->addresses); position++) {
+  for (size_t position = 0;
+       family != AF_INET6 && position < ELEMENT_COUNT(interface_address, reply->machine->addresses); position++) {
     add_address(reply, RTM_NEWADDR, &ELEMENTS(interface_address, reply->machine->addresses)[position]);
   }
   if (family == AF_INET) return 0;
@@ -138,7 +147,8 @@ static void notify(const reply *cause, int type, const interface_address *addres
   vt_machine *machine = cause->machine;
   for (size_t number = 0; number < ELEMENT_COUNT(void *, machine->sockets); number++) {
     reply notice = {machine, find_socket(machine, (int)number), cause->request};
-    if (!notice.socket || notice.socket->protocol != NETLINK_ROUTE || !(notice.socket->groups & RTMGRP_IPV4_IFADDR)) continue;
+    if (!notice.socket || notice.socket->protocol != NETLINK_ROUTE || !(notice.socket->groups & RTMGRP_IPV4_IFADDR))
+      continue;
     add_address(&notice, type, address);
     deliver(&notice);
     free(notice.bytes.bytes);
@@ -154,7 +164,8 @@ static int change_address(reply *reply, const struct nlmsghdr *request) {
   if (body.ifa_family != AF_INET || !name) return name ? EOPNOTSUPP : ENODEV;
   if (body.ifa_prefixlen > 32 || !find_attribute(request, sizeof body, IFA_LOCAL, &ip, sizeof ip)) return EINVAL;
   interface_address address = {body.ifa_index, ntohl(ip), body.ifa_prefixlen, ""};
-  if (!find_attribute(request, sizeof body, IFA_LABEL, address.label, sizeof address.label - 1)) strcpy(address.label, name);
+  if (!find_attribute(request, sizeof body, IFA_LABEL, address.label, sizeof address.label - 1))
+    strcpy(address.label, name);
   size_t count = ELEMENT_COUNT(interface_address, *addresses), position = 0;
   while (position < count && ELEMENTS(interface_address, *addresses)[position].ip != address.ip) position++;
   bool adds = request->nlmsg_type == RTM_NEWADDR;
@@ -168,7 +179,8 @@ static int change_address(reply *reply, const struct nlmsghdr *request) {
     address = ELEMENTS(interface_address, *addresses)[position];
     remove_bytes(addresses, position * sizeof address, sizeof address);
   }
-  call_network(reply->machine, NULL, adds ? VT_ADD_ADDRESS : VT_REMOVE_ADDRESS, &(vt_socket_call){.ip = address.ip});
+  call_network(
+    reply->machine, NULL, adds ? VT_ADD_ADDRESS : VT_REMOVE_ADDRESS, &(vt_socket_call){.ip = address.ip});
   notify(reply, request->nlmsg_type, &address);
   return 0;
 }
@@ -214,7 +226,8 @@ static int get_sockets(reply *reply, const struct nlmsghdr *request) {
   SCOPED_BUFFER rows = list_sockets(reply->machine);
   for (size_t position = 0; position < ELEMENT_COUNT(vt_socket_row, rows); position++) {
     const vt_socket_row *row = &ELEMENTS(vt_socket_row, rows)[position];
-    bool is_wanted = (row->is_ipv6 ? AF_INET6 : AF_INET) == wanted.sdiag_family && row->protocol == wanted.sdiag_protocol;
+    bool is_wanted =
+      (row->is_ipv6 ? AF_INET6 : AF_INET) == wanted.sdiag_family && row->protocol == wanted.sdiag_protocol;
     if (!is_wanted || !(wanted.idiag_states >> row->state & 1)) continue;
     struct inet_diag_msg body = {
       .idiag_family = wanted.sdiag_family,
@@ -223,7 +236,8 @@ static int get_sockets(reply *reply, const struct nlmsghdr *request) {
       .idiag_wqueue = row->unsent,
       .idiag_uid = USER,
       .idiag_inode = (uint32_t)inode_of_socket(reply->machine, row->socket),
-      .id = {htons(row->port), htons(row->peer_port), {htonl(row->ip)}, {htonl(row->peer_ip)}, 0, {row->socket + 1}},
+      .id =
+        {htons(row->port), htons(row->peer_port), {htonl(row->ip)}, {htonl(row->peer_ip)}, 0, {row->socket + 1}},
     };
     if (row->is_ipv6) to_ipv6(row->ip, body.id.idiag_src);
     if (row->is_ipv6) to_ipv6(row->peer_ip, body.id.idiag_dst);
@@ -247,8 +261,8 @@ int64_t bind_netlink(const thread *self, virtual_socket *socket, uint32_t port, 
   if (socket->port && port && port != socket->port) return -EINVAL;
   if (!socket->port && port && has_port(self->machine, socket->protocol, port)) return -EADDRINUSE;
   if (!port)
-    port =
-      has_port(self->machine, socket->protocol, self->process->virtual_pid) ? -4096 - socket->number : self->process->virtual_pid;
+    port = has_port(self->machine, socket->protocol, self->process->virtual_pid) ? -4096 - socket->number
+                                                                                 : self->process->virtual_pid;
   if (!socket->port) socket->port = port;
   socket->groups = groups;
   return 0;
@@ -283,7 +297,8 @@ void handle_netlink(thread *self, virtual_socket *socket, const void *bytes, siz
     reply.request.nlmsg_pid = socket->port;
     struct nlmsgerr end = {-handle_request(&reply, request), *request};
     deliver(&reply);
-    if (end.error == -EOPNOTSUPP) record_approximation(self, "The netlink request %d fails with EOPNOTSUPP.", request->nlmsg_type);
+    if (end.error == -EOPNOTSUPP)
+      record_approximation(self, "The netlink request %d fails with EOPNOTSUPP.", request->nlmsg_type);
     if (reply.is_dump && !end.error) {
       add_message(&reply, NLMSG_DONE, &end.error, sizeof end.error);
     } else if (end.error || request->nlmsg_flags & NLM_F_ACK) {

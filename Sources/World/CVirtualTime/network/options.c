@@ -19,6 +19,7 @@ typedef struct {
   };
 } option;
 
+// clang-format off
 #define NUMBER(level, name, value) {level, name, sizeof(int), {value}}
 static const option zero = NUMBER(0, 0, 0);
 /// The Linux defaults of the socket options whose default is not the integer 0.
@@ -32,6 +33,7 @@ static const option defaults[] = {
   NUMBER(IPPROTO_IP, IP_MULTICAST_TTL, 1), NUMBER(IPPROTO_IP, IP_MULTICAST_LOOP, 1), {IPPROTO_IP, IP_OPTIONS, 0, {0}},
   NUMBER(IPPROTO_IPV6, IPV6_UNICAST_HOPS, 64),
 };
+// clang-format on
 
 static const option *find_option(const option *options, size_t count, int level, int name) {
   for (size_t index = 0; index < count; index++) {
@@ -45,7 +47,9 @@ static const option *value_of(const virtual_socket *socket, int level, int name)
     ?: find_option(defaults, COUNT(defaults), level, name) ?: &zero;
 }
 
-int socket_option(const virtual_socket *socket, int level, int name) { return value_of(socket, level, name)->number; }
+int socket_option(const virtual_socket *socket, int level, int name) {
+  return value_of(socket, level, name)->number;
+}
 int64_t socket_timeout(const virtual_socket *socket, int name) {
   return MAX(from_timeval(value_of(socket, SOL_SOCKET, name)->time), 0);
 }
@@ -91,6 +95,7 @@ typedef struct {
   enum { NO_SOCKETS, IP_DATAGRAMS, ALL_SOCKETS } works_on;
 } known_option;
 
+// clang-format off
 #define WORKS(level, name) {level, name, #name, ALL_SOCKETS}
 #define DATAGRAMS(level, name) {level, name, #name, IP_DATAGRAMS}
 #define STORED(level, name) {level, name, #name, NO_SOCKETS}
@@ -126,6 +131,7 @@ static const known_option known_options[] = {
   STORED(IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT),
   STORED(IPPROTO_IPV6, IPV6_JOIN_GROUP), STORED(IPPROTO_IPV6, IPV6_RECVERR),
 };
+// clang-format on
 
 static const known_option *find_known(int level, int name) {
   for (size_t index = 0; index < COUNT(known_options); index++) {
@@ -161,12 +167,15 @@ static int64_t change_membership(vt_machine *machine, virtual_socket *socket, co
     return new->number < 1 ? -EINVAL : 0;
   }
   bool is_old = new->name == IP_ADD_MEMBERSHIP || new->name == IP_DROP_MEMBERSHIP;
-  if (new->level != IPPROTO_IP || (!is_old && new->name != MCAST_JOIN_GROUP && new->name != MCAST_LEAVE_GROUP)) return NATIVE;
+  if (new->level != IPPROTO_IP || (!is_old && new->name != MCAST_JOIN_GROUP && new->name != MCAST_LEAVE_GROUP))
+    return NATIVE;
   if (socket->type == SOCK_STREAM) return -EPROTO;
   if (new->size < (is_old ? sizeof(struct ip_mreq) : sizeof new->group)) return -EINVAL;
-  uint32_t group = is_old ? (uint32_t)new->number : ((const struct sockaddr_in *)&new->group.gr_group)->sin_addr.s_addr;
+  uint32_t group =
+    is_old ? (uint32_t)new->number : ((const struct sockaddr_in *)&new->group.gr_group)->sin_addr.s_addr;
   bool joins = new->name == IP_ADD_MEMBERSHIP || new->name == MCAST_JOIN_GROUP;
-  return call_network(machine, socket, joins ? VT_JOIN_GROUP : VT_LEAVE_GROUP, &(vt_socket_call){.ip = ntohl(group)});
+  return call_network(
+    machine, socket, joins ? VT_JOIN_GROUP : VT_LEAVE_GROUP, &(vt_socket_call){.ip = ntohl(group)});
 }
 
 /// Validates an option value as Linux does. Returns 0 or an `errno`.
@@ -175,13 +184,16 @@ static int check_value(const option *new) {
   if (new->level == IPPROTO_IP) {
     return new->name == IP_TTL && (new->number < -1 || !new->number || new->number > 255) ? EINVAL : 0;
   }
-  bool is_general = new->level == SOL_SOCKET, is_timeout = is_general && (new->name == SO_RCVTIMEO || new->name == SO_SNDTIMEO);
-  if (is_general && new->name == SO_BINDTODEVICE) return new->size && *new->bytes && !interface_named(new->bytes) ? ENODEV : 0;
+  bool is_general = new->level == SOL_SOCKET,
+       is_timeout = is_general && (new->name == SO_RCVTIMEO || new->name == SO_SNDTIMEO);
+  if (is_general && new->name == SO_BINDTODEVICE)
+    return new->size && *new->bytes && !interface_named(new->bytes) ? ENODEV : 0;
   if (new->size < (is_timeout ? sizeof new->time : is_general && new->name == SO_LINGER ? sizeof new->linger : sizeof(int))) {
     return EINVAL;
   }
   if (is_timeout && (new->time.tv_usec < 0 || new->time.tv_usec >= 1000000)) return EDOM;
-  if (is_general && (new->name == SO_TYPE || new->name == SO_ERROR || new->name == SO_ACCEPTCONN)) return ENOPROTOOPT;
+  if (is_general && (new->name == SO_TYPE || new->name == SO_ERROR || new->name == SO_ACCEPTCONN))
+    return ENOPROTOOPT;
   bool is_keepalive = new->level == IPPROTO_TCP && new->name >= TCP_KEEPIDLE && new->name <= TCP_KEEPCNT;
   return is_keepalive && (new->number < 1 || new->number > 32767) ? EINVAL : 0;
 }
@@ -199,7 +211,8 @@ static int64_t set_unix_option(const thread *self, const open_file *file, int na
   if (name == SO_PASSCRED && self->machine->is_container) {
     record_approximation(self, "SO_PASSCRED reports user and group ID %d for every sender.", USER);
   }
-  if (name == SO_PEEK_OFF) record_approximation(self, "With SO_PEEK_OFF, a thread cannot wait for data beyond the offset.");
+  if (name == SO_PEEK_OFF)
+    record_approximation(self, "With SO_PEEK_OFF, a thread cannot wait for data beyond the offset.");
   if (name != SO_RCVLOWAT) return NATIVE;
   record_approximation(self, "The socket option SO_RCVLOWAT has no effect.");
   return 0;
@@ -209,7 +222,8 @@ HANDLER(setsockopt, int descriptor, int level, int name, pointer value, int size
   SCOPED_FILE file = borrow_file(self, descriptor);
   if (file.error) return file.error;
   virtual_socket *socket = file.inode->socket;
-  if (!socket) return S_ISSOCK(file.status.st_mode) && level == SOL_SOCKET ? set_unix_option(self, &file, name) : NATIVE;
+  if (!socket)
+    return S_ISSOCK(file.status.st_mode) && level == SOL_SOCKET ? set_unix_option(self, &file, name) : NATIVE;
   option new = {level, name, MIN((size_t)size, sizeof new.bytes), {.bytes = ""}};
   if (size < 0) return -EINVAL;
   if (!is_supported(socket, level, name)) return reject_option(self, level, name);
@@ -224,7 +238,8 @@ HANDLER(setsockopt, int descriptor, int level, int name, pointer value, int size
   }
   if (new.size && new.size < sizeof(int)) new.size = sizeof(int);
   note_ignored(self, socket, &new);
-  option *old = (option *)find_option(ELEMENTS(option, socket->options), ELEMENT_COUNT(option, socket->options), level, new.name);
+  option *old = (option *)find_option(
+    ELEMENTS(option, socket->options), ELEMENT_COUNT(option, socket->options), level, new.name);
   *(old ?: (option *)extend(&socket->options, sizeof new)) = new;
   pass_options(machine, socket);
   return 0;
@@ -253,7 +268,9 @@ HANDLER(getsockopt, int descriptor, int level, int name, pointer to, pointer siz
   if (level == IPPROTO_TCP && name == TCP_INFO) {
     record_approximation(self, "TCP_INFO reports only the connection state.");
     int open = socket->events & POLLRDHUP ? TCP_CLOSE_WAIT : TCP_ESTABLISHED;
-    found.number = socket->listens ? TCP_LISTEN : call_network(machine, socket, VT_PEER_ADDRESS, NULL) ? TCP_CLOSE : open;
+    found.number = socket->listens                           ? TCP_LISTEN
+      : call_network(machine, socket, VT_PEER_ADDRESS, NULL) ? TCP_CLOSE
+                                                             : open;
   }
   update_events(machine, &file);
   socklen_t size = (socklen_t)MIN((size_t)capacity, found.size);

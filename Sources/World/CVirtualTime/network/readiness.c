@@ -18,7 +18,9 @@
 #define MAX_TOKENS 64
 
 virtual_socket *find_socket(const vt_machine *machine, int number) {
-  return (size_t)number < ELEMENT_COUNT(void *, machine->sockets) ? ELEMENTS(virtual_socket *, machine->sockets)[number] : NULL;
+  return (size_t)number < ELEMENT_COUNT(void *, machine->sockets)
+    ? ELEMENTS(virtual_socket *, machine->sockets)[number]
+    : NULL;
 }
 
 static void put(int descriptor, size_t count) {
@@ -89,7 +91,8 @@ void vt_wake_socket(vt_machine *machine, int number) {
   machine->changes++;
   for (vt_program *program = machine->programs; program; program = program->next) program->max_polls = MAX_POLLS;
   // A hangup cannot be undone. A thread blocked in `connect` consumes the error itself, and may then retry.
-  if (wake_threads(machine, socket) != SYS_connect) add_events(machine, socket, (int)call_network(machine, socket, VT_POLL, NULL));
+  if (wake_threads(machine, socket) != SYS_connect)
+    add_events(machine, socket, (int)call_network(machine, socket, VT_POLL, NULL));
 }
 
 // MARK: Opening and closing
@@ -103,7 +106,8 @@ static void keep(vt_machine *machine, virtual_socket socket) {
 
 int64_t add_socket(thread *self, virtual_socket socket, int flags) {
   vt_machine *machine = self->machine;
-  int64_t descriptor = perform_as(self, SYS_socket, AF_UNIX, SOCK_STREAM | (flags & (SOCK_NONBLOCK | SOCK_CLOEXEC)), 0);
+  int64_t descriptor =
+    perform_as(self, SYS_socket, AF_UNIX, SOCK_STREAM | (flags & (SOCK_NONBLOCK | SOCK_CLOEXEC)), 0);
   SCOPED_FILE file = borrow_file(self, descriptor < 0 ? -1 : (int)descriptor);
   if (file.error) {
     call_network(machine, &socket, VT_CLOSE, NULL);

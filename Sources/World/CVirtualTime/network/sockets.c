@@ -8,7 +8,8 @@
 #include <netinet/in.h>
 #include <sys/un.h>
 
-int64_t call_network(vt_machine *machine, const virtual_socket *socket, vt_operation operation, vt_socket_call *call) {
+int64_t call_network(
+  vt_machine *machine, const virtual_socket *socket, vt_operation operation, vt_socket_call *call) {
   vt_socket_call plain = {0};
   if (!call) call = &plain;
   call->operation = operation;
@@ -23,7 +24,8 @@ int64_t finish_or_wait(thread *self, const open_file *file, int64_t result, int 
   int64_t due = may_wait ? deadline(self, socket_timeout(socket, timeout) ?: NEVER) : NO_WAIT;
   self->call.awaited_socket = socket->number + 1;
   return wait_for(
-    self, SOCKET, due, may_wait && result == -EALREADY ? -EINPROGRESS : result, due == NEVER ? -ERESTARTSYS : -EINTR);
+    self, SOCKET, due, may_wait && result == -EALREADY ? -EINPROGRESS : result,
+    due == NEVER ? -ERESTARTSYS : -EINTR);
 }
 
 // MARK: Addresses
@@ -35,14 +37,17 @@ typedef union {
   struct sockaddr_ll packet;
 } any_address;
 
-static bool is_inet(const virtual_socket *socket) { return socket->family == AF_INET || socket->family == AF_INET6; }
+static bool is_inet(const virtual_socket *socket) {
+  return socket->family == AF_INET || socket->family == AF_INET6;
+}
 
 void to_ipv6(uint32_t ip, void *bytes) {
   const uint32_t words[4] = {0, 0, ip > VT_IPV6_LOOPBACK ? htonl(0xFFFF) : 0, htonl(ip)};
   memcpy(bytes, words, sizeof words);
 }
 
-int64_t read_address(const thread *self, const virtual_socket *socket, pointer from, socklen_t size, vt_socket_call *call) {
+int64_t read_address(
+  const thread *self, const virtual_socket *socket, pointer from, socklen_t size, vt_socket_call *call) {
   any_address address = {0};
   if (size < sizeof(sa_family_t) || size > sizeof(struct sockaddr_storage)) return -EINVAL;
   if (!read_memory(self, from, &address, MIN(size, sizeof address))) return -EFAULT;
@@ -54,7 +59,8 @@ int64_t read_address(const thread *self, const virtual_socket *socket, pointer f
   } else if (address.v4.sin_family == AF_INET6 && socket->family == AF_INET6) {
     if (size < offsetof(struct sockaddr_in6, sin6_scope_id)) return -EINVAL;
     call->ip = IN6_IS_ADDR_V4MAPPED(ip) || IN6_IS_ADDR_UNSPECIFIED(ip) ? ntohl(ip->s6_addr32[3])
-      : IN6_IS_ADDR_LOOPBACK(ip) ? VT_IPV6_LOOPBACK : VT_IPV6_OTHER;
+      : IN6_IS_ADDR_LOOPBACK(ip)                                       ? VT_IPV6_LOOPBACK
+                                                                       : VT_IPV6_OTHER;
     if (call->ip == VT_IPV6_OTHER) record_approximation(self, "The only IPv6 address is ::1.");
   } else {
     return -EAFNOSUPPORT;
@@ -70,7 +76,8 @@ int64_t write_name(const thread *self, const void *name, socklen_t size, pointer
   return capacity < 0 ? -EINVAL : copy_out(self, to, name, MIN((socklen_t)capacity, size)) ?: copy_out(self, size_at, &size, sizeof size);
 }
 
-int64_t write_address(const thread *self, const virtual_socket *socket, const vt_socket_call *call, pointer to, pointer size_at) {
+int64_t write_address(
+  const thread *self, const virtual_socket *socket, const vt_socket_call *call, pointer to, pointer size_at) {
   any_address address = {{.sin6_family = (sa_family_t)socket->family}};
   // The peer of a netlink socket is always the kernel, whose address is 0.
   if (!is_inet(socket)) return write_name(self, &address, sizeof address.netlink, to, size_at);
@@ -101,12 +108,16 @@ static int check_kind(virtual_socket *socket) {
   }
   if (!is_inet(socket)) return EAFNOSUPPORT;
   if (is_raw) {
-    return socket->family == AF_INET && socket->protocol > IPPROTO_ICMP && socket->protocol < IPPROTO_RAW ? 0 : EPROTONOSUPPORT;
+    return socket->family == AF_INET && socket->protocol > IPPROTO_ICMP && socket->protocol < IPPROTO_RAW
+      ? 0
+      : EPROTONOSUPPORT;
   }
   if (!is_datagram && socket->type != SOCK_STREAM) return ESOCKTNOSUPPORT;
   int default_protocol = is_datagram ? IPPROTO_UDP : IPPROTO_TCP;
   if (!socket->protocol) socket->protocol = default_protocol;
-  return socket->protocol == default_protocol || (is_datagram && socket->protocol == IPPROTO_UDPLITE) ? 0 : EPROTONOSUPPORT;
+  return socket->protocol == default_protocol || (is_datagram && socket->protocol == IPPROTO_UDPLITE)
+    ? 0
+    : EPROTONOSUPPORT;
 }
 
 HANDLER(socket, int family, int type_and_flags, int protocol) {
@@ -116,11 +127,14 @@ HANDLER(socket, int family, int type_and_flags, int protocol) {
   int error = check_kind(&socket);
   if (error) {
     char what[80];
-    snprintf(what, sizeof what, "Creating a socket (family %d, type %d, protocol %d)", family, socket.type, protocol);
+    snprintf(
+      what, sizeof what, "Creating a socket (family %d, type %d, protocol %d)", family, socket.type, protocol);
     return reject_call(self, error, what);
   }
-  if (family == AF_PACKET) record_approximation(self, "A packet socket receives nothing, and sends only gratuitous ARP.");
-  if (socket.type == SOCK_DGRAM && is_inet(&socket) && protocol == IPPROTO_UDPLITE) record_approximation(self, "UDP-Lite is treated as UDP.");
+  if (family == AF_PACKET)
+    record_approximation(self, "A packet socket receives nothing, and sends only gratuitous ARP.");
+  if (socket.type == SOCK_DGRAM && is_inet(&socket) && protocol == IPPROTO_UDPLITE)
+    record_approximation(self, "UDP-Lite is treated as UDP.");
   vt_operation operation = socket.type == SOCK_STREAM ? VT_OPEN_STREAM
     : socket.type == SOCK_RAW && is_inet(&socket)     ? VT_OPEN_RAW
                                                       : VT_OPEN_DATAGRAM;
@@ -150,16 +164,20 @@ HANDLER(accept4, int descriptor, pointer peer, pointer size, int flags) {
   return finish_or_wait(self, &file, result, SO_RCVTIMEO, result == -EAGAIN && !is_nonblocking(&file));
 }
 
-HANDLER(accept, int descriptor, pointer peer, pointer size) { return typed_accept4(machine, self, descriptor, peer, size, 0); }
+HANDLER(accept, int descriptor, pointer peer, pointer size) {
+  return typed_accept4(machine, self, descriptor, peer, size, 0);
+}
 
 // MARK: Binding and connecting
 
 static int64_t bind_unix_socket(thread *self, int descriptor, pointer name, socklen_t size) {
   struct sockaddr_un address = {0};
-  if (size > sizeof address || !read_memory(self, name, &address, size) || address.sun_family != AF_UNIX) return NATIVE;
+  if (size > sizeof address || !read_memory(self, name, &address, size) || address.sun_family != AF_UNIX)
+    return NATIVE;
   if (size > sizeof(sa_family_t)) {
     int64_t result = perform(self);
-    if (!result && *address.sun_path) note_bound_socket(self, stage_argument(self, address.sun_path, sizeof address.sun_path));
+    if (!result && *address.sun_path)
+      note_bound_socket(self, stage_argument(self, address.sun_path, sizeof address.sun_path));
     return result;
   }
   // The kernel would choose five hexadecimal digits at random.
@@ -180,7 +198,9 @@ HANDLER(bind, int descriptor, pointer name, socklen_t size) {
   if (socket->family == AF_PACKET) return 0;
   if (socket->family == AF_NETLINK) {
     struct sockaddr_nl address;
-    if (size < sizeof address || !read_memory(self, name, &address, sizeof address) || address.nl_family != AF_NETLINK) {
+    if (
+      size < sizeof address || !read_memory(self, name, &address, sizeof address)
+      || address.nl_family != AF_NETLINK) {
       return -EINVAL;
     }
     return bind_netlink(self, socket, address.nl_pid, address.nl_groups);
@@ -218,7 +238,8 @@ HANDLER(connect, int descriptor, pointer name, socklen_t size) {
   if (!is_inet(socket)) return socket->family == AF_NETLINK ? 0 : -EOPNOTSUPP;
   vt_socket_call call = {0};
   close_sockets(machine);
-  int64_t result = read_address(self, socket, name, size, &call) ?: call_network(machine, socket, VT_CONNECT, &call);
+  int64_t result =
+    read_address(self, socket, name, size, &call) ?: call_network(machine, socket, VT_CONNECT, &call);
   return finish_or_wait(self, &file, result, SO_SNDTIMEO, !is_nonblocking(&file));
 }
 
@@ -238,7 +259,8 @@ static int64_t copy_out_address(thread *self, int descriptor, vt_operation opera
   if (is_inet(socket)) {
     return call_network(self->machine, socket, operation, &call) ?: write_address(self, socket, &call, to, size);
   }
-  struct sockaddr_nl own = {.nl_family = (sa_family_t)socket->family, .nl_pid = socket->port, .nl_groups = socket->groups};
+  struct sockaddr_nl own = {
+    .nl_family = (sa_family_t)socket->family, .nl_pid = socket->port, .nl_groups = socket->groups};
   return operation == VT_LOCAL_ADDRESS ? write_name(self, &own, sizeof own, to, size)
                                        : write_address(self, socket, &call, to, size);
 }

@@ -9,22 +9,27 @@
 /// address.
 static bool shares_futex(const thread *waiter, const process *process, pointer futex) {
   if (!waiter->is_futex_shared || (waiter->futex ^ futex) % PAGE_SIZE) return false;
-  shared_location one = find_shared_location(process, futex, NULL), other = find_shared_location(waiter->process, waiter->futex, NULL);
+  shared_location one = find_shared_location(process, futex, NULL),
+                  other = find_shared_location(waiter->process, waiter->futex, NULL);
   return one.device && !memcmp(&one, &other, sizeof one);
 }
 
 /// Finds the thread that has waited longest on a futex.
-static thread *first_waiter(vt_machine *machine, const process *process, pointer futex, uint32_t bits, bool is_shared) {
+static thread *first_waiter(
+  vt_machine *machine, const process *process, pointer futex, uint32_t bits, bool is_shared) {
   thread *first = NULL;
   for (size_t index = 0; index < machine->thread_count; index++) {
     thread *each = machine->threads[index];
     if (each->waits != FUTEX || !(each->futex_bits & bits) || (first && first->order < each->order)) continue;
-    if ((each->process == process && each->futex == futex) || (is_shared && shares_futex(each, process, futex))) first = each;
+    if ((each->process == process && each->futex == futex) || (is_shared && shares_futex(each, process, futex)))
+      first = each;
   }
   return first;
 }
 
-static bool takes_lock(const thread *waiter) { return (waiter->call.arguments[1] & FUTEX_CMD_MASK) == FUTEX_LOCK_PI; }
+static bool takes_lock(const thread *waiter) {
+  return (waiter->call.arguments[1] & FUTEX_CMD_MASK) == FUTEX_LOCK_PI;
+}
 
 static void wake(thread *waiter) {
   // A thread that waits for a priority-inheritance lock retries acquiring it.
@@ -32,9 +37,11 @@ static void wake(thread *waiter) {
   make_ready(waiter);
 }
 
-int wake_futex(vt_machine *machine, const process *process, pointer futex, int count, uint32_t bits, bool is_shared) {
+int wake_futex(
+  vt_machine *machine, const process *process, pointer futex, int count, uint32_t bits, bool is_shared) {
   int done = 0;
-  for (thread *waiter; done < count && (waiter = first_waiter(machine, process, futex, bits, is_shared)); done++) wake(waiter);
+  for (thread *waiter; done < count && (waiter = first_waiter(machine, process, futex, bits, is_shared)); done++)
+    wake(waiter);
   return done;
 }
 
@@ -55,7 +62,8 @@ static int64_t requeue(thread *self, pointer futex, int count, int moved, pointe
   int woken = wake_futex(self->machine, self->process, futex, count, ~0u, is_shared), done = 0;
   // The target may be the same futex, in which case each thread moves to the back of its queue.
   uint64_t last = self->machine->turns;
-  for (thread *waiter; done < moved && (waiter = first_waiter(self->machine, self->process, futex, ~0u, is_shared)); done++) {
+  for (thread *waiter; done < moved && (waiter = first_waiter(self->machine, self->process, futex, ~0u, is_shared));
+       done++) {
     if (waiter->order > last) break;
     waiter->futex += target - futex;
     waiter->order = ++self->machine->turns;
@@ -73,7 +81,8 @@ static int64_t wake_with_operation(
   if (code >> 28 & FUTEX_OP_OPARG_SHIFT) argument = (int32_t)(1u << (argument & 31));
   // Indexed by FUTEX_OP_SET, _ADD, _OR, _ANDN and _XOR, and by FUTEX_OP_CMP_EQ, _NE, _LT, _LE, _GT and _GE.
   const uint32_t results[] = {argument, (uint32_t)old + argument, old | argument, old & ~argument, old ^ argument};
-  const bool tests[] = {old == compared, old != compared, (old < compared), old <= compared, (old > compared), old >= compared};
+  const bool tests[] = {old == compared, old != compared,  (old < compared),
+                        old <= compared, (old > compared), old >= compared};
   unsigned operation = code >> 28 & 7, test = code >> 24 & 15;
   if (operation >= COUNT(results) || test >= COUNT(tests)) return -ENOSYS;
   if (!write_memory(self, changed, &results[operation], sizeof *results)) return -EFAULT;
@@ -81,7 +90,8 @@ static int64_t wake_with_operation(
   return woken + (tests[test] ? wake_futex(self->machine, self->process, changed, other_count, ~0u, is_shared) : 0);
 }
 
-static int64_t wait_in_queue(thread *self, pointer futex, uint32_t value, uint32_t bits, bool is_shared, int64_t due) {
+static int64_t wait_in_queue(
+  thread *self, pointer futex, uint32_t value, uint32_t bits, bool is_shared, int64_t due) {
   self->futex = futex;
   self->futex_value = value;
   self->futex_bits = bits;
@@ -92,7 +102,8 @@ static int64_t wait_in_queue(thread *self, pointer futex, uint32_t value, uint32
 /// Emulates a futex wait. `timeout` points to an absolute time on `clock`, or to a duration if `clock` is negative.
 static int64_t wait_on_futex(
   thread *self, pointer futex, uint32_t expected, pointer timeout, int clock, uint32_t bits, bool is_shared) {
-  if (self->call.has_waited) return wait_in_queue(self, self->futex, expected, bits, is_shared, self->call.deadline);
+  if (self->call.has_waited)
+    return wait_in_queue(self, self->futex, expected, bits, is_shared, self->call.deadline);
   int64_t time = read_timespec(self, timeout);
   uint32_t value;
   if (time < 0 || !bits) return bits ? time : -EINVAL;
@@ -123,7 +134,8 @@ static int64_t lock(thread *self, int command, pointer futex, pointer timeout, b
 
 HANDLER(futex, pointer futex, int operation, uint32_t value, pointer timeout, pointer other, uint32_t last) {
   bool is_shared = !(operation & FUTEX_PRIVATE_FLAG);
-  int command = operation & FUTEX_CMD_MASK, clock = operation & FUTEX_CLOCK_REALTIME ? CLOCK_REALTIME : CLOCK_MONOTONIC;
+  int command = operation & FUTEX_CMD_MASK,
+      clock = operation & FUTEX_CLOCK_REALTIME ? CLOCK_REALTIME : CLOCK_MONOTONIC;
   // Some commands pass a second count in the timeout argument.
   int count = (int)value, other_count = (int)timeout;
   uint32_t found;
@@ -133,7 +145,8 @@ HANDLER(futex, pointer futex, int operation, uint32_t value, pointer timeout, po
   case FUTEX_WAIT_BITSET: return wait_on_futex(self, futex, value, timeout, clock, last, is_shared);
   // Linux wakes one thread even if the count is 0.
   case FUTEX_WAKE: return wake_futex(machine, self->process, futex, MAX(count, 1), ~0u, is_shared);
-  case FUTEX_WAKE_BITSET: return last ? wake_futex(machine, self->process, futex, MAX(count, 1), last, is_shared) : -EINVAL;
+  case FUTEX_WAKE_BITSET:
+    return last ? wake_futex(machine, self->process, futex, MAX(count, 1), last, is_shared) : -EINVAL;
   case FUTEX_CMP_REQUEUE:
     if (!read_memory(self, futex, &found, sizeof found)) return -EFAULT;
     return found == last ? requeue(self, futex, count, other_count, other, is_shared) : -EAGAIN;
@@ -142,9 +155,7 @@ HANDLER(futex, pointer futex, int operation, uint32_t value, pointer timeout, po
   case FUTEX_LOCK_PI:
   case FUTEX_TRYLOCK_PI:
   case FUTEX_UNLOCK_PI: return lock(self, command, futex, timeout, is_shared);
-  default:
-    record_approximation(self, "The futex operation %d fails with ENOSYS.", command);
-    return -ENOSYS;
+  default: record_approximation(self, "The futex operation %d fails with ENOSYS.", command); return -ENOSYS;
   }
 }
 #endif

@@ -15,9 +15,11 @@ static int64_t start_thread(thread *self, uint64_t flags, pointer clear_child_ti
   vt_machine *machine = self->machine;
   // A child that is not traced would run on real time, and outlive the run.
   if (flags & CLONE_UNTRACED) return reject_call(self, ENOSYS, "clone with CLONE_UNTRACED");
-  const uint64_t namespaces = CLONE_NEWUSER | CLONE_NEWPID | CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWUTS | CLONE_NEWIPC;
+  const uint64_t namespaces =
+    CLONE_NEWUSER | CLONE_NEWPID | CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWUTS | CLONE_NEWIPC;
   if (flags & namespaces) return reject_call(self, EPERM, "clone into new namespaces");
-  for (int pass = 0; machine->thread_count + ELEMENT_COUNT(zombie, machine->zombies) >= machine->max_threads; pass++) {
+  for (int pass = 0; machine->thread_count + ELEMENT_COUNT(zombie, machine->zombies) >= machine->max_threads;
+       pass++) {
     if (pass) {
       end_program(machine, self->process->program, VT_TOO_MANY_THREADS, 0);
       return GONE;
@@ -40,7 +42,8 @@ HANDLER(clone3, pointer arguments, size_t size) {
     uint64_t flags, pidfd, child_tid;
   } first;
   if (size < sizeof first) return -EINVAL;
-  return read_memory(self, arguments, &first, sizeof first) ? start_thread(self, first.flags, first.child_tid) : -EFAULT;
+  return read_memory(self, arguments, &first, sizeof first) ? start_thread(self, first.flags, first.child_tid)
+                                                            : -EFAULT;
 }
 
 // MARK: New programs

@@ -14,7 +14,8 @@
 /// another machine.
 static int64_t await_holder(thread *self) {
   const vt_machine *machine = self->machine;
-  return wait_for(self, CHANGE, machine->shared_devices.count ? machine->monotonic + 10 * MILLISECOND : NEVER, 0, -ERESTARTSYS);
+  return wait_for(
+    self, CHANGE, machine->shared_devices.count ? machine->monotonic + 10 * MILLISECOND : NEVER, 0, -ERESTARTSYS);
 }
 
 HANDLER(flock, int descriptor, int operation) {
@@ -54,7 +55,8 @@ static int64_t wait_for_lock(thread *self, int descriptor, bool is_process_lock,
 }
 
 HANDLER(fcntl, int descriptor, int command, uint64_t argument) {
-  if (command == F_SETLKW || command == F_OFD_SETLKW) return wait_for_lock(self, descriptor, command == F_SETLKW, argument);
+  if (command == F_SETLKW || command == F_OFD_SETLKW)
+    return wait_for_lock(self, descriptor, command == F_SETLKW, argument);
   // The kernel may now send SIGIO.
   if (command == F_SETOWN) machine->has_hidden_signals = true;
   if (command != F_SETFL || !machine->network) return NATIVE;
@@ -67,7 +69,9 @@ HANDLER(fcntl, int descriptor, int command, uint64_t argument) {
 // MARK: Semaphores and queues
 
 /// Returns the program address of a zero `timespec`, which is expired as both a relative and an absolute timeout.
-static pointer zero_timeout(const thread *self) { return stage_argument(self, &(struct timespec){0}, sizeof(struct timespec)); }
+static pointer zero_timeout(const thread *self) {
+  return stage_argument(self, &(struct timespec){0}, sizeof(struct timespec));
+}
 
 static int64_t change_semaphores(thread *self, int set, pointer operations, unsigned count, int64_t duration) {
   if (duration < 0) return duration;
@@ -82,7 +86,9 @@ static int64_t change_semaphores(thread *self, int set, pointer operations, unsi
   return wait_for(self, CHANGE, deadline(self, duration), -EAGAIN, -EINTR);
 }
 
-HANDLER(semop, int set, pointer operations, unsigned count) { return change_semaphores(self, set, operations, count, NEVER); }
+HANDLER(semop, int set, pointer operations, unsigned count) {
+  return change_semaphores(self, set, operations, count, NEVER);
+}
 
 HANDLER(semtimedop, int set, pointer operations, unsigned count, pointer timeout) {
   return change_semaphores(self, set, operations, count, read_timespec(self, timeout));
@@ -98,12 +104,15 @@ static int64_t use_queue(thread *self, int flags, int index, int busy) {
 }
 
 HANDLER(msgsnd, int queue, pointer message, size_t size, int flags) { return use_queue(self, flags, 3, EAGAIN); }
-HANDLER(msgrcv, int queue, pointer message, size_t size, long type, int flags) { return use_queue(self, flags, 4, ENOMSG); }
+HANDLER(msgrcv, int queue, pointer message, size_t size, long type, int flags) {
+  return use_queue(self, flags, 4, ENOMSG);
+}
 
 static int64_t use_posix_queue(thread *self, pointer timeout) {
   int64_t time = read_timespec(self, timeout), result = time < 0 ? time : perform_with(self, 4, zero_timeout(self));
-  return result == -ETIMEDOUT ? wait_for(self, CHANGE, deadline_at(self, CLOCK_REALTIME, time), -ETIMEDOUT, -ERESTARTSYS)
-                              : result;
+  return result == -ETIMEDOUT
+    ? wait_for(self, CHANGE, deadline_at(self, CLOCK_REALTIME, time), -ETIMEDOUT, -ERESTARTSYS)
+    : result;
 }
 
 HANDLER(mq_timedsend, int queue, pointer bytes, size_t size, unsigned priority, pointer timeout) {
@@ -128,21 +137,24 @@ static int64_t describe_object(thread *self, pointer description, const size_t *
 
 HANDLER(shmctl, int id, int command, pointer description) {
   const size_t times[] = {
-    offsetof(struct shmid_ds, shm_atime), offsetof(struct shmid_ds, shm_dtime), offsetof(struct shmid_ds, shm_ctime)};
+    offsetof(struct shmid_ds, shm_atime), offsetof(struct shmid_ds, shm_dtime),
+    offsetof(struct shmid_ds, shm_ctime)};
   bool describes = command == IPC_STAT || command == SHM_STAT || command == SHM_STAT_ANY;
   return describes ? describe_object(self, description, times, COUNT(times)) : NATIVE;
 }
 
 HANDLER(msgctl, int id, int command, pointer description) {
   const size_t times[] = {
-    offsetof(struct msqid_ds, msg_stime), offsetof(struct msqid_ds, msg_rtime), offsetof(struct msqid_ds, msg_ctime)};
+    offsetof(struct msqid_ds, msg_stime), offsetof(struct msqid_ds, msg_rtime),
+    offsetof(struct msqid_ds, msg_ctime)};
   bool describes = command == IPC_STAT || command == MSG_STAT || command == MSG_STAT_ANY;
   return describes ? describe_object(self, description, times, COUNT(times)) : NATIVE;
 }
 
 HANDLER(semctl, int id, int number, int command, pointer description) {
   const size_t times[] = {offsetof(struct semid_ds, sem_otime), offsetof(struct semid_ds, sem_ctime)};
-  if (command == GETNCNT || command == GETZCNT) record_approximation(self, "semctl does not count waiting processes.");
+  if (command == GETNCNT || command == GETZCNT)
+    record_approximation(self, "semctl does not count waiting processes.");
   bool describes = command == IPC_STAT || command == SEM_STAT || command == SEM_STAT_ANY;
   return describes ? describe_object(self, description, times, COUNT(times)) : NATIVE;
 }

@@ -14,10 +14,20 @@
 
 #define UNLIMITED {RLIM_INFINITY, RLIM_INFINITY}
 const struct rlimit initial_limits[RLIM_NLIMITS] = {
-  [RLIMIT_CPU] = UNLIMITED, [RLIMIT_FSIZE] = UNLIMITED, [RLIMIT_DATA] = UNLIMITED, [RLIMIT_STACK] = {8 << 20, RLIM_INFINITY},
-  [RLIMIT_CORE] = {0, RLIM_INFINITY}, [RLIMIT_RSS] = UNLIMITED, [RLIMIT_NPROC] = {65536, 65536},
-  [RLIMIT_NOFILE] = {65536, 65536}, [RLIMIT_MEMLOCK] = UNLIMITED, [RLIMIT_AS] = UNLIMITED, [RLIMIT_LOCKS] = UNLIMITED,
-  [RLIMIT_SIGPENDING] = {65536, 65536}, [RLIMIT_MSGQUEUE] = {819200, 819200}, [RLIMIT_RTTIME] = UNLIMITED,
+  [RLIMIT_CPU] = UNLIMITED,
+  [RLIMIT_FSIZE] = UNLIMITED,
+  [RLIMIT_DATA] = UNLIMITED,
+  [RLIMIT_STACK] = {8 << 20, RLIM_INFINITY},
+  [RLIMIT_CORE] = {0, RLIM_INFINITY},
+  [RLIMIT_RSS] = UNLIMITED,
+  [RLIMIT_NPROC] = {65536, 65536},
+  [RLIMIT_NOFILE] = {65536, 65536},
+  [RLIMIT_MEMLOCK] = UNLIMITED,
+  [RLIMIT_AS] = UNLIMITED,
+  [RLIMIT_LOCKS] = UNLIMITED,
+  [RLIMIT_SIGPENDING] = {65536, 65536},
+  [RLIMIT_MSGQUEUE] = {819200, 819200},
+  [RLIMIT_RTTIME] = UNLIMITED,
 };
 
 /// Whether a limit is reported but not enforced, because the kernel would apply it to real time or to the host
@@ -29,7 +39,9 @@ static bool is_unenforced(int resource) {
 void apply_limit(pid_t pid, int resource, struct rlimit limit) {
   struct rlimit real;
   if (prlimit(pid, resource, NULL, &real)) return;
-  real.rlim_cur = resource == RLIMIT_CORE ? 0 : is_unenforced(resource) ? real.rlim_max : MIN(limit.rlim_cur, real.rlim_max);
+  real.rlim_cur = resource == RLIMIT_CORE ? 0
+    : is_unenforced(resource)             ? real.rlim_max
+                                          : MIN(limit.rlim_cur, real.rlim_max);
   prlimit(pid, resource, &real, NULL);
 }
 
@@ -51,9 +63,15 @@ static int64_t change_limit(thread *self, pid_t pid, unsigned resource, pointer 
   return old ? copy_out(self, old, &before, sizeof before) : 0;
 }
 
-HANDLER(getrlimit, unsigned resource, pointer limit) { return limit ? change_limit(self, 0, resource, 0, limit) : -EFAULT; }
-HANDLER(setrlimit, unsigned resource, pointer limit) { return limit ? change_limit(self, 0, resource, limit, 0) : -EFAULT; }
-HANDLER(prlimit64, pid_t pid, unsigned resource, pointer new, pointer old) { return change_limit(self, pid, resource, new, old); }
+HANDLER(getrlimit, unsigned resource, pointer limit) {
+  return limit ? change_limit(self, 0, resource, 0, limit) : -EFAULT;
+}
+HANDLER(setrlimit, unsigned resource, pointer limit) {
+  return limit ? change_limit(self, 0, resource, limit, 0) : -EFAULT;
+}
+HANDLER(prlimit64, pid_t pid, unsigned resource, pointer new, pointer old) {
+  return change_limit(self, pid, resource, new, old);
+}
 
 // MARK: CPU
 
@@ -72,13 +90,16 @@ HANDLER(getrusage, int who, pointer usage) {
 }
 
 HANDLER(times, pointer to) {
-  struct tms times = {.tms_utime = self->process->cpu_time / TICK, .tms_cutime = self->process->children_time / TICK};
+  struct tms times = {
+    .tms_utime = self->process->cpu_time / TICK, .tms_cutime = self->process->children_time / TICK};
   return (to ? copy_out(self, to, &times, sizeof times) : 0) ?: read_clock(self, CLOCK_MONOTONIC) / TICK;
 }
 
 HANDLER(getcpu, pointer processor, pointer node) {
   const unsigned first = 0;
-  return (processor ? copy_out(self, processor, &first, sizeof first) : 0) ?: node ? copy_out(self, node, &first, sizeof first) : 0;
+  return (processor ? copy_out(self, processor, &first, sizeof first) : 0)
+    ?: node ? copy_out(self, node, &first, sizeof first)
+            : 0;
 }
 
 static bool exists(const thread *self, pid_t pid) { return !pid || pid == 1 || find_thread(self->machine, pid); }

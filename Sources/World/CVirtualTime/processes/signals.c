@@ -19,7 +19,8 @@ static int64_t send_signal(thread *self, pid_t number, int signal, int index) {
   bool is_found = false;
   for (process *each = machine->processes; each; each = each->next) {
     bool is_target = number > 0 ? target && each == target->process
-      : number == -1 ? each != self->process : (int64_t)status_field(each->pid, "NSpgid:", 10) == group;
+      : number == -1            ? each != self->process
+                                : (int64_t)status_field(each->pid, "NSpgid:", 10) == group;
     if (!is_target) continue;
     is_found = each->has_signals = true;
     each->has_new_signal |= signal && self->call.number != SYS_tgkill;
@@ -45,7 +46,9 @@ static int64_t send_signal(thread *self, pid_t number, int signal, int index) {
 
 HANDLER(kill, pid_t pid, int signal) { return send_signal(self, pid, signal, 0); }
 HANDLER(tkill, pid_t tid, int signal) { return tid <= 0 ? -EINVAL : send_signal(self, tid, signal, 0); }
-HANDLER(tgkill, pid_t pid, pid_t tid, int signal) { return pid <= 0 || tid <= 0 ? -EINVAL : send_signal(self, tid, signal, 1); }
+HANDLER(tgkill, pid_t pid, pid_t tid, int signal) {
+  return pid <= 0 || tid <= 0 ? -EINVAL : send_signal(self, tid, signal, 1);
+}
 HANDLER(rt_sigqueueinfo, pid_t pid, int signal) { return pid <= 0 ? -ESRCH : send_signal(self, pid, signal, 0); }
 HANDLER(rt_tgsigqueueinfo, pid_t pid, pid_t tid, int signal) {
   return pid <= 0 || tid <= 0 ? -EINVAL : send_signal(self, tid, signal, 1);
@@ -153,7 +156,9 @@ static bool deliver_signal_to(vt_machine *machine, process *process) {
     is_any_pending = true;
     if (each->waits == READY || each->waits >= SPAWN) continue;
     each->call.is_interrupted = pending & accepted_signals(each, status);
-    if (each->call.is_interrupted || (each->waits == FILES && pending & process->read_signals & ~each->polled_signals)) {
+    if (
+      each->call.is_interrupted
+      || (each->waits == FILES && pending & process->read_signals & ~each->polled_signals)) {
       make_ready(each);
       return true;
     }
@@ -166,7 +171,8 @@ thread *prefer_main_thread(thread *next) {
   if (!next->process->has_new_signal) return next;
   next->process->has_new_signal = false;
   thread *first = find_thread(next->machine, next->process->virtual_pid);
-  if (!first || first == next || first->is_held || first->waits >= SPAWN || !has_interrupting_signal(first)) return next;
+  if (!first || first == next || first->is_held || first->waits >= SPAWN || !has_interrupting_signal(first))
+    return next;
   if (first->waits != READY) {
     first->call.is_interrupted = true;
     make_ready(first);

@@ -6,8 +6,13 @@
 process *add_process(vt_machine *machine, vt_program *program, pid_t pid, const process *creator) {
   process *new = allocate(sizeof *new);
   *new = (process){
-    .program = program, .pid = pid, .pidfd = (int)syscall(SYS_pidfd_open, pid, 0), .started = uptime(machine),
-    .read_signals = creator ? creator->read_signals : 0, .nice = creator ? creator->nice : 0, .next = machine->processes,
+    .program = program,
+    .pid = pid,
+    .pidfd = (int)syscall(SYS_pidfd_open, pid, 0),
+    .started = uptime(machine),
+    .read_signals = creator ? creator->read_signals : 0,
+    .nice = creator ? creator->nice : 0,
+    .next = machine->processes,
   };
   if (new->pidfd < 0) vt_fail("pidfd_open");
   memcpy(new->limits, creator ? creator->limits : initial_limits, sizeof new->limits);
@@ -26,7 +31,8 @@ void prune_zombies(vt_machine *machine) {
   for (size_t index = ELEMENT_COUNT(zombie, machine->zombies); index-- > 0;) {
     // The host PID may have been reused by now.
     const zombie *each = &ELEMENTS(zombie, machine->zombies)[index];
-    bool still_exists = !kill(each->pid, 0) && (!machine->network || (pid_t)status_field(each->pid, "NSpid:", 10) == each->virtual_pid);
+    bool still_exists = !kill(each->pid, 0)
+      && (!machine->network || (pid_t)status_field(each->pid, "NSpid:", 10) == each->virtual_pid);
     if (!still_exists) remove_bytes(&machine->zombies, index * sizeof(zombie), sizeof(zombie));
   }
 }
@@ -59,7 +65,8 @@ static void remove_process(vt_machine *machine, process *old) {
 
 thread *add_thread(vt_machine *machine, pid_t tid, process *process) {
   thread *new = allocate(sizeof *new);
-  machine->last_virtual_tid = machine->network ? (pid_t)status_field(tid, "NSpid:", 10) : machine->last_virtual_tid + 1;
+  machine->last_virtual_tid =
+    machine->network ? (pid_t)status_field(tid, "NSpid:", 10) : machine->last_virtual_tid + 1;
   *new = (thread){.machine = machine, .process = process, .tid = tid, .virtual_tid = machine->last_virtual_tid};
   make_ready(new);
   if (process->pid == tid) process->virtual_pid = new->virtual_tid;
@@ -147,7 +154,8 @@ static void notify_parent(vt_machine *machine, process *parent, pid_t child) {
   parent->has_signals = true;
   for (size_t index = 0; index < machine->thread_count; index++) {
     thread *each = machine->threads[index];
-    if (each->process == parent && (each->waits == CHILD || (each->waits == SPAWN && each->child == child))) make_ready(each);
+    if (each->process == parent && (each->waits == CHILD || (each->waits == SPAWN && each->child == child)))
+      make_ready(each);
   }
 }
 

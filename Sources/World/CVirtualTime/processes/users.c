@@ -15,7 +15,9 @@ credentials credentials_of(uint32_t user, uint32_t group) {
   return (credentials){.user = {user, user, user}, .group = {group, group, group}};
 }
 
-static bool is_privileged(const thread *self) { return !self->credentials.user.effective || self->credentials.keeps_privileges; }
+static bool is_privileged(const thread *self) {
+  return !self->credentials.user.effective || self->credentials.keeps_privileges;
+}
 
 static int64_t set_all(thread *self, id_set *ids, uint32_t real, uint32_t effective, uint32_t saved) {
   const uint32_t wanted[] = {real, effective, saved};
@@ -51,8 +53,12 @@ HANDLER(geteuid) { return self->credentials.user.effective; }
 HANDLER(getegid) { return self->credentials.group.effective; }
 HANDLER(setuid, uint32_t id) { return set_one(self, &self->credentials.user, id); }
 HANDLER(setgid, uint32_t id) { return set_one(self, &self->credentials.group, id); }
-HANDLER(setreuid, uint32_t real, uint32_t effective) { return set_two(self, &self->credentials.user, real, effective); }
-HANDLER(setregid, uint32_t real, uint32_t effective) { return set_two(self, &self->credentials.group, real, effective); }
+HANDLER(setreuid, uint32_t real, uint32_t effective) {
+  return set_two(self, &self->credentials.user, real, effective);
+}
+HANDLER(setregid, uint32_t real, uint32_t effective) {
+  return set_two(self, &self->credentials.group, real, effective);
+}
 
 HANDLER(getresuid, pointer real, pointer effective, pointer saved) {
   return copy_out_ids(self, self->credentials.user, real, effective, saved);

@@ -18,8 +18,9 @@ int64_t from_timespec(struct timespec time) {
 }
 
 int64_t from_timeval(struct timeval time) {
-  return time.tv_usec < 0 || time.tv_usec >= 1000000 ? -EINVAL
-                                                     : from_timespec((struct timespec){time.tv_sec, time.tv_usec * 1000});
+  return time.tv_usec < 0 || time.tv_usec >= 1000000
+    ? -EINVAL
+    : from_timespec((struct timespec){time.tv_sec, time.tv_usec * 1000});
 }
 
 int64_t read_timespec(const thread *self, pointer address) {
@@ -39,7 +40,9 @@ int64_t current_time(vt_machine *machine) { return machine->monotonic + clock_le
 int64_t deadline_after(vt_machine *machine, int64_t duration) {
   // Linux timers can expire up to 50 µs late. Some programs would wait again if woken exactly at the deadline.
   const int64_t slack = 50000;
-  return duration <= 0 ? machine->monotonic : duration >= MAX_SECONDS * SECOND ? NEVER : current_time(machine) + duration + slack;
+  return duration <= 0                 ? machine->monotonic
+    : duration >= MAX_SECONDS * SECOND ? NEVER
+                                       : current_time(machine) + duration + slack;
 }
 
 // MARK: Clocks
@@ -49,7 +52,8 @@ int64_t uptime(const vt_machine *machine) {
 }
 
 bool is_wall_clock(int clock) {
-  return clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE || clock == CLOCK_REALTIME_ALARM || clock == CLOCK_TAI;
+  return clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE || clock == CLOCK_REALTIME_ALARM
+    || clock == CLOCK_TAI;
 }
 
 const int64_t *cpu_clock(const thread *self, int clock) {
@@ -98,7 +102,9 @@ HANDLER(gettimeofday, pointer to, pointer zone) {
   int64_t reading = read_clock_or_preempt(self, CLOCK_REALTIME);
   if (reading < 0) return reading;
   struct timeval time = to_timeval(reading);
-  return (to ? copy_out(self, to, &time, sizeof time) : 0) ?: zone ? copy_out(self, zone, &(uint64_t){0}, sizeof(uint64_t)) : 0;
+  return (to ? copy_out(self, to, &time, sizeof time) : 0)
+    ?: zone ? copy_out(self, zone, &(uint64_t){0}, sizeof(uint64_t))
+            : 0;
 }
 
 HANDLER(time, pointer to) {
@@ -140,7 +146,8 @@ static int64_t sleep_for(thread *self, int clock, bool is_absolute, pointer requ
     if (is_absolute) duration -= read_clock(self, clock);
     duration = monitor_sleep_duration(self, duration);
     // A thread that does nothing between two sleeps is polling. The Go runtime would do so every 20 µs.
-    if (self->previous_call == SYS_nanosleep || self->previous_call == SYS_clock_nanosleep) duration = MAX(duration, MILLISECOND);
+    if (self->previous_call == SYS_nanosleep || self->previous_call == SYS_clock_nanosleep)
+      duration = MAX(duration, MILLISECOND);
     if (duration <= 0) return finish_and_yield(self, 0);
     self->call.follows_wall = is_absolute && is_wall_clock(clock);
     deadline(self, duration);

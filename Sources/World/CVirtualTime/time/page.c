@@ -126,14 +126,15 @@ __asm__(
   "vt_page_end:\n"
   ".popsection\n");
 
-extern const char vt_page_code[], vt_page_clock[], vt_page_day[], vt_page_seconds[], vt_page_refuse[], vt_page_processor[],
-  vt_page_resolution[], vt_page_end[];
+extern const char vt_page_code[], vt_page_clock[], vt_page_day[], vt_page_seconds[], vt_page_refuse[],
+  vt_page_processor[], vt_page_resolution[], vt_page_end[];
 
 static const struct {
   const char *name, *code;
 } replacements[] = {
-  {"__vdso_clock_gettime", vt_page_clock}, {"__vdso_gettimeofday", vt_page_day}, {"__vdso_time", vt_page_seconds},
-  {"__vdso_getrandom", vt_page_refuse},    {"__vdso_getcpu", vt_page_processor},  {"__vdso_clock_getres", vt_page_resolution},
+  {"__vdso_clock_gettime", vt_page_clock}, {"__vdso_gettimeofday", vt_page_day},
+  {"__vdso_time", vt_page_seconds},        {"__vdso_getrandom", vt_page_refuse},
+  {"__vdso_getcpu", vt_page_processor},    {"__vdso_clock_getres", vt_page_resolution},
 };
 
 bool is_in_clock_page(pointer address) { return address >= PAGE && address < PAGE + PAGE_LENGTH; }
@@ -168,7 +169,8 @@ void collect_clock_reads(vt_machine *machine) {
   if (page.reads_wall) machine->state.reads_wall = true;
   // The program can overwrite the page.
   int64_t start = uptime(machine);
-  if (page.now > start + machine->lead && page.now < start + machine->lead_limit + READ_TIME) machine->lead = page.now - start;
+  if (page.now > start + machine->lead && page.now < start + machine->lead_limit + READ_TIME)
+    machine->lead = page.now - start;
 }
 
 int64_t clock_lead(vt_machine *machine) {

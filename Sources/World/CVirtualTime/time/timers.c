@@ -36,7 +36,8 @@ static timer *add_timer(vt_machine *machine, timer new) {
 
 static timer **find_timer(thread *self, int kind, int id) {
   timer **link = &self->machine->timers;
-  while (*link && ((*link)->owner != self->process || (int)(*link)->kind != kind || (*link)->id != id)) link = &(*link)->next;
+  while (*link && ((*link)->owner != self->process || (int)(*link)->kind != kind || (*link)->id != id))
+    link = &(*link)->next;
   return link;
 }
 
@@ -76,7 +77,8 @@ static int64_t time_of(vt_machine *machine, const timer *timer) {
 
 static struct itimerspec setting_of(vt_machine *machine, const timer *timer) {
   return (struct itimerspec){
-    to_timespec(timer->interval), to_timespec(timer->due == NEVER ? 0 : MAX(timer->due - time_of(machine, timer), 1))};
+    to_timespec(timer->interval),
+    to_timespec(timer->due == NEVER ? 0 : MAX(timer->due - time_of(machine, timer), 1))};
 }
 
 /// Arms a timer to expire at `first` and then every `interval`. Disarms it if `first` is 0.
@@ -110,7 +112,8 @@ static timer *alarm_of(thread *self, int which) {
   const int64_t *time = which == ITIMER_REAL ? NULL : &self->process->cpu_time;
   return *find_timer(self, ALARM, which)
     ?: add_timer(
-         self->machine, (timer){.kind = ALARM, .owner = self->process, .id = which, .time = time, .signal = signals[which]});
+         self->machine,
+         (timer){.kind = ALARM, .owner = self->process, .id = which, .time = time, .signal = signals[which]});
 }
 
 static int64_t copy_out_alarm(thread *self, struct itimerspec setting, pointer to) {
@@ -218,7 +221,8 @@ HANDLER(timerfd_create, int clock, int flags) {
   open_file end = borrow_file(self, ends[1]);
   perform_as(self, SYS_close, ends[1]);
   if (end.error) return -ENOMEM;
-  end.inode->timer = add_timer(machine, (timer){.kind = DESCRIPTOR, .clock = clock, .pipe = end.copy, .inode = end.inode});
+  end.inode->timer =
+    add_timer(machine, (timer){.kind = DESCRIPTOR, .clock = clock, .pipe = end.copy, .inode = end.inode});
   return ends[0];
 }
 
@@ -234,7 +238,8 @@ HANDLER(timerfd_settime, int descriptor, int flags, pointer new, pointer old) {
   int64_t result = change_timer(self, file.inode->timer, flags & TFD_TIMER_ABSTIME, new, old);
   if (!file.inode->timer->expirations) take_byte(&file);
   // The timer may have expired already.
-  while (fire_timer(machine)) {}
+  while (fire_timer(machine)) {
+  }
   return result;
 }
 
@@ -249,7 +254,8 @@ int64_t read_timer(thread *self, const open_file *file, const transfer *transfer
   timer *timer = file->inode->timer;
   uint64_t count = timer->expirations;
   if (transfer->writes || transfer->data->size < sizeof count) return -EINVAL;
-  if (!count) return is_nonblocking(file) ? wait_for(self, CHANGE, NO_WAIT, -EAGAIN, 0) : wait_for_file(self, file, POLLIN);
+  if (!count)
+    return is_nonblocking(file) ? wait_for(self, CHANGE, NO_WAIT, -EAGAIN, 0) : wait_for_file(self, file, POLLIN);
   timer->expirations = 0;
   take_byte(file);
   return write_buffers(self, transfer->data, &count, sizeof count) ? (int64_t)sizeof count : -EFAULT;
@@ -287,7 +293,8 @@ bool fire_timer(vt_machine *machine) {
   timer *timer = *link;
   if (!timer) return false;
   uint64_t count = timer->interval ? 1 + (*timer->time - timer->due) / timer->interval : 1;
-  timer->due = timer->interval ? MAX(timer->due + (int64_t)count * timer->interval, *timer->time + min_period) : NEVER;
+  timer->due =
+    timer->interval ? MAX(timer->due + (int64_t)count * timer->interval, *timer->time + min_period) : NEVER;
   machine->changes++;
   if (timer->kind != DESCRIPTOR) {
     if (timer->signal) send_timer_signal(machine, timer, count);

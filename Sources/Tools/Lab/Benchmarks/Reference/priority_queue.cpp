@@ -1,4 +1,4 @@
-// The yardstick beside EventQueueBenchmark.swift: the same hold model over std::priority_queue.
+// The baseline for EventQueueBenchmark.swift: the same hold model over std::priority_queue.
 // Usage: priority_queue PENDING EVENTS. Prints nanoseconds of CPU time an event, and a checksum of the
 // times popped, which both sides must agree on.
 #include <cstdint>

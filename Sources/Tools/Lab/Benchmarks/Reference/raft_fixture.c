@@ -46,7 +46,8 @@ static int restore(struct raft_fsm *machine, struct raft_buffer *snapshot) {
 static void start(void) {
   require(raft_fixture_initialize(&cluster));
   for (int server = 0; server < SERVERS; server++) {
-    machines[server] = (struct raft_fsm){.version = 1, .data = &applied[server], .apply = apply, .snapshot = save, .restore = restore};
+    machines[server] = (struct raft_fsm){
+      .version = 1, .data = &applied[server], .apply = apply, .snapshot = save, .restore = restore};
     require(raft_fixture_grow(&cluster, &machines[server]));
     struct raft *raft = raft_fixture_get(&cluster, server);
     raft_set_heartbeat_timeout(raft, 100);

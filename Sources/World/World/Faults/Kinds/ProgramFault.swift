@@ -11,7 +11,7 @@ package struct HoldThread: HostFault {
     onlyHosts(
       "Suspends the thread or goroutine of a real program that fires the `when` trigger, while the others keep running. A repeating fault chooses its own trigger.",
       context
-    ).map { $0.page("how-to/crashes.md#faults-at-a-place") }
+    ).map { $0.page("how-to/crashes.md#triggers") }
   }
 
   package static func check(_ field: Field, _ context: FaultContext) throws(ScenarioError) {

@@ -1,0 +1,30 @@
+import FaultlineScenarioLanguage
+
+/// Handles deprecated names for the command-line tools.
+package enum Deprecations {
+  /// The new name for each old command or option, by command.
+  private static let renamedArguments = [
+    "hunt": ["--again": "--fresh", "--parts": "--shards"],
+    "crashes": ["--again": "--fresh"],
+    "sweep": ["--parts": "--shards"],
+    "check": ["--budget": "--max-steps"],
+    "yardsticks": ["yardsticks": "reference-experiments"],
+  ]
+
+  /// Returns the process's arguments with deprecated names replaced, and warns about each. The argument parser
+  /// never sees the old names, so they do not appear in help or completions.
+  package static func currentArguments() -> [String] {
+    var arguments = Array(CommandLine.arguments.dropFirst())
+    guard let command = arguments.first, let names = renamedArguments[command] else { return arguments }
+    for (index, argument) in arguments.prefix(while: { $0 != "--" }).enumerated() {
+      let old = String(argument.prefix { $0 != "=" })
+      guard index == 0 || old.hasPrefix("--"), let new = names[old] else { continue }
+      Terminal.warnOnce("'\(old)' is deprecated; use '\(new)'")
+      arguments[index] = new + argument.dropFirst(old.count)
+    }
+    return arguments
+  }
+
+  /// Prints a warning for each deprecated key that is read from now on.
+  package static func warnAboutKeys() { RenamedKeys.warningHandler.withLock { $0 = { Terminal.warnOnce($0) } } }
+}

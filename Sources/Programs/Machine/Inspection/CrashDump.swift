@@ -1,0 +1,14 @@
+import FaultlineProcesses
+
+/// Collects the state of a host at each crash, for `faultline dump`.
+struct CrashDump {
+  /// The directory that receives the copies of the disk, or nil to make no copies.
+  var directory: String?
+  /// The stack traces of the processes that crashed since `directory` was set.
+  var stacks = ""
+
+  func copy(_ disk: HostedDisk?, as name: String) {
+    // Ignore errors: the final dump writes to the same directory and reports them.
+    if let directory { try? disk?.directory.copy(to: "\(directory)/\(name)") }
+  }
+}

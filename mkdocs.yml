@@ -1,0 +1,143 @@
+# Build the site with `mkdocs build --strict`, or preview it with `mkdocs serve`.
+site_name: Faultline
+site_description: A deterministic cluster simulator
+site_dir: .build/site
+# Lets you browse the built site without a web server.
+use_directory_urls: false
+
+hooks:
+  - scripts/mkdocs_hook.py
+
+theme:
+  name: material
+  font: false
+  features:
+    - content.code.copy
+    - navigation.footer
+    - navigation.sections
+    - navigation.tabs
+
+markdown_extensions:
+  - toc:
+      permalink: true
+  - pymdownx.highlight
+  - pymdownx.superfences:
+      custom_fences:
+        - name: mermaid
+          class: mermaid
+          format: !!python/name:pymdownx.superfences.fence_code_format
+
+validation:
+  omitted_files: warn
+  absolute_links: warn
+  unrecognized_links: warn
+  anchors: warn
+
+# The hook makes these paths relative to the repository root instead of docs/.
+nav:
+  - Home:
+      - README.md
+      - docs/README.md
+  - Guide:
+      - docs/guide/1-first-scenario.md
+      - docs/guide/2-real-servers.md
+      - docs/guide/3-compose-tutorial.md
+      - docs/guide/4-debugging.md
+      - docs/guide/5-continuous-integration.md
+  - How-to:
+      - Test your system:
+          - docs/how-to/servers.md
+          - docs/how-to/compose.md
+          - docs/how-to/images.md
+          - docs/how-to/clusters.md
+          - docs/how-to/clients.md
+          - docs/how-to/existing-tests.md
+          - docs/how-to/your-own-programs.md
+          - docs/how-to/your-own-nodes.md
+      - Find and debug failures:
+          - docs/how-to/hunt.md
+          - docs/how-to/crashes.md
+          - docs/how-to/transactions.md
+          - docs/how-to/histories.md
+          - docs/how-to/sweeps.md
+          - docs/how-to/debugging.md
+          - docs/how-to/ci.md
+      - Observability:
+          - docs/how-to/server-telemetry.md
+          - docs/how-to/dashboards.md
+          - docs/how-to/alerts.md
+      - Included programs:
+          - docs/how-to/policies.md
+          - docs/how-to/replication.md
+          - docs/how-to/live.md
+          - docs/how-to/live-runs.md
+          - docs/how-to/service.md
+          - docs/how-to/certificates.md
+          - docs/how-to/spire.md
+  - Reference:
+      - Scenarios and simulation:
+          - docs/reference/scenarios.md
+          - docs/reference/workloads.md
+          - docs/reference/world.md
+          - docs/reference/calls.md
+          - docs/reference/determinism.md
+          - docs/reference/search.md
+          - docs/reference/hunt-strategy.md
+          - docs/reference/glossary.md
+          - docs/reference/deprecations.md
+      - Real programs:
+          - docs/reference/machine.md
+          - docs/reference/server-faults.md
+          - docs/reference/containers.md
+          - docs/reference/client-protocol.md
+          - docs/reference/maelstrom.md
+          - docs/reference/tested-systems.md
+      - Checks:
+          - docs/reference/checkers.md
+          - docs/reference/verdicts.md
+          - docs/reference/linearizability.md
+          - docs/reference/isolation-models.md
+          - docs/reference/history-formats.md
+          - docs/reference/alert-evaluation.md
+      - Output:
+          - docs/reference/artifacts.md
+          - docs/reference/report.md
+          - docs/reference/sweep-results.md
+          - docs/reference/stored-results.md
+          - docs/reference/telemetry.md
+      - Protocols and APIs:
+          - docs/reference/raft.md
+          - docs/reference/mesh.md
+          - docs/reference/healing.md
+          - docs/reference/policy-protocol.md
+          - docs/reference/crdt.md
+          - docs/reference/identity.md
+          - docs/reference/certificate-validation.md
+          - docs/reference/live-nodes.md
+  - Internals:
+      - docs/internals/architecture.md
+      - docs/internals/mutants.md
+      - docs/internals/reference-experiments.md
+      - docs/internals/transcripts.md
+  - Results:
+      - results/bugs.md
+      - results/findings.md
+      - results/verdicts.md
+      - results/crashes.md
+      - results/isolation.md
+      - results/mutants.md
+      - results/shrink.md
+      - results/conformance.md
+      - results/parity.md
+      - results/reference-experiments.md
+      - results/benchmarks.md
+      - results/build.md
+      - results/live.md
+      - results/mesh.md
+      - results/alerts.md
+      - results/identity.md
+      - results/certificates.md
+  - Project:
+      - CONTRIBUTING.md
+      - SECURITY.md
+      - CHANGELOG.md
