@@ -9,6 +9,6 @@ static inline int faultline_gzip_begin(z_stream *stream) {
 // Initializes a stream for gzip decompression (windowBits 31).
 static inline int faultline_gunzip_begin(z_stream *stream) { return inflateInit2(stream, 31); }
 
-// These two use the zlib format instead of gzip.
+// Initialize a stream for compression or decompression in the zlib format.
 static inline int faultline_deflate_begin(z_stream *stream, int level) { return deflateInit(stream, level); }
 static inline int faultline_inflate_begin(z_stream *stream) { return inflateInit(stream); }

@@ -10,7 +10,7 @@ package struct DataFile: Hashable, Sendable {
     self.digest = digest
   }
 
-  /// The scenario keys of a file reference.
+  /// The keys that a scenario uses to reference a data file.
   package static let keys = ["file", "digest"]
 
   package var written: CanonicalYAML.Pairs {

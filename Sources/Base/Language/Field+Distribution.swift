@@ -39,7 +39,7 @@ extension Field {
     let low = try element(ends[0]).duration()
     let high = try element(ends[1]).duration()
     guard low < high else {
-      throw error("found [\(Units.text(low)), \(Units.text(high))]; expected the first below the second")
+      throw error("found [\(Units.text(low)), \(Units.text(high))]; expected the shorter duration first")
     }
     return (low, high)
   }

@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 
-/// Reads a YAML map with a known set of keys. `init` rejects unknown keys, so that a misspelled key is not reported
-/// as missing.
+/// Reads a YAML map with a known set of keys. The initializer rejects unknown keys first, so that a typo is
+/// reported as an unknown key rather than as a missing required key.
 package struct FieldReader {
   /// The map's path in error messages, such as `network` or `cluster.raft`; empty for the top level.
   package let name: String

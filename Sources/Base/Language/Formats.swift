@@ -28,7 +28,7 @@ extension Format where Value: FixedWidthInteger & Sendable {
       write: { Units.sizeText(UInt64($0)) }, schema: ScenarioSchema.reference("size"))
   }
 
-  /// A percentage, stored as an integer. With four `decimals`, its unit is one millionth.
+  /// A percentage, stored as a fixed-point integer. If `decimals` is 4, the integer is in parts per million.
   package static func parts(decimals: Int, _ bounds: ClosedRange<UInt64>, _ expected: String) -> Format {
     Format(
       read: { field throws(ScenarioError) in
@@ -63,7 +63,8 @@ extension Format where Value: FixedWidthInteger & Sendable {
 }
 
 extension Format<Int64> {
-  /// A clock drift rate, or its assumed maximum, in parts per million.
+  /// The format of a clock drift rate or drift bound. It is written as a percentage and stored in parts per
+  /// million.
   package static let clockError = parts(decimals: 4, 0...500_000, "a percentage from 0% to 50%, such as 0.1%")
 }
 

@@ -43,14 +43,14 @@ extension Format {
 package struct Key<Settings: Sendable>: Sendable {
   package let name: String
   package let read: @Sendable (Field, inout Settings) throws(ScenarioError) -> Void
-  /// Returns the value as YAML; nil if there is none.
+  /// Returns the key's value in the given settings as YAML, or nil if the key is unset.
   package let value: @Sendable (Settings) -> String?
   /// Whether the key is serialized for the given settings.
   private var isWritten: @Sendable (Settings) -> Bool = { _ in true }
   /// A description of the default, if the default is not a constant.
   private(set) var otherwise: String?
   package private(set) var isRequired = false
-  /// The page and section in `docs` with more information.
+  /// The page and section in `docs` that explain this key in detail.
   private(set) var page: String?
   // Documentation is built lazily, because a fault's keys are rebuilt for every fault.
   private var makeExplanation: @Sendable () -> String
@@ -130,7 +130,7 @@ package struct Key<Settings: Sendable>: Sendable {
     makeRows = { section().rows }
   }
 
-  /// Creates a key whose value is a map. The keys of the map set properties of the same settings.
+  /// Creates a key whose value is a nested map. The nested keys set properties directly on `Settings`.
   package init(_ name: String, within section: Section<Settings>) {
     self.init(
       name, section.explanation, schema: { section.schema },
@@ -139,7 +139,8 @@ package struct Key<Settings: Sendable>: Sendable {
     makeRows = { section.rows }
   }
 
-  /// Creates a key whose value is `off`, `on`, or a map whose keys set properties of the same settings.
+  /// Creates a key whose value is `off`, `on` or a nested map. The nested keys set properties directly on
+  /// `Settings`.
   package init(
     _ name: String, isOn: any WritableKeyPath<Settings, Bool> & Sendable, within section: Section<Settings>
   ) {
@@ -207,8 +208,8 @@ package struct Section<Settings: Sendable>: Sendable {
   package let standard: Settings
   /// The keys in parsing and serialization order.
   package let keys: [Key<Settings>]
-  /// Applies rules that involve several keys. The `FieldReader` provides the keys that are present and their source
-  /// locations.
+  /// A closure that validates constraints involving several keys. Its `FieldReader` argument tells which keys are
+  /// present and where they are in the source.
   package let check: @Sendable (inout Settings, FieldReader) throws(ScenarioError) -> Void
 
   package init(
@@ -296,7 +297,8 @@ package struct Section<Settings: Sendable>: Sendable {
   }
 }
 
-/// Builds a list of keys. Separate statements type-check several seconds faster than one array literal.
+/// A result builder for lists of keys. It is used instead of array literals, which take several seconds longer to
+/// type-check.
 @resultBuilder
 package enum KeyList<Settings: Sendable> {
   package static func buildExpression(_ key: Key<Settings>) -> [Key<Settings>] { [key] }

@@ -56,9 +56,10 @@ package func suggestion(for word: String, among candidates: some Sequence<String
   nearest(to: word, among: candidates).map { "; did you mean '\($0)'?" } ?? ""
 }
 
-/// Returns the candidate with the smallest edit distance to `word`, preferring the first on ties. If that distance
-/// exceeds both 1 and a third of the longer word's length, returns the first candidate with the prefix `word`, or
-/// nil.
+/// Returns the candidate that `word` most likely misspells, or nil if no candidate is similar.
+///
+/// The first candidate with the smallest edit distance is chosen. If that distance exceeds both 1 and a third of
+/// the longer word's length, the first candidate that starts with `word` is chosen instead.
 package func nearest(to word: String, among candidates: some Sequence<String>) -> String? {
   let letters = Array(word.utf8)
   // A longer word is not a misspelled key, and computing the edit distance takes quadratic time.
@@ -72,7 +73,8 @@ package func nearest(to word: String, among candidates: some Sequence<String>) -
   return letters.count < 3 ? nil : candidates.first { $0.utf8.starts(with: letters) }
 }
 
-/// The edit distance between two words, with swaps of adjacent letters (optimal string alignment).
+/// Returns the edit distance between two words. Swapping adjacent letters counts as one edit (optimal string
+/// alignment).
 private func editDistance(_ left: [UInt8], _ right: [UInt8]) -> Int {
   var before = [Int](repeating: 0, count: right.count + 1)
   var previous = Array(0...right.count)

@@ -1,4 +1,5 @@
-/// Builds the JSON Schema of the scenario format. `reference` points to definitions under `$defs`.
+/// Builds the JSON Schema of the scenario format. Shared definitions are stored under `$defs`; use `reference` to
+/// refer to one.
 package enum ScenarioSchema {
   package static func reference(_ name: String, _ description: String? = nil) -> SchemaValue {
     var pairs: [(key: String, value: SchemaValue)] = [("$ref", .text("#/$defs/\(name)"))]

@@ -16,7 +16,7 @@ package enum SchemaValue: Sendable {
       text == "true" || text == "false" ? .truth(text == "true") : Int(text).map(SchemaValue.number) ?? .text(text)
   }
 
-  /// Sets the description, which becomes the first key.
+  /// Sets the schema's `description` and makes it the first key.
   package mutating func describe(_ description: String) {
     guard case .map(let pairs) = self else { return }
     self = .map([("description", .text(description))] + pairs.filter { $0.key != "description" })

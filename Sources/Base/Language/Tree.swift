@@ -23,7 +23,7 @@ package struct Tree: Equatable, Sendable {
 
   package let location: FileLocation
   package var content: Content
-  /// The number of nested levels below this one.
+  /// The number of nesting levels below this node.
   package var height = 0
   /// The number of alias expansions in this tree, nested ones included.
   package var aliases = 0

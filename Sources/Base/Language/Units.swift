@@ -43,7 +43,7 @@ package enum Units {
     package var digits: UInt128
     package var scale: Int
 
-    /// Returns the product with `factor`; nil if it is not an integer.
+    /// Multiplies this decimal number by `factor`. Returns nil if the product is not an integer.
     package func whole(times factor: UInt128) -> UInt128? {
       var divisor: UInt128 = 1
       for _ in 0..<scale { divisor *= 10 }
@@ -160,7 +160,8 @@ package enum Units {
     return Ratio(parts / divisor, 100_000_000 / divisor)
   }
 
-  /// Formats a ratio as a percentage, rounded to six decimal places. This is exact for every ratio that was parsed.
+  /// Formats a ratio as a percentage, rounded to six decimal places. Ratios that were parsed from text lose no
+  /// precision.
   package static func text(_ ratio: Ratio) -> String {
     let product = UInt128(ratio.numerator) * 100_000_000 + UInt128(ratio.denominator) / 2
     return decimalText(UInt64(product / UInt128(ratio.denominator)), scale: 6) + "%"
@@ -168,7 +169,8 @@ package enum Units {
 
   // MARK: Rates
 
-  /// Parses `200/s`, `30/m` or `5/h`, up to a million per second, in thousandths of an operation per second.
+  /// Parses a rate such as `200/s`, `30/m` or `5/h`. The result is in thousandths of an operation per second; the
+  /// maximum rate is one million per second.
   package static func rate(_ text: String) throws(QuantityError) -> UInt64 {
     var rest = Substring(text)
     let periods: [Substring: UInt128] = ["/s": 1, "/m": 60, "/h": 3600]

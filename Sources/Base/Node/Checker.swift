@@ -11,7 +11,7 @@ public struct Violation: Hashable, Sendable {
   /// A sentence that says what was found and what was expected.
   public let detail: String
 
-  /// The maximum number of violations that a checker records. Only the first ones are of interest.
+  /// The maximum number of violations that a checker records. Later violations are dropped.
   package static let maxRecorded = 100
 
   public init(invariant: StaticText, at: Instant, process: Int, detail: String) {
@@ -38,14 +38,15 @@ public protocol Checker<Watched>: Sendable {
   /// and detects the loss.
   mutating func observeDataLoss(process: Int)
 
-  /// Whether there is any violation. This is read after every event. If other modules use the checker, the property
-  /// should be inlinable, because a call from there would copy the checker each time.
+  /// Whether the checker found a violation. The simulation reads this property after every event. Make it inlinable
+  /// if other modules use the checker, because a cross-module call would copy the checker each time.
   var isViolated: Bool { get }
 
   /// The violations in the order they were found. The first is the most important; a checker may stop after it.
   var violations: [Violation] { get }
 
-  /// A hint that the process will probably take a step soon, like `Program.prefetch(for:)`.
+  /// Hints that `process` will probably take a step soon, so that the checker can prefetch its data for that
+  /// process.
   func prefetch(process: Int)
 }
 

@@ -1,11 +1,12 @@
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// An action of a process that runs the program `P`.
+/// An action that a process running the program `P` asks its host to perform.
 public typealias Effect<P: Program> = ProgramEffect<P.Message, P.Record, P.Response>
 
-/// An action of a process. The type is generic over the program's associated types instead of the program, because
-/// effects are copied and destroyed for every event and would otherwise need a run-time type lookup each time.
+/// An action that a process asks its host to perform. The type is generic over the program's associated types
+/// instead of the program, because effects are copied and destroyed for every event and would otherwise need a
+/// run-time type lookup each time.
 public enum ProgramEffect<Message: Sendable, Record: Sendable, Response: Sendable>: Sendable {
   /// Sends a message. If `after` is set, the message is sent once that write is durable, and never if the write
   /// fails. `under` is the open span that the message belongs to.
@@ -26,19 +27,19 @@ public enum ProgramEffect<Message: Sendable, Record: Sendable, Response: Sendabl
   /// Makes all earlier file operations durable. Unless `directory` is true, the directory is not synced, so a crash
   /// may remove a new file or restore the old content of a replaced one.
   case sync(WriteToken, directory: Bool)
-  /// Invokes an operation that the client generated itself, with an ID that is unique in the run. `reply` completes
-  /// it. Runs with such clients have no request-generating workload.
+  /// Records the start of an operation that the client chose itself. Used in runs where the workload does not
+  /// generate requests. The ID must be unique in the run. A `reply` effect completes the operation.
   case begin(RequestID, Boxed<Operation>)
-  /// A line of process output. Highlighted lines are listed among the causes of a failure.
+  /// Emits a line of process output. If the run fails, its report lists the highlighted lines as possible causes.
   case output(String, isHighlighted: Bool)
-  /// The outcome of a client's request.
+  /// Completes a client request with the given response.
   case reply(RequestID, Response)
   /// Terminates the process, because it cannot continue safely after a failed write or because a restart would
   /// help. The host restarts it after a delay.
   case exit(StaticText)
   /// Queues a work item on the host's CPU, behind all earlier items. `workDone` reports its completion.
   case work(WorkID, Demand)
-  /// Sets the memory that the process retains, in addition to the memory of its work items.
+  /// Sets the amount of memory that the process retains, excluding the memory used by its work items.
   case retain(bytes: UInt64)
   /// Requests the host's resource usage, which is delivered as a `resources` input.
   case readResources

@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// One event of a client history. Times are virtual and the same for all processes.
+/// One event of a client history. Timestamps use the global virtual clock.
 @usableFromInline package struct HistoryEvent: Hashable, Sendable {
   @usableFromInline package enum Kind: Hashable, Sendable {
     case invoke
@@ -11,7 +11,7 @@ import FaultlineTelemetry
   @usableFromInline package var operation: UInt64
   @usableFromInline package var kind: Kind
   @usableFromInline package var at: Instant
-  /// The index of the client process in the recording's processes.
+  /// The index of the client in the recording's process list.
   @usableFromInline package var process: Int
   @usableFromInline package var name: StaticText
   /// The arguments of an invocation or the results of an outcome, in order.

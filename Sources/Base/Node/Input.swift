@@ -14,9 +14,9 @@ public struct FileID: Hashable, Sendable {
   public init(_ rawValue: UInt8) { self.rawValue = rawValue }
 }
 
-/// Identifies a sync. The program assigns tokens in ascending order and may start over after a restart. Completed
-/// writes are matched by token instead of log index, because an overwritten entry has the same index as its
-/// replacement.
+/// Identifies a disk sync. The program assigns tokens in ascending order and may start over after a restart.
+/// Completed writes are matched by token instead of log index, because an overwritten entry has the same index as
+/// its replacement.
 public struct WriteToken: Hashable, Comparable, Sendable {
   public let rawValue: UInt64
   @inlinable
@@ -27,7 +27,7 @@ public struct WriteToken: Hashable, Comparable, Sendable {
 
 /// Identifies a client request uniquely within a run.
 public struct RequestID: Hashable, Sendable {
-  /// The first request ID of a workload's final reads.
+  /// The first request ID reserved for the reads that a workload issues at the end of a run.
   @inlinable package static var firstFinal: UInt64 { 1_000_000_000_000 }
 
   public let rawValue: UInt64
@@ -46,10 +46,10 @@ public struct WorkID: Hashable, Sendable {
 public struct Demand: Hashable, Sendable {
   /// The processing time on an otherwise idle CPU; never negative.
   public let time: Nanoseconds
-  /// The memory in use from submission until completion, in bytes.
+  /// The number of bytes of memory that the work item uses from its submission until its completion.
   public let memory: UInt64
 
-  /// Creates a demand. `time` must not be negative.
+  /// Creates the resource demand of a work item. `time` must not be negative.
   @inlinable
   public init(time: Nanoseconds, memory: UInt64) {
     precondition(time >= .zero, "processing time must not be negative")
@@ -77,16 +77,16 @@ public struct ResourceReading: Hashable, Sendable {
   }
 }
 
-/// An event for a process that runs the program `P`.
+/// An input event delivered to a process that runs the program `P`.
 public typealias Input<P: Program> = ProgramInput<P.Message, P.Record, P.Request>
 
-/// An event for a process.
+/// An input event that the host delivers to a process.
 public enum ProgramInput<Message: WireMessage, Record: StoredRecord, Request: RecordedOperation>: Sendable {
   /// The process started. The payload is the state recovered from its disk.
   case started(Recovered<Record>)
   case message(Message, from: Endpoint)
   case timerFired(TimerID)
-  /// All file operations before this sync are durable.
+  /// A sync completed, so all file operations issued before it are durable.
   case writeCompleted(WriteToken)
   /// The sync failed. None of the writes that it covered is guaranteed to be durable.
   case writeFailed(WriteToken)
@@ -95,7 +95,7 @@ public enum ProgramInput<Message: WireMessage, Record: StoredRecord, Request: Re
   /// The message was not sent, and will not be, because no connection to the peer could be established.
   case undelivered(Message, to: Endpoint)
   case request(RequestID, Request)
-  /// A work item that the process submitted since its last start completed.
+  /// A work item completed. Items submitted before the last restart are not reported.
   case workDone(WorkID)
   /// The response to `readResources`.
   case resources(ResourceReading)
@@ -106,7 +106,7 @@ public enum ProgramInput<Message: WireMessage, Record: StoredRecord, Request: Re
 
 /// A program-specific command that an administrator can send to a process.
 public protocol AdministratorCommand: Sendable {
-  /// A user-facing description that completes the phrase "is told to".
+  /// A user-facing description of the command, worded to complete a sentence such as "n1 is told to …".
   var summary: String { get }
   /// Folds all of the command's fields into `digest`.
   func fold(into digest: inout Digest)

@@ -20,7 +20,7 @@ public struct Operation: Hashable, Sendable {
   public var function: Function
   /// The key to operate on; nil if the workload has a single object.
   public var key: Value?
-  /// The argument; nil if the function has none.
+  /// The operation's argument; nil if its function takes no argument.
   public var value: Value?
   /// The expected value of a compare-and-set; `null` means that the key must be absent.
   public var expected: Value?
@@ -40,14 +40,15 @@ public struct Operation: Hashable, Sendable {
 /// The result of an operation: success, failure or unknown.
 public struct Outcome: Hashable, Sendable {
   public let kind: OutcomeKind
-  /// The result; nil if the function has none. A read of an absent key gives `null`.
+  /// The value that the operation returned; nil if its function returns nothing. Reading a missing key returns
+  /// `null`.
   public private(set) var value: Value?
   /// The reason why the operation failed or its outcome is unknown.
   public private(set) var error: String?
   package private(set) var isMismatch = false
-  /// The name of the node that the client chose.
+  /// The name of the node to which the client chose to send the request.
   package var server: String?
-  /// The argument, if the client supplied it from its own state, such as the offsets to poll from.
+  /// The operation's argument, if the client derived it from client-side state, such as the offsets to poll from.
   package var argument: Value?
 
   package init(_ kind: OutcomeKind, value: Value? = nil, error: String? = nil) {

@@ -17,20 +17,20 @@ public protocol Program: Sendable {
   typealias Request = Requests.Request
   typealias Response = Requests.Response
 
-  /// The program's tags, each with its bit. Faults can select processes by tag, such as "leader".
+  /// The tags that the program's processes can report, such as "leader". Faults can select processes by tag.
   static var tags: [Tag] { get }
 
   /// Describes which kinds of data loss the program can recover from.
   static var layout: DiskLayout { get }
 
-  /// The purposes of the random durations that a process draws, indexed by slot. Scenarios use their names to pin
-  /// individual choices.
+  /// The `Purpose` of each kind of random duration that a process draws, indexed by the slot number that the
+  /// process passes when drawing. Scenarios refer to these purposes by name to pin individual random choices.
   static var lengths: [Purpose] { get }
 
   /// Handles one input. A step never fails or blocks: anything that takes time is an effect.
   mutating func step(_ input: Input<Self>, context: inout StepContext, effects: inout Effects<Self>)
 
-  /// The tags and the epoch of the process after the last step.
+  /// The status of the process after its last step: tags such as `leader`, and an epoch such as the Raft term.
   var status: Status { get }
 
   /// The state that is shown to users who inspect a process, in display order.
@@ -45,10 +45,10 @@ public protocol Program: Sendable {
   /// This method must not change the state. It is `mutating` only to keep the compiler from copying the program.
   mutating func prefetch(for message: borrowing Message)
 
-  /// Performs the second prefetch stage, one event after `prefetch(for:)`, when the first stage's memory is in the
-  /// cache. Must not change the state.
+  /// Prefetches more of the memory needed to handle `message`. Called one event after `prefetch(for:)`, by which
+  /// time the memory requested by that call is in the CPU cache. Must not change the program's state.
   ///
-  /// - Returns: the host to which the step will probably send a message; nil if there is none, or if that is not known.
+  /// - Returns: the host to which the step will probably send a message, or nil if no destination is known.
   mutating func prefetchAgain(for message: borrowing Message, from sender: NodeID) -> NodeID?
 }
 
@@ -68,7 +68,8 @@ extension Program {
 
 /// A message between processes: a typed value with a known encoded size and a wire format.
 public protocol WireMessage: Sendable {
-  /// The kind of message, below `StepLimits.kinds`. Messages are numbered, filtered and counted by kind.
+  /// The message kind, which must be less than `StepLimits.kinds`. Messages are numbered, filtered and counted by
+  /// kind.
   var kind: UInt8 { get }
   /// The names of the message kinds, indexed by `kind`.
   static var kinds: [StaticString] { get }
@@ -110,11 +111,11 @@ public enum StepLimits {
   public static let timers = 16
   /// The maximum number of files per process. Files are numbered from 0.
   public static let files = 5
-  /// The maximum number of purposes for which a process makes random choices.
+  /// The maximum number of distinct `Purpose` values that a process can use for random choices.
   public static let draws = 8
 }
 
-/// A role or condition that a process can claim for itself.
+/// A role or condition that a process reports about itself, such as "leader".
 public struct Tag: Hashable, Sendable {
   public let name: StaticText
   public let bit: UInt8
@@ -125,8 +126,8 @@ public struct Tag: Hashable, Sendable {
   }
 }
 
-/// A process's tags, and the epoch for which it claims them. If two processes claim to be the leader, the one with the
-/// higher epoch wins.
+/// A process's role tags, such as `leader`, and the epoch in which it claims those roles. If two processes claim to
+/// be the leader, the one with the higher epoch wins.
 public struct Status: Hashable, Sendable {
   public var tags: UInt32
   public var epoch: UInt64

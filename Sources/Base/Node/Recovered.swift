@@ -63,7 +63,8 @@ public struct StoredFile<Record: StoredRecord>: Sendable {
   /// The unreadable records in ascending order of position; usually empty.
   public let damagedRecords: [DamagedRecord]
 
-  /// Creates a file. `records` also has an element at each damaged position, which programs cannot read.
+  /// Creates a stored file. `records` must include an element for each damaged record, although programs cannot
+  /// read those elements.
   public init(_ records: ContiguousArray<Record>, from first: Int = 0, damagedRecords: [DamagedRecord] = []) {
     self.first = first
     self.records = records
@@ -100,9 +101,11 @@ public struct StoredFile<Record: StoredRecord>: Sendable {
 public struct DiskLayout: Sendable {
   /// Pairs of files with the same content. One file of each pair may be damaged.
   public let mirrors: [(FileID, FileID)]
-  /// Files that are replicated to the other processes. A minority of the processes may lose a part of theirs.
+  /// The files whose data is replicated to other processes. The program tolerates losing data from these files on a
+  /// minority of the processes.
   public let replicated: [FileID]
-  /// The tag of a process that has lost data and has not yet recovered it.
+  /// The status tag that a process reports after it loses data, until it has recovered that data; nil if the
+  /// program has no such tag.
   public let impaired: UInt8?
 
   public static let fragile = DiskLayout(mirrors: [], replicated: [], impaired: nil)
@@ -115,7 +118,7 @@ public struct DiskLayout: Sendable {
 }
 
 extension StoredFile where Record: EncodableRecord {
-  /// Creates the content of a real file that was read up to its first damaged record.
+  /// Creates the recovered content of a file on a real disk, from the records that precede the first damaged one.
   package init(_ records: ContiguousArray<Record>, from first: Int, endsInDamage: Bool) {
     self.init(
       endsInDamage ? records + [.unreadable] : records, from: first,

@@ -1,8 +1,8 @@
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// Generates a workload's requests. Each request depends only on `number` and `choices`, so runs that differ in
-/// anything else still issue the same requests.
+/// Generates a workload's requests. Each request depends only on `number` and `choices`, so changing other parts of
+/// a run does not change the requests.
 public protocol RequestSource: Sendable {
   associatedtype Request: RecordedOperation
   associatedtype Response: RecordedOutcome
@@ -10,9 +10,11 @@ public protocol RequestSource: Sendable {
   func request(number: UInt64, choices: Choices) -> Request
 }
 
-/// A request source that encodes higher-level operations, such as a counter implemented as a list of increments.
+/// A request source that implements higher-level operations with simpler requests, and rewrites the history to show
+/// those operations. For example, it may implement a counter as a list of increments.
 package protocol HistoryRewritingSource {
-  /// Rewrites the request events in `history` as events of the higher-level operations.
+  /// Rewrites `history` so that its events describe the workload's operations instead of the lower-level requests
+  /// that implement them.
   func rewriteHistory(_ history: inout [HistoryEvent])
 }
 
@@ -23,7 +25,7 @@ public enum OutcomeKind: String, Sendable, CaseIterable {
 }
 
 public protocol RecordedOperation: Sendable {
-  /// The operation's name and its arguments, as shown in a history.
+  /// The operation's name, as shown in a history.
   var name: StaticText { get }
   var arguments: [(name: StaticText, value: Value)] { get }
   func fold(into digest: inout Digest)

@@ -14,9 +14,10 @@ public struct StepContext: Sendable {
   /// The clock for timers, leases and timeouts. It never runs backwards.
   @inlinable public var monotonic: Instant { monotonicReading }
   @usableFromInline var monotonicReading: Instant
-  /// The wall clock, in nanoseconds since 1970: for certificates, hybrid clocks and display. It may jump.
+  /// The wall-clock time, in nanoseconds since 1970. Use it for certificates, hybrid clocks and display. Unlike the
+  /// monotonic clock, it may jump.
   ///
-  /// The host records each access, because a clock fault has no effect if the clock is never read.
+  /// The host records each access so that it can tell whether a clock fault had any effect on the program.
   public var wall: Instant {
     @inlinable
     mutating get {
@@ -24,7 +25,8 @@ public struct StepContext: Sendable {
       return wallReading
     }
   }
-  /// The wall-clock time, which the host can read without setting `readsWall`.
+  /// The wall-clock time, for use by the host. Accessing this property does not set `readsWall`, so it does not
+  /// count as a clock read by the program.
   @usableFromInline package var wallReading: Instant
   /// Whether the program read the wall clock in this step.
   @usableFromInline package var readsWall = false
@@ -33,12 +35,12 @@ public struct StepContext: Sendable {
   /// Whether metrics are recorded.
   @usableFromInline package var measures: Bool
   /// Whether the input carries a span or the process has open spans. If false, only root spans can be recorded, so
-  /// the program can skip creating all others.
+  /// the program can skip creating child spans.
   @usableFromInline package var isTraced: Bool
   @usableFromInline package var choices: Choices
   @usableFromInline var process: Entities
   @usableFromInline package var draws: DrawCounters
-  /// A hash of the values that were chosen in this step, for the process's digest.
+  /// A hash of the random values drawn in this step, which is folded into the process's digest.
   @usableFromInline package var drawn: UInt64 = 0
 
   @inlinable
@@ -67,8 +69,8 @@ public struct StepContext: Sendable {
     drawn = 0
   }
 
-  /// Returns a random duration from `distribution`. `slot` selects the counter for `purpose`; it must be less than
-  /// `StepLimits.draws` and unique to the purpose.
+  /// Returns a random duration from `distribution`. `slot` identifies the counter that numbers the draws for
+  /// `purpose`. Each purpose must use its own slot, which must be less than `StepLimits.draws`.
   @inlinable
   public mutating func choose(
     _ purpose: Purpose, slot: Int, from distribution: Distribution

@@ -1,5 +1,5 @@
-/// Stores a large value out of line. The owner holds a single word, can be moved without moving the value, and accesses
-/// it in place. Copies share the value until one of them is written.
+/// A copy-on-write box that stores a large value on the heap. The box is a single pointer, so it is cheap to move,
+/// and the value is accessed in place.
 public struct Boxed<Value: Sendable>: Sendable {
   // An array with one element. It provides copy-on-write and, unlike a stored property of a class, needs no check for
   // exclusive access at each use.

@@ -14,8 +14,8 @@ public struct Purpose: Hashable, Sendable {
   public func hash(into hasher: inout Hasher) { hasher.combine(rawValue) }
 }
 
-/// The subjects of a choice: up to four small numbers, packed into two words. Examples are the sender, receiver, kind
-/// and group of a message, the stable ID of a fault, or the number of an operation.
+/// Identifies what a random choice applies to, as up to four small numbers packed into two words. Examples are a
+/// message's sender, receiver, kind and group; a fault's stable ID; and an operation's number.
 public struct Entities: Hashable, Sendable {
   @usableFromInline let first: UInt64
   @usableFromInline let second: UInt64
@@ -26,7 +26,8 @@ public struct Entities: Hashable, Sendable {
     self.second = second
   }
 
-  /// The key for a message. It differs for each kind and group on each directed pair of endpoints.
+  /// Returns the entities that identify random choices about a message. The result is unique for each combination
+  /// of sender, receiver, kind and group.
   @inlinable
   public static func message(from: UInt64, to: UInt64, kind: UInt8, group: UInt16) -> Entities {
     Entities(from << 24 | UInt64(kind) << 16 | UInt64(group), to)
@@ -39,10 +40,10 @@ public struct Entities: Hashable, Sendable {
 public struct Choices: Hashable, Sendable {
   @usableFromInline let first: UInt64
   @usableFromInline let second: UInt64
-  /// Whether any choice is fixed. If so, callers must also evaluate zero-probability choices, because those may be
-  /// fixed too.
+  /// Whether any random choice is pinned to a fixed value. If true, callers must evaluate even choices whose
+  /// probability is zero, because those may be pinned too.
   public let hasFixedChoices: Bool
-  /// The fixed choices, sorted by key.
+  /// The overrides for individual random choices, sorted by key.
   @usableFromInline let fixed: ContiguousArray<FixedChoice>
 
   /// Creates a source of randomness from a seed.
@@ -55,7 +56,7 @@ public struct Choices: Hashable, Sendable {
     self.fixed = FixedChoice.table(fixed)
   }
 
-  /// The value to which this choice is fixed; nil if it is random.
+  /// Returns the value to which the given choice is fixed, or nil if the choice is random.
   @inlinable
   public func fixed(_ purpose: Purpose, _ entities: Entities, _ occurrence: UInt64) -> FixedChoice.Value? {
     hasFixedChoices ? find(purpose, entities, occurrence) : nil

@@ -49,7 +49,8 @@ public struct Digest: Hashable, Sendable {
     UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: position, as: UInt64.self))
   }
 
-  /// The bytes from `start` to the end as a little-endian word; 0 if there are none. There must be fewer than eight.
+  /// Reads the bytes from `start` to the end as a little-endian word. Fewer than eight bytes must remain; if none
+  /// remain, the result is 0.
   @inline(__always)
   private static func lastWord(_ bytes: UnsafeRawBufferPointer, from start: Int) -> UInt64 {
     let count = bytes.count &- start

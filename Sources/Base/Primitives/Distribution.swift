@@ -8,7 +8,7 @@ public enum Distribution: Hashable, Sendable {
   case uniform(Nanoseconds, Nanoseconds)
   /// `minimum` plus an exponentially distributed duration with the given mean.
   case exponential(minimum: Nanoseconds, mean: Nanoseconds)
-  /// A normal distribution, conditioned on `low...high`; `low < high`, `deviation > 0`.
+  /// A normal distribution truncated to `low...high`; requires `low < high` and `deviation > 0`.
   case truncatedNormal(mean: Nanoseconds, deviation: Nanoseconds, low: Nanoseconds, high: Nanoseconds)
   /// `minimum` plus a log-normally distributed duration, given by its median and 99th percentile; `0 < median < p99`.
   case logNormal(minimum: Nanoseconds = .zero, median: Nanoseconds, p99: Nanoseconds)
@@ -24,7 +24,7 @@ public enum Distribution: Hashable, Sendable {
     (0..<1_024).reduce(.zero) { $0 + value(at: $1 << 54 | 1 << 53) / 1_024 }
   }
 
-  /// The quantile at `word / 2⁶⁴`.
+  /// Converts a random 64-bit word to a sample of the distribution, by returning the quantile at `word / 2⁶⁴`.
   @usableFromInline package func value(at word: UInt64) -> Nanoseconds {
     switch self {
     case .constant(let value):
@@ -48,7 +48,7 @@ public enum Distribution: Hashable, Sendable {
     }
   }
 
-  /// Rounds to the nearest nanosecond within 0...`longest`.
+  /// Rounds `value` to the nearest nanosecond and clamps it to the range from 0 to `longest`.
   private static func rounded(_ value: Double) -> Nanoseconds {
     guard value > 0 else { return .zero }
     guard value < Double(longest.count) else { return longest }

@@ -1,10 +1,10 @@
 /// An override for one random choice: the choice's key and the value to use.
 public struct FixedChoice: Hashable, Sendable {
-  /// The overriding value. It is ignored if its kind does not match the choice.
+  /// The value that replaces a random result. It is ignored if the choice expects a different type of value.
   public enum Value: Hashable, Sendable {
     /// The result of a yes-or-no choice.
     case truth(Bool)
-    /// The zero-based index of an option.
+    /// The zero-based index of the chosen alternative.
     case number(UInt64)
     /// A non-negative duration.
     case length(Nanoseconds)

@@ -1,7 +1,8 @@
-/// A hash table whose keys are well-mixed hashes already. It uses open addressing with linear probing, and is at most
-/// half full. A dictionary would hash each key again, which costs more than the lookup itself.
+/// A hash table for keys that are already well-distributed hashes. It uses open addressing with linear probing, and
+/// is at most half full. It is used instead of `Dictionary`, which would spend more time rehashing each key than
+/// looking it up.
 @usableFromInline package struct HashTable<Value: Sendable>: Sendable {
-  /// The hash in each slot. It is valid only if `values` has a value in this slot.
+  /// The hash stored in each slot. An element is valid only if the corresponding element of `values` is non-nil.
   @usableFromInline var hashes = ContiguousArray<UInt64>(repeating: 0, count: 16)
   @usableFromInline var values = ContiguousArray<Value?>(repeating: nil, count: 16)
   @usableFromInline package internal(set) var count = 0

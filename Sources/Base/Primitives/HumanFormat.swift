@@ -92,8 +92,8 @@ package enum HumanFormat {
     }
   }
 
-  /// Formats a value for display next to `bound`, adding digits if the two differ but would look the same: `98.96
-  /// %` instead of `99.0 %` next to `99.0 %`.
+  /// Formats a value for display next to `bound`, adding digits if rounding would make different values look equal.
+  /// For example, 98.96 is not rounded to 99.0 if the bound is 99.0.
   package static func figure(_ value: Double, unit: String, besides bound: Double) -> String {
     let text = figure(value, unit: unit)
     guard value != bound, text == figure(bound, unit: unit) else { return text }

@@ -1,5 +1,5 @@
-/// Computes the 128-bit product and XORs its halves, as in Wang Yi's wyhash. The constants in `MixingConstant` are
-/// the fractional digits of √2, √3, √5, √7 and √11, made odd.
+/// Multiplies two words and XORs the halves of the 128-bit product, as in Wang Yi's wyhash. The constants in
+/// `MixingConstant` are the fractional parts of √2, √3, √5, √7 and √11, with the lowest bit set.
 @inlinable
 @inline(__always)
 package func foldedProduct(_ left: UInt64, _ right: UInt64) -> UInt64 {
@@ -16,7 +16,8 @@ package enum MixingConstant {
   @usableFromInline package static let e: UInt64 = 0x510E_527F_ADE6_82D1
 }
 
-/// The inverse of `avalanche`, whose odd multiplications and xorshifts are all invertible.
+/// Returns the input for which `avalanche` produces `word`. An inverse exists because `avalanche` uses only
+/// xorshifts and multiplications by odd constants.
 package func unavalanche(_ word: UInt64) -> UInt64 {
   var mixed = word
   mixed = mixed ^ (mixed >> 31) ^ (mixed >> 62)

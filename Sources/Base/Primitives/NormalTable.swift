@@ -1,25 +1,28 @@
-/// The standard normal distribution, from a table of its cumulative function at multiples of 1/64 from −9 to +9. The
-/// table is computed once with `PortableMath`. Values between its points come from cubic Hermite interpolation, with the
-/// exactly known density as slopes. The error is below 1e-9.
+/// A lookup table for the standard normal distribution's cumulative distribution function (CDF), sampled at
+/// multiples of 1/64 from −9 to +9. The table is computed once with `PortableMath`. Intermediate values use cubic
+/// Hermite interpolation, with the exact density as the slope. The error is below 1e-9.
 package struct NormalTable: Sendable {
   private static let step = 1.0 / 64
   private static let bound = 9.0
   private static let half = 576
-  /// The number of equal ranges of probability that `cells` indexes.
+  /// The number of equal-width probability intervals in the `cells` index.
   private static let ranges = 1024
 
   private static let inverseRootTwoPi = 0.398942280401432677939946059934
 
   private static let shared = NormalTable()
 
-  /// The quantile of 0.99. It relates a distribution's 99th percentile to its standard deviation.
+  /// The 0.99 quantile of the standard normal distribution. It is used to derive a distribution's standard
+  /// deviation from its 99th percentile.
   package static let upperPercentile = quantile(0.99)
 
-  /// The cumulative probability at −9 + i/64, by Simpson's rule for each cell (error below 1e-14 per cell).
+  /// The cumulative probabilities. Element i is the value at −9 + i/64, integrated with Simpson's rule (error below
+  /// 1e-14 per cell).
   private let points: ContiguousArray<Double>
-  /// The density at each table point, multiplied by the cell width.
+  /// The slope used for interpolation at each point of the table: the probability density multiplied by the
+  /// distance between points.
   private let slopes: ContiguousArray<Double>
-  /// The last cell that begins at or below probability i/1024.
+  /// An index for quantile lookups. Element i is the last table cell that begins at or below probability i/1024.
   private let cells: ContiguousArray<Int>
 
   private init() {
@@ -63,7 +66,7 @@ package struct NormalTable: Sendable {
     return shared.curve(of: cell).value(at: position - Double(cell))
   }
 
-  /// The value below which a fraction `probability` of the distribution lies; within ±9.
+  /// Returns the quantile of the standard normal distribution for `probability`. The result is between −9 and 9.
   package static func quantile(_ probability: Double) -> Double { shared.quantile(probability) }
 
   private func quantile(_ probability: Double) -> Double {
@@ -95,8 +98,8 @@ private struct Cubic {
 
   func value(at t: Double) -> Double { ((cubic * t + quadratic) * t + linear) * t + constant }
 
-  /// The position in 0...1 at which the cubic has the given value. Always takes four steps of Newton's method. The
-  /// cells of the table are so close to linear that the second step is already accurate to 1e-9 of a cell.
+  /// Returns the position in 0...1 at which this cubic polynomial equals `value`, using four iterations of Newton's
+  /// method. Four are enough because the polynomial is nearly linear: the error is below 1e-9 after two.
   func position(of value: Double) -> Double {
     var t = (value - constant) / (linear + quadratic + cubic)
     for _ in 0..<4 {

@@ -1,5 +1,5 @@
-/// A FIFO queue that passes elements between the parts of a step. Elements are moved, and are copied only when the
-/// queue grows. The storage is reused across steps.
+/// A FIFO queue for the output of a program step, such as its effects. Elements are moved, and are copied only when
+/// the queue grows. The storage is reused across steps.
 ///
 /// An outbox is a copy-on-write value, so it can be sent between threads.
 public struct Outbox<Element: Sendable>: @unchecked Sendable {

@@ -1,13 +1,13 @@
-/// Logarithm, exponential function and uniform fractions, computed with + − × ÷ only. The results of libm differ
-/// between systems in the last bits, which would be enough to change a digest.
+/// Portable logarithm, exponential and uniform fraction functions that use only basic arithmetic. They avoid libm
+/// because its results differ between systems in the last bits, which would be enough to change a run's digest.
 package enum PortableMath {
   static let ln2 = 0.693147180559945309417232121458
 
   /// The reciprocals 1/14, 1/13, …, 1/1 for the Taylor series of `exponential`.
   private static let inverses = (1...14).reversed().map { 1 / Double($0) }
 
-  /// Maps the upper 52 bits of `word` to a fraction strictly between 0 and 1. Adding 0.5 needs 53 bits, so the
-  /// result is exact and never rounds up to 1.
+  /// Maps the upper 52 bits of `word` to a fraction strictly between 0 and 1, by adding 0.5 and dividing by 2⁵².
+  /// The sum fits in a `Double`'s 53-bit significand, so the result is exact and never rounds up to 1.
   package static func unit(_ word: UInt64) -> Double { (Double(word >> 12) + 0.5) / 4503599627370496.0 }
 
   /// The natural logarithm of a positive, finite, normal number; relative error below 1e-15.
@@ -33,7 +33,8 @@ package enum PortableMath {
     return 2 * sum + Double(exponent) * ln2
   }
 
-  /// e to the power `value`; 0 if `value` is −700 or less, +∞ if it is 700 or more.
+  /// Returns e raised to the power `value`. The result is 0 for values up to −700, and +∞ for values of 700 or
+  /// more.
   package static func exponential(_ value: Double) -> Double {
     guard value > -700 else { return 0 }
     guard value < 700 else { return .infinity }

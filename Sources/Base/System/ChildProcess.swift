@@ -11,9 +11,11 @@ package final class ChildProcess {
     case output
     /// Writes standard error to a file, replacing its content.
     case file(String)
-    /// Captures the start of standard error, where the cause of a crash precedes any backtrace.
+    /// Captures only the beginning of standard error, because a crashing process prints the cause before its
+    /// backtrace.
     case kept
-    /// Forwards standard error to this process's own and captures the end, where a script prints its exception.
+    /// Forwards the child's standard error to the parent's standard error. Also captures the end of that output,
+    /// because that is where a failing script prints its exception.
     case copied
   }
 
@@ -33,7 +35,7 @@ package final class ChildProcess {
     package let cpuSeconds: Double
   }
 
-  /// The process could not be started.
+  /// The error thrown when a child process cannot be started.
   package struct StartError: Error, CustomStringConvertible {
     package let description: String
   }
@@ -119,10 +121,10 @@ package final class ChildProcess {
 
   package func send(_ line: [UInt8]) {
     outgoing += line
-    writeOut()
+    flushInput()
   }
 
-  package func writeOut() {
+  package func flushInput() {
     while !outgoing.isEmpty {
       let count = outgoing.withUnsafeBytes { write(input, $0.baseAddress, $0.count) }
       // The pipe is full or the child stopped reading. An exit is detected through EOF on its output.
@@ -189,7 +191,7 @@ package final class ChildProcess {
       if ContinuousClock.now > deadline { return .timedOut }
       var watched = watched
       _ = poll(&watched, nfds_t(watched.count), 200)
-      writeOut()
+      flushInput()
       lines = readLines()[...]
     }
   }

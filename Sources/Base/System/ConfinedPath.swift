@@ -1,8 +1,10 @@
 import Foundation
 
-/// A path below a root directory. Symlinks in the root's own path are followed, and symlinks below the root are rejected.
+/// A path below a root directory. Symlinks in the root's own path are followed, but symlinks below the root are
+/// rejected.
 ///
-/// A downloaded project can contain symlinks at the paths where Faultline stores its results.
+/// This protection is needed because a downloaded project could place symlinks where Faultline stores its results,
+/// and so redirect writes to other files.
 package struct ConfinedPath {
   package enum Failure: Error, CustomStringConvertible {
     case symlink(String)
@@ -16,14 +18,14 @@ package struct ConfinedPath {
     }
   }
 
-  /// Linux's `O_PATH`, which Swift does not import. It needs no read permission.
+  /// Linux's `O_PATH` flag, which Swift does not import. Opening a file with this flag requires no read permission.
   private static let pathOnly: Int32 = 0o10_000_000
 
   private let root: String
   private let names: [String]
 
-  /// Confines `path` to the working directory if the path is inside it. Otherwise the root is the prefix that the
-  /// user passed on the command line, such as the value of `--out`.
+  /// Creates a path that is confined to a root directory. The root is the working directory if `path` is inside it.
+  /// Otherwise it is the prefix of `path` that the user passed on the command line, such as the value of `--out`.
   package init(_ path: String) {
     let working = FileManager.default.currentDirectoryPath.pathParts
     func components(_ path: String) -> [String] {
@@ -79,8 +81,8 @@ package struct ConfinedPath {
     _ = try open(Self.pathOnly | O_DIRECTORY, createsDirectories: true)
   }
 
-  /// Throws if the path has a symlink below the root. Use this before a library or another program opens the path,
-  /// which need not exist.
+  /// Throws if any component of the path below the root directory is a symlink. The path does not have to exist.
+  /// Call this method before passing the path to a library or another program.
   package func rejectSymlinks() throws(Failure) {
     do { _ = try open(Self.pathOnly) } catch {
       if case .symlink = error { throw error }

@@ -32,7 +32,7 @@ package struct DataText {
     file = DataFile(path: absolutePath(displayPath, in: ""), digest: String(digest.hexadecimal.prefix(16)))
     self.text = text.hasPrefix("\u{FEFF}") ? String(text.dropFirst()) : text
     if let known = fields.optional("digest"), try known.text("a digest") != file.digest {
-      throw known.error("\(displayPath) has changed since this scenario was written; expected the original content")
+      throw known.error("\(displayPath) has changed since this scenario was written; restore the original file")
     }
   }
 

@@ -12,7 +12,7 @@ package struct Graph {
 
   /// The node names in order of first appearance in the file.
   package private(set) var nodes: [String] = []
-  /// The edges. If the file has parallel edges, only the first is kept.
+  /// The graph's edges. If the file lists several edges between the same two nodes, only the first is kept.
   package private(set) var edges: [Edge] = []
   private var numbers: [String: Int] = [:]
   private var pairs: Set<[Int]> = []
@@ -75,8 +75,8 @@ package struct Graph {
     }
   }
 
-  /// Splits the document into tags. Foundation's XML parser would add a dependency on libxml2 for just four element
-  /// types.
+  /// Splits the XML document into tags. Foundation's XML parser is not used, because it would add a dependency on
+  /// libxml2 just to read four element types.
   private func tags() throws(ScenarioError) -> [Tag] {
     var tags: [Tag] = []
     var line = 1

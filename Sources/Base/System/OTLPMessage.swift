@@ -3,7 +3,8 @@ import Foundation
 
 /// Converts OTLP messages between JSON and protobuf. Field numbers follow opentelemetry-proto 1.x.
 ///
-/// SwiftProtobuf would add minutes to every user's first build, so it is used only with the `Live` trait.
+/// The conversion is written by hand because SwiftProtobuf would add minutes to every user's first build. Faultline
+/// depends on that library only when the `Live` package trait is enabled.
 package enum OTLPMessage: Sendable {
   case traces, resourceSpans, scopeSpans, span, event, link, status
   case metrics, resourceMetrics, scopeMetrics, metric, numbers, histograms, exponentialHistograms

@@ -3,7 +3,7 @@ import Foundation
 
 /// Resolves the paths in a scenario's command lines, each an executable followed by its arguments.
 package enum CommandResolver {
-  /// The directories of installed software.
+  /// The system directories in which software is installed.
   package static let software = ["/usr", "/bin", "/sbin", "/lib", "/lib64", "/opt", "/nix"]
 
   /// Locates a command's executable and makes its paths absolute, because each process runs in its own directory.
@@ -54,7 +54,7 @@ extension Format<[String]> {
     read: { field throws(ScenarioError) in
       guard TrustBoundary.current.trusts(field.value.location), TrustBoundary.current.privileges == nil else {
         throw field.error(
-          "untrusted input cannot run a command outside of the sandbox; expected the program 'server'")
+          "untrusted input cannot run a command outside of the sandbox; use the program 'server'")
       }
       let expected = "a program and its arguments, such as [./node, --verbose]"
       var arguments: [String] = []
@@ -93,7 +93,7 @@ package func relativePath(_ path: String, from directory: String) -> String {
   return parts.isEmpty ? "." : parts.joined(separator: "/")
 }
 
-/// Makes `path` absolute by resolving it against `directory`, or against the working directory if that is empty.
+/// Makes `path` absolute by resolving it against `directory`. An empty `directory` means the working directory.
 package func absolutePath(_ path: String, in directory: String) -> String {
   URL(fileURLWithPath: path, relativeTo: URL(fileURLWithPath: directory.isEmpty ? "." : directory))
     .standardizedFileURL
@@ -123,15 +123,16 @@ package func imageSource(_ text: String, in directory: String) -> String {
   return isPath ? absolutePath(text, in: directory) : text
 }
 
-/// Returns an image's file or directory on the host, or nil for an image reference. Strips the tag from an OCI
-/// `layout:tag`.
+/// Returns the host path of a container image's file or directory, or nil if `source` refers to an image by name.
+/// For an OCI layout written as `layout:tag`, returns the path without the tag.
 package func imagePath(of source: String) -> String? {
   guard source.utf8.first == UInt8(ascii: "/") else { return nil }
   return CommandResolver.exists(source) ? source : String(source.unicodeScalars.prefix { $0 != ":" })
 }
 
 extension String {
-  /// The path's components. The string is split by bytes, because a slash can be part of a grapheme cluster.
+  /// The path's components. The string is split by bytes rather than by characters, because a slash followed by a
+  /// combining mark forms a single `Character`.
   package var pathParts: [String] {
     utf8.split(separator: UInt8(ascii: "/")).map { String(decoding: $0, as: UTF8.self) }
   }

@@ -25,7 +25,7 @@ package struct Privileges: Hashable, Sendable {
       "\(path) is outside of \(allowed); if the project may read it, allow it with --set \(Self.grantKey)=\(path)"
   }
 
-  /// The scenario key whose only purpose is to grant paths.
+  /// The scenario key that grants read access to additional host paths.
   package static let grantKey = "cluster.server.allow_volumes"
 
   fileprivate mutating func grant(resolved path: String) {
@@ -55,12 +55,12 @@ package final class TrustBoundary: Sendable {
     var isRestricted = false
   }
 
-  /// The boundary of the scenario being parsed. Outside `enclose`, nothing is trusted.
+  /// The trust boundary of the scenario being parsed. Outside a call to `enclose`, nothing is trusted.
   @TaskLocal package static var current = TrustBoundary()
 
   private let state = Mutex(State())
 
-  /// Reads a scenario within a new boundary.
+  /// Creates a trust boundary and makes it `current` while the `read` closure parses a scenario.
   package static func enclose<Value>(_ read: () throws(ScenarioError) -> Value) throws(ScenarioError) -> Value {
     try $current.withValue(TrustBoundary()) { Result(catching: read) }.get()
   }
@@ -76,9 +76,11 @@ package final class TrustBoundary: Sendable {
     state.withLock { $0.trustedSources.contains(location.file) }
   }
 
-  /// Grants or checks access to a host path that a field references. Returns the path with symlinks resolved.
+  /// Checks that the scenario may access the host path named by `field`, and returns the path with symlinks
+  /// resolved.
   ///
-  /// - Parameter isGrant: whether to grant access; by default, true if the field's source is trusted.
+  /// - Parameter isGrant: whether to grant access to the path before the check. If nil, access is granted only if
+  ///   the field comes from a trusted source.
   @discardableResult
   package func authorize(_ path: String, namedBy field: Field, isGrant: Bool? = nil) throws(ScenarioError) -> String
   {
@@ -99,8 +101,8 @@ extension Field {
     return try TrustBoundary.current.authorize(path, namedBy: self, isGrant: isGrant)
   }
 
-  /// Parses the path of a file that is read immediately. A trusted path is kept as written, for error messages, and
-  /// grants no access.
+  /// Parses the path of a file that is read while the scenario is being parsed. A path from a trusted source is not
+  /// normalized, so error messages show it as written, and it does not give programs access to the file.
   package func inputPath(_ expected: String) throws(ScenarioError) -> String {
     let name = try text(expected)
     guard TrustBoundary.current.trusts(value.location) else { return try hostPath() }

@@ -5,7 +5,8 @@ import Foundation
 ///
 /// A scenario contains references such as `${env:TOKEN}`, which are replaced only when a process starts.
 package struct Secrets: Hashable, Sendable {
-  /// The locations that secrets are read from. Serialized scenarios contain these instead of the values.
+  /// The locations that secrets are read from. Serialized scenarios store the locations instead of the secret
+  /// values.
   package struct Sources: Hashable, Sendable {
     package var dotenv: String?
     package var envFiles: [String] = []
@@ -21,14 +22,15 @@ package struct Secrets: Hashable, Sendable {
     }
   }
 
-  /// The minimum length of a masked value, in bytes. Shorter values, such as ports and `true`, also occur in output
-  /// by chance.
+  /// The minimum length in bytes that a secret must have to be masked. Shorter values, such as port numbers and
+  /// `true`, are not masked because they often appear in unrelated output.
   private static let minMaskedLength = 6
-  /// The chunk size in characters. Messages truncate quoted values, so each chunk of a long value is masked too.
+  /// The length, in characters, of the chunks into which a long secret is split. Each chunk is also masked, because
+  /// error messages may quote only part of a secret.
   private static let chunkLength = 32
 
   package var sources = Sources()
-  /// The secret values, keyed by reference.
+  /// The secret values, keyed by the variable reference that stands for each one in the scenario.
   package private(set) var values: [String: String] = [:]
   /// The strings to mask, longest first because one can contain another.
   private var masks: [String] = []
@@ -37,7 +39,7 @@ package struct Secrets: Hashable, Sendable {
 
   package mutating func define(_ reference: String, as value: String) { values[reference] = value }
 
-  /// Makes `masked` replace each line of a value with `***`.
+  /// Registers a secret value, so that `masked` replaces each of its lines with `***`.
   package mutating func mask(_ value: String) {
     for line in value.split(whereSeparator: \.isNewline) {
       let text = line.trimmingCharacters(in: .whitespaces)
@@ -51,8 +53,8 @@ package struct Secrets: Hashable, Sendable {
     masks.sort { ($0.utf8.count, $0) > ($1.utf8.count, $1) }
   }
 
-  /// Replaces the secret references in a scenario string with their values, escaped so that they cannot form
-  /// placeholders.
+  /// Replaces the secret references in a scenario string with their values. The values are escaped so that they are
+  /// not mistaken for placeholders.
   package func revealed(in text: String) -> String {
     guard text.utf8.contains(UInt8(ascii: "$")) else { return text }
     return values.sorted(by: <).reduce(text) {

@@ -21,14 +21,16 @@ public struct Histogram: Hashable, Sendable {
     }
   }
 
-  /// The number of values in each bucket; the last bucket is for those above all bounds. Not cumulative.
+  /// The non-cumulative number of observations in each bucket. The last bucket counts values above the highest
+  /// bound.
   public private(set) var counts = [Int64](repeating: 0, count: bounds.count + 1)
   /// The observations in finer, exponential buckets; nil unless enabled.
   public private(set) var exponential: ExponentialBuckets?
   /// The sum of all observations in nanoseconds, saturating at 292 years.
   public private(set) var sum: Int64 = 0
   public private(set) var count: Int64 = 0
-  /// The largest value with a sampled span since the previous sample.
+  /// An exemplar that links the histogram to a trace. It is the largest observation with a recorded span since
+  /// metrics were last sampled.
   public var exemplar: Exemplar?
 
   public init(isExponential: Bool = false) { exponential = isExponential ? ExponentialBuckets() : nil }
@@ -76,9 +78,9 @@ public struct ExponentialBuckets: Hashable, Sendable {
     counts[index - offset] += 1
   }
 
-  /// Returns the bucket index of `value`. The logarithm is computed one bit at a time by squaring, because libm's
-  /// result may differ between machines. The scale stays positive, because durations span fewer than 80 powers of
-  /// two.
+  /// Returns the bucket index of `value`. The required logarithm is computed one bit at a time by repeated
+  /// squaring, because libm's result may differ between machines. This relies on `scale` being positive, which
+  /// holds because durations span fewer than 80 powers of two.
   private func index(of value: Double) -> Int {
     var index = Int(value.exponent)
     var rest = value.significand

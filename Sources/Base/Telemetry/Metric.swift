@@ -38,7 +38,7 @@ public enum Metric: UInt8, CaseIterable, Hashable, Sendable {
 
   public var isIdentityMetric: Bool { definition.name.hasPrefix("spiffe_") }
 
-  /// The series names to use in queries.
+  /// The names of this metric's Prometheus series, including suffixes such as `_total` and `_bucket`.
   public var seriesNames: [String] {
     switch kind {
     case .counter: [name + "_total"]
@@ -59,7 +59,7 @@ public enum Metric: UInt8, CaseIterable, Hashable, Sendable {
     case .faultActive:
       ("fault_active", .gauge, ["fault"], "1 if the fault was active at any time since the previous sample.")
     case .violations: ("violations", .counter, ["name"], "Violated invariants and expectations.")
-    case .linkCut: ("link_cut", .gauge, ["peer"], "1 while a fault cuts or holds the link to another node.")
+    case .linkCut: ("link_cut", .gauge, ["peer"], "1 while a partition blocks the link to another node.")
     case .clientOperations:
       (
         "client_operations", .counter, ["outcome"],
@@ -111,7 +111,7 @@ public enum Metric: UInt8, CaseIterable, Hashable, Sendable {
     case .raftPeerRoundTrip:
       (
         "raft_peer_round_trip_seconds", .histogram, ["peer"],
-        "The time from a leader's heartbeat to the response, which may wait for the follower's disk."
+        "The time from a leader's heartbeat to the response, including any wait for the follower's disk."
       )
     case .raftPeerFailures:
       (
@@ -123,7 +123,7 @@ public enum Metric: UInt8, CaseIterable, Hashable, Sendable {
     case .storeLimit: ("store_limit_bytes", .gauge, [], "The maximum store size for taking snapshots.")
     case .meshConnectivity:
       ("mesh_connectivity_ratio", .gauge, [], "The fraction of nodes that this node does not consider dead.")
-    case .meshSuspects: ("mesh_suspects", .gauge, [], "Nodes that this node suspects.")
+    case .meshSuspects: ("mesh_suspects", .gauge, [], "Peers that this node suspects have failed.")
     case .mapekUsage:
       ("mapek_usage_ratio", .gauge, ["resource"], "The latest CPU, memory and queue utilization readings.")
     case .mapekCycleDuration:

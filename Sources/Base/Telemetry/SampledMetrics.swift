@@ -26,8 +26,8 @@ public struct SampledMetrics: Hashable, Sendable {
     }
   }
 
-  /// The sample times in ascending order, in whole milliseconds: each multiple of the interval, and the end of the
-  /// run.
+  /// The sample times in ascending order, in whole milliseconds. A sample is taken at each multiple of the sampling
+  /// interval and at the end of the run.
   public var times: [Instant] = []
   public var series: [Series] = []
 

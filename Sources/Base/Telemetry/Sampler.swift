@@ -7,13 +7,14 @@ public indirect enum Sampler: Hashable, Sendable {
   case alwaysOff
   /// Samples a fraction of traces. The decision depends only on the trace ID, so all processes agree.
   case ratio(Ratio)
-  /// Rate-limits sampling per process, in thousandths of a span per second, with a one-second burst.
+  /// Samples spans up to a maximum rate per process, given in thousandths of a span per second. Allows bursts of up
+  /// to one second's worth of spans.
   case rate(UInt64)
   case parentBased(Branches)
   /// Selects a sampler by span name, falling back to `others`.
   case byName([Rule], others: Sampler)
 
-  /// The samplers for each kind of parent.
+  /// The samplers that a parent-based sampler delegates to, one for each kind of parent span.
   public struct Branches: Hashable, Sendable {
     public var root: Sampler
     public var remoteSampled = Sampler.alwaysOn
@@ -96,9 +97,10 @@ extension Ratio {
 public struct TailSampler: Hashable, Sendable {
   public var keepsErrors = true
   public var keepsViolations = true
-  /// The fraction of slowest traces to keep, per root span type.
+  /// The fraction of traces to keep because they are the slowest. Traces are ranked separately for each root span
+  /// type.
   public var slowest = Ratio(1, 100)
-  /// The fraction of all other traces to keep.
+  /// The fraction of the remaining traces to keep after the other sampling rules have made their selection.
   public var ratio = Ratio(1, 100)
 
   public init() {}

@@ -20,7 +20,7 @@ public struct SpanKey: Hashable, Sendable {
 public enum SpanStatus: Hashable, Sendable {
   /// The span was still open when the run ended.
   case unfinished
-  /// The work was neither a success nor a failure.
+  /// The span ended without reporting success or failure.
   case unset
   case ok
   case error(StaticText)
@@ -41,13 +41,13 @@ public enum AttributeValue: Hashable, Sendable {
   case integer(Int64)
   case text(StaticText)
   case flag(Bool)
-  /// A host, exported by name.
+  /// An attribute value that refers to a host. It is exported as the host's name.
   case host(NodeID)
 }
 
 /// A reference to a parent or linked span.
 public enum SpanReference: Hashable, Sendable {
-  /// The span that came with the input of this step.
+  /// The span whose context was propagated with the current step's input.
   case incoming
   /// One of the program's own open spans.
   case key(SpanKey)
@@ -56,8 +56,8 @@ public enum SpanReference: Hashable, Sendable {
 /// A span or metric update that a program reports. Telemetry is not part of the digest and is dropped when
 /// disabled. No case holds a reference, which keeps unsampled spans cheap.
 public enum TelemetryEffect: Hashable, Sendable {
-  /// Starts a span, or a new trace if `parent` is nil. Ignored if the parent does not exist or the key is already
-  /// open.
+  /// Starts a span. If `parent` is nil, the span is the root of a new trace. Ignored if the parent does not exist
+  /// or a span with the same key is already open.
   case start(SpanKey, parent: SpanReference? = nil)
   case annotate(SpanKey, StaticText, AttributeValue)
   case link(SpanKey, to: SpanReference)
@@ -110,7 +110,7 @@ public struct TraceContext: Hashable, Sendable {
   }
 }
 
-/// A sampled span. Times are virtual.
+/// A sampled span, with timestamps in virtual time.
 public struct Span: Hashable, Sendable {
   public let context: TraceContext
   /// The parent span's ID; 0 for a root span.
@@ -142,7 +142,7 @@ public struct Traces: Hashable, Sendable {
   }
 
   public struct Entry: Hashable, Sendable {
-    /// The ID of the span.
+    /// The ID of the span that the note belongs to.
     public let span: UInt64
     public let note: Note
   }

@@ -23,7 +23,7 @@ public enum SpanType: UInt8, CaseIterable, Hashable, Sendable {
     public let kind: Kind
     /// The value of `rpc.method`, if the span is the client or server side of an RPC.
     public let method: StaticText?
-    /// The attribute names for the span key's `number` and `detail`; nil if the value only distinguishes spans.
+    /// The attribute names under which the span key's `number` and `detail` are exported; nil if not exported.
     public let number, detail: StaticText?
     /// Whether the span key's `detail` is a host ID.
     public let detailIsHost: Bool
@@ -66,7 +66,7 @@ public enum SpanType: UInt8, CaseIterable, Hashable, Sendable {
     case .propose:
       Definition(
         "raft.propose", kind: .server, number: "raft.index", detail: "raft.term",
-        "A request at the leader, until its entry is committed.")
+        "The leader handles a client request. Ends when the request's log entry is committed.")
     case .replicate:
       Definition(
         "raft.replicate", kind: .client, method: "AppendEntries", number: "raft.index", host: "server.address",
@@ -103,11 +103,11 @@ public enum SpanType: UInt8, CaseIterable, Hashable, Sendable {
         "raft.snapshot.receive", kind: .server, method: "InstallSnapshot", detail: "raft.snapshot.piece_size",
         "A follower handles one snapshot chunk.")
     case .membershipChange:
-      Definition("raft.membership_change", "A membership change, until the final configuration is committed.")
+      Definition("raft.membership_change", "A membership change. Ends when the final configuration is committed.")
     case .leadershipTransfer:
       Definition(
         "raft.leadership_transfer", host: "raft.successor",
-        "A leadership transfer, until the leader steps down or gives up.")
+        "A leadership transfer. Ends when the leader steps down or gives up.")
     case .forward: Definition("mesh.message_forward", kind: .server, "A node forwards a request to the next hop.")
     case .serve: Definition("mesh.serve", kind: .server, "The owner of a key serves another node's request.")
     case .cycle:

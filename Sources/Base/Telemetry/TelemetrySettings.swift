@@ -2,7 +2,7 @@ import FaultlinePrimitives
 
 /// The settings for recording spans and metrics. None of them affects a run's digest.
 public struct TelemetrySettings: Hashable, Sendable {
-  /// The propagators of each host.
+  /// Specifies which trace context propagators each host uses.
   public struct Propagation: Hashable, Sendable {
     public var others: [Propagator] = [.traceContext, .baggage]
     /// Per-host overrides, keyed by host name.
@@ -14,7 +14,7 @@ public struct TelemetrySettings: Hashable, Sendable {
   public var sampler = Sampler.parentBased(Sampler.Branches())
   public var tail: TailSampler?
   public var propagation = Propagation()
-  /// The fraction of messages that arrive without their headers.
+  /// The fraction of messages that arrive without their trace context headers.
   public var headerLoss = Ratio.zero
   /// The initial `tracestate` of each client operation's trace.
   public var traceState = TraceState()

@@ -8,7 +8,7 @@ import FaultlineWorld
 struct AbstractStates {
   private let nodes: Int
   private var seen: Set<UInt64> = []
-  /// The codes of the latest state, so that an event that changes nothing costs only a comparison.
+  /// The most recent abstract state, cached to avoid rehashing when an event does not change it.
   private var last: [UInt64] = []
   private var eventsToNext = 0
 

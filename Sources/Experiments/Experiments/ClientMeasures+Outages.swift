@@ -12,9 +12,10 @@ extension ClientMeasures {
   struct Outage {
     let start: Instant
     let end: Instant
-    /// The time before `start` in which no operation was in flight.
+    /// The length of the idle period just before `start`, during which no operation was in flight.
     let idleBefore: Nanoseconds
-    /// The time before `end` in which no operation was in flight. The service may already have recovered by then.
+    /// The length of the idle period just before `end`, during which no operation was in flight. The service may
+    /// have recovered at any point in that period.
     let idleAfter: Nanoseconds
     /// Whether the outage was still ongoing at the end of the run.
     var isOpen: Bool
@@ -22,7 +23,7 @@ extension ClientMeasures {
     var length: Nanoseconds { end - start }
   }
 
-  /// Returns the length of a client idle period, or zero if it is negligible.
+  /// Returns the length of a period in which clients were idle, or zero if the period is shorter than `minOutage`.
   static func idle(from start: Instant, to end: Instant) -> Nanoseconds {
     end - start >= minOutage ? end - start : .zero
   }
@@ -36,7 +37,8 @@ extension ClientMeasures {
     return classes
   }
 
-  /// Returns the outages of each operation class and of local reads. If two outages overlap, keeps the longer one.
+  /// Returns the outages that clients observed. They are detected separately for each class of operations and for
+  /// local reads. If two outages overlap, only the longer one is kept.
   func outages(of operations: [Operation]) -> [Outage] {
     let groups =
       [operations.filter(\.isLocal)]
@@ -53,16 +55,16 @@ extension ClientMeasures {
     return kept
   }
 
-  /// Removes overtaken failures. Once a later operation succeeds, an earlier one no longer indicates an outage,
-  /// however long it takes.
+  /// Filters out failed operations that were overtaken. An operation is overtaken if another one starts after it
+  /// and succeeds before it completes, so its failure does not indicate an outage.
   ///
   /// - Parameter operations: the operations in completion order.
-  /// - Returns: the remaining operations, and for each one the earliest invocation that was still pending when its
-  ///   predecessor completed.
+  /// - Returns: the remaining operations, and a time in `calls` for each. That time is the earliest invocation
+  ///   among the operations that had not finished when the previous remaining operation completed.
   private func withoutOvertaken(_ operations: [Operation]) -> (operations: [Operation], calls: [Instant]) {
     var kept: [Operation] = []
     var calls: [Instant] = []
-    /// The successful operations that were invoked later than all previous successes.
+    /// The successful operations that were invoked later than every operation that succeeded before them.
     var overtakers: [(index: Int, invoked: Instant)] = []
     for operation in operations {
       let first = overtakers.indices.partitioningIndex { overtakers[$0].invoked > operation.invoked }
@@ -80,15 +82,15 @@ extension ClientMeasures {
     return (kept, calls)
   }
 
-  /// - Parameter all: the operations of one class, in completion order.
+  /// Returns the outages of one operation class, given its operations in completion order.
   private func outages(ofOneClass all: [Operation]) -> [Outage] {
     guard let window = scenario.operationWindow else { return [] }
     let (operations, calls) = withoutOvertaken(all)
     var outages: [Outage] = []
     var success = window.lowerBound
-    /// The index of the first operation since the last success. `failure` is the time of the latest failure since
-    /// then.
+    /// The index of the first operation since the last success.
     var first = 0
+    /// The time of the most recent failure since the last success.
     var failure: Instant?
     func note(until end: Instant, nextRequestAt call: Instant, isOpen: Bool) {
       let start = max(success, calls[first])
@@ -152,12 +154,13 @@ extension ClientMeasures {
 
   /// The time that a group of operations took to succeed again after the last heal.
   struct RecoveryTime {
-    /// Whether an operation succeeded.
+    /// Whether an operation succeeded after the last fault healed.
     let hasRecovered: Bool
-    /// The number of operations that failed before the first success.
+    /// The number of operations that failed during recovery, before the first operation succeeded.
     let failures: Int
     let lastError: String?
-    /// The start of the measurement: the heal, or the first request after it if no operation failed.
+    /// The instant from which the recovery time is measured. This is normally when the last fault healed. If no
+    /// operation failed, it is when the first request after that was sent.
     let since: Instant
     /// The time from `since` to the first success, or to the last failure if there was no success.
     let time: Nanoseconds
@@ -168,6 +171,8 @@ extension ClientMeasures {
   /// The time from which recovery is measured; nil if a fault is still active.
   var recoveryStart: Instant? { lastHeal.map { max($0, scenario.operationWindow?.lowerBound ?? .zero) } }
 
+  /// Measures how long operations took to succeed again after the last fault healed.
+  ///
   /// - Parameter requests: the operations that completed after the heal, in completion order.
   /// - Returns: the recovery time; nil if no operation was invoked after the heal.
   func wait(for requests: [Operation], after heal: Instant) -> RecoveryTime? {
@@ -191,8 +196,8 @@ extension ClientMeasures {
       time: success == nil ? lower : total, lower: lower, upper: total)
   }
 
-  /// Returns the operations that show whether the cluster recovered. Excludes servers and clients that never had a
-  /// successful operation.
+  /// Returns the operations after the last heal, which show whether the cluster recovered. Omits the operations of
+  /// servers and clients that never had a successful operation.
   func afterHeal(_ kinds: Scenario.Operations) -> [Operation] {
     guard let heal = recoveryStart else { return [] }
     let all = operations
@@ -202,7 +207,7 @@ extension ClientMeasures {
     }
   }
 
-  /// Returns the recovery time of each operation class that clients issued after the heal.
+  /// Returns the recovery time of each operation class that clients issued after the last fault healed.
   func recovery(of kinds: Scenario.Operations) -> [(name: StaticText, wait: RecoveryTime)] {
     guard let heal = recoveryStart else { return [] }
     let operations = afterHeal(kinds)
@@ -235,7 +240,8 @@ extension ClientMeasures {
       resolution: upper > lower ? Double((upper - lower).count) : nil)
   }
 
-  /// Returns the start of the recovery measurement if recovery definitely exceeded `bound`; nil otherwise.
+  /// Checks whether recovery definitely took longer than `bound`. If so, returns the time at which the longest wait
+  /// for recovery began; otherwise returns nil.
   func missed(_ bound: Nanoseconds, of kinds: Scenario.Operations) -> Instant? {
     recovery(of: kinds).map(\.wait).filter { $0.lower > bound }.max { $0.lower < $1.lower }?.since
   }

@@ -20,8 +20,8 @@ package struct ClientMeasures {
     operations = Self.operations(in: recording.history)
   }
 
-  /// The time at which the last fault ended or the core was healed; zero if there was no fault, and nil if a fault
-  /// is still active.
+  /// The time at which the last fault ended; zero if there was no fault, and nil if a fault is still active. If the
+  /// scenario heals only a majority of the nodes, this is the time at which that majority healed.
   var lastHeal: Instant? {
     if scenario.heals == .core { return end >= scenario.healAt ? scenario.healAt : nil }
     var last = Instant.zero
@@ -34,7 +34,7 @@ package struct ClientMeasures {
 
   var isReal: Bool { scenario.cluster.program.kind.usesRealProcesses }
 
-  /// Whether an operation of real programs was invoked before their settle phase.
+  /// Returns whether the operation was invoked within the scenario's planned duration, before the settle phase.
   func isPlanned(_ operation: Operation) -> Bool { operation.invoked < .zero + scenario.duration }
 
   /// Whether any fault found a target and was injected.
@@ -48,8 +48,8 @@ package struct ClientMeasures {
     /// The operation's outcome; nil if it was still in flight when the run ended.
     let outcome: OutcomeKind?
     let name: StaticText
-    /// Whether a single server responds from its local state, so that success does not prove that the cluster is
-    /// available.
+    /// Whether the operation is served from one server's local state. If so, its success does not prove that the
+    /// cluster is available.
     let isLocal: Bool
     /// Whether the service processed the operation. A compare-and-set mismatch or a conflict counts as processed.
     let isServed: Bool
@@ -58,7 +58,8 @@ package struct ClientMeasures {
 
     var isRead: Bool { name == "get" || name == "read" }
 
-    /// `read`, `write`, or the name of an operation that a key-value store does not have. Each class has its own outages.
+    /// The class under which outages are tracked: `read` or `write` for key-value operations, and the operation's
+    /// name for all other operations.
     var operationClass: StaticText { isRead ? "read" : Self.writes.contains(name) ? "write" : name }
 
     private static let writes: [StaticText] = ["put", "write", "delete", "cas", "append", "add"]
@@ -107,7 +108,7 @@ package struct ClientMeasures {
     return operations
   }
 
-  /// - Parameter kinds: the operations that are measured.
+  /// Computes the latency, outcome counts, availability and recovery time of the selected client operations.
   func clientFigures(of kinds: Scenario.Operations = .all) -> [Figures] {
     let operations = kinds == .all ? operations : operations.filter { kinds.contains($0.name.description) }
     // The retries of the settle phase would distort the counts, but they do show how long an outage lasts.

@@ -14,8 +14,8 @@ package func concurrently<Element: Sendable, Result: Sendable>(
   return results.withLock { $0.compactMap { $0 } }
 }
 
-/// Calls `work` for each seed, on up to `jobs` threads. Returns the results in the order of the seeds, or nil if
-/// `finished` stopped it.
+/// Calls `work` for each seed, on up to `jobs` threads. Returns the results in seed order, or nil if the `finished`
+/// callback canceled the remaining seeds.
 ///
 /// - Parameters:
 ///   - slice: the number of seeds that a thread takes at a time.

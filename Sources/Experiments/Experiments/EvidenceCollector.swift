@@ -4,7 +4,7 @@ import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineWorld
 
-/// Collects the evidence on which the check of each expectation is based.
+/// Collects the evidence that supports the verdict on each expectation.
 struct EvidenceCollector {
   /// The fault kinds that can destroy a node's stored data.
   private static let dataLossFaults = ["crash", "power", "wipe", "restart", "rolling_restart", "damage"]
@@ -57,8 +57,8 @@ struct EvidenceCollector {
     return CheckEvidence(kind, count: times.count, fault: Self.name(of: fault), afterFault: later)
   }
 
-  /// Evidence that the service worked; nil if the scenario has neither clients nor health checks, so that only
-  /// processes are monitored.
+  /// Evidence that the service worked. It is nil if the scenario has neither clients nor health checks, in which
+  /// case only the processes themselves are monitored.
   private var service: CheckEvidence? {
     let fault = clients.scenario.settle.skipped.contains(.serviceRecovers) ? nil : last(of: faults)
     guard clients.scenario.workload == nil else {
@@ -69,8 +69,8 @@ struct EvidenceCollector {
       ? nil : evidence(.checks, at: results.filter { $0.failure == nil }.map(\.at), after: fault)
   }
 
-  /// Evidence from reads of a store. After the last fault that can lose data, only reads that could reveal the loss
-  /// count.
+  /// The evidence that reads provide for the consistency check of a key-value store. If a fault may have destroyed
+  /// data, only the reads that could reveal a loss from the last such fault are counted.
   private var readsOfOldData: CheckEvidence {
     let allReads = history.operations.filter {
       [.read, .cas].contains($0.function) && $0.consistency == .linearizable

@@ -22,7 +22,8 @@ extension ExpectationEvaluator {
     let slowest = restored.compactMap(\.restored).max() ?? .zero
     guard slowest <= bound else {
       return found(
-        .inconclusive, "no request failed after \(text(bound)), but the next one came only after \(text(slowest))")
+        .inconclusive,
+        "no request failed after \(text(bound)), but the next request came only after \(text(slowest))")
     }
     let baseline = restored.map(\.baselineFailureRate).max() ?? 0
     let caveat =
@@ -30,10 +31,11 @@ extension ExpectationEvaluator {
     return found(.passed, "service was restored after at most \(text(slowest)), within \(text(bound))\(caveat)")
   }
 
-  /// Describes how a fault missed its healing deadline; nil if it was or may have been healed in time.
+  /// Describes how a fault missed its healing deadline. Returns nil if the fault was healed in time, or if the run
+  /// does not prove otherwise.
   private func miss(of injection: HealingReport.Injection, _ bound: Nanoseconds) -> String? {
-    let whom = injection.hosts.prefix(4).map { clients.recording.processes[$0.index] }.listed
-    let what = "the \(injection.kind) of \(whom)\(injection.hosts.count > 4 ? " and others" : "")"
+    let hostNames = injection.hosts.prefix(4).map { clients.recording.processes[$0.index] }.listed
+    let what = "the \(injection.kind) of \(hostNames)\(injection.hosts.count > 4 ? " and others" : "")"
     switch injection.service {
     case .lost where injection.until - injection.from < bound: return nil
     case .lost(let degraded):
@@ -45,7 +47,7 @@ extension ExpectationEvaluator {
       return "\(what) was healed after \(text(time.upperBound)), expected within \(text(bound))"
     case .unknown(let lastFailure) where lastFailure > bound:
       return
-        "\(what) still made requests fail after \(text(lastFailure)), expected to be healed within \(text(bound))"
+        "\(what) still caused requests to fail after \(text(lastFailure)); expected it to be healed within \(text(bound))"
     case .restored, .unknown: return nil
     }
   }

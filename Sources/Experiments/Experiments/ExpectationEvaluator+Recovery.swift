@@ -71,27 +71,27 @@ extension ExpectationEvaluator {
     if let (name, wait) = waits.filter({ $0.wait.lower > bound }).max(by: { $0.wait.time < $1.wait.time }) {
       let detail =
         wait.hasRecovered
-        ? "\(words(wait, after: heal)), expected within \(text(bound))"
-        : "\(subject(name)) succeeded in the \(words(wait, after: heal))" + lastError(of: wait)
+        ? "\(formatted(wait, after: heal)), expected within \(text(bound))"
+        : "\(subject(name)) succeeded in the \(formatted(wait, after: heal))" + lastError(of: wait)
       guard let stall else { return Self.recovers(.violated, detail) }
       return Self.recovers(stall.isUnavoidable ? .inconclusive : .violated, "\(detail): \(stall.sentence)")
     }
     if let (name, wait) = waits.first(where: { !$0.wait.hasRecovered }) {
       return Self.recovers(
         .inconclusive,
-        "not checked: \(subject(name)) succeeded, but clients tried for only \(words(wait, after: heal))"
+        "not checked: \(subject(name)) succeeded, but clients tried for only \(formatted(wait, after: heal))"
       )
     }
     if let wait = waits.map(\.wait).first(where: { $0.upper > bound }) {
       return Self.recovers(
         .inconclusive,
-        "not checked: it took between \(text(wait.lower)) and \(text(wait.upper)) after \(healed), and requests were too "
-          + "infrequent to tell whether that was within \(text(bound))")
+        "not checked: recovery took between \(text(wait.lower)) and \(text(wait.upper)) after \(healed), "
+          + "and requests were too infrequent to tell whether that was within \(text(bound))")
     }
     guard let slowest = waits.map(\.wait).max(by: { $0.time < $1.time }) else {
       return Self.recovers(.inconclusive, "\(noOperation) other than a local read was invoked after \(healed)")
     }
-    return Self.recovers(.passed, "\(words(slowest, after: heal)), within \(text(bound))")
+    return Self.recovers(.passed, "\(formatted(slowest, after: heal)), within \(text(bound))")
   }
 
   private func partsRecover(
@@ -106,8 +106,8 @@ extension ExpectationEvaluator {
       let more = others > 0 ? " (and \(others) similar)" : ""
       let detail =
         wait.hasRecovered
-        ? "the first operation \(part.words)\(more) succeeded \(words(wait, after: heal)), expected within \(text(bound))"
-        : "no operation \(part.words)\(more) succeeded in the \(words(wait, after: heal))"
+        ? "the first operation \(part.phrase)\(more) succeeded \(formatted(wait, after: heal)), expected within \(text(bound))"
+        : "no operation \(part.phrase)\(more) succeeded in the \(formatted(wait, after: heal))"
       return Self.recovers(.violated, detail + lastError(of: wait))
     }
     // A recurring outage counts even if it ends during the settle phase.
@@ -122,7 +122,7 @@ extension ExpectationEvaluator {
       guard let wait = part.wait, wait.hasRecovered, wait.failures > 0, wait.upper > bound else { continue }
       return Self.recovers(
         .inconclusive,
-        "not checked: operations \(part.words) succeeded again between \(text(wait.lower)) and \(text(wait.upper)) after "
+        "not checked: operations \(part.phrase) succeeded again between \(text(wait.lower)) and \(text(wait.upper)) after "
           + "\(healed), and requests were too infrequent to tell whether that was within \(text(bound))")
     }
     let open = targets.filter { $0.wait?.hasRecovered != true }
@@ -130,16 +130,16 @@ extension ExpectationEvaluator {
     if let part = open.first(where: { $0.isServer || $0.wait?.failures ?? 0 >= ServiceAudit.minSignificantFailures }
     ) {
       let detail =
-        part.wait.map { "succeeded, but clients tried for only \(words($0, after: heal))" + lastError(of: $0) }
+        part.wait.map { "succeeded, but clients tried for only \(formatted($0, after: heal))" + lastError(of: $0) }
         ?? "was invoked after \(healed)"
-      return Self.recovers(.inconclusive, "not checked: no operation \(part.words) \(detail)")
+      return Self.recovers(.inconclusive, "not checked: no operation \(part.phrase) \(detail)")
     }
     guard !open.isEmpty else { return whole }
     return Self.recovers(.passed, whole.detail + "; not checked: some keys that got too few requests")
   }
 
   /// Formats a recovery time, such as `2.10 s after the last heal`.
-  private func words(_ wait: ClientMeasures.RecoveryTime, after heal: Instant) -> String {
+  private func formatted(_ wait: ClientMeasures.RecoveryTime, after heal: Instant) -> String {
     guard wait.since == heal else {
       return "\(text(wait.time)) after the first request, which came \(text(wait.since - heal)) after \(healed)"
     }

@@ -12,18 +12,20 @@ struct ExpectationEvaluator {
   /// The self-healing report; nil if the program does not repair faults.
   let healing: HealingReport?
   let violations: [Violation]
-  /// Whether a Faultline limit stopped a process.
+  /// Whether a process was stopped because it exceeded one of Faultline's own limits.
   let hitLimit: Bool
   let figures: [Figures]
-  /// The items that must propagate to all nodes. `requiredSpreads` is the subset that `liveNodes` must have received.
+  /// The items, such as rumors or changes, whose propagation was tracked.
   let spreads: [Spread]
+  /// The subset of `spreads` that every node in `liveNodes` must have received.
   let requiredSpreads: [Spread]
-  let words: SpreadTerms
-  /// The nodes that are up at the end, restricted to the healed core if there is one.
+  let spreadTerms: SpreadTerms
+  /// The nodes that are up at the end of the run. If `core` is set, only nodes in `core` are included.
   let liveNodes: [Int]
   /// The nodes that were healed while the others remained faulty; nil if all nodes heal.
   let core: [Int]?
-  /// Why the cluster made no progress; set only if the clients' recovery took too long.
+  /// The reason why the cluster made no progress; nil unless client operations took too long to succeed again after
+  /// the faults.
   let stall: Stall?
   let marks: [MarkCount]
   let evaluation: HistoryEvaluation
@@ -58,7 +60,7 @@ struct ExpectationEvaluator {
     case .monotonicReads: session(.monotonicReads)
     case .monotonicWrites: session(.monotonicWrites)
     case .committedReads: session(.committedReads)
-    case .isolation(let demand): evaluation.finding(on: demand)
+    case .isolation(let isolationCriterion): evaluation.finding(on: isolationCriterion)
     case .equalReplicas:
       Finding(
         expectation.name,
@@ -74,8 +76,8 @@ struct ExpectationEvaluator {
     }
   }
 
-  /// Reports how many of the expected events occurred in this run. `Sometimes` evaluates the expectation over many
-  /// runs.
+  /// Reports how many of the expected rare events occurred in this run. The expectation as a whole spans many runs,
+  /// so it is evaluated separately, by `Sometimes`.
   private func sometimes(_ awaited: [Scenario.Mark]) -> Finding {
     let met = awaited.count { mark in marks.contains { $0.name == mark.name && $0.count > 0 } }
     return Finding(
@@ -165,14 +167,15 @@ struct ExpectationEvaluator {
     guard heal < clients.end else { return found(.inconclusive, "not checked: the last fault ended with the run") }
     guard !liveNodes.isEmpty else { return found(.inconclusive, "not checked: no node was up when the run ended") }
     guard !spreads.isEmpty else {
-      return words.nothing.map { found(.passed, $0) }
-        ?? found(.inconclusive, "there was no \(words.item) to spread")
+      return spreadTerms.nothing.map { found(.passed, $0) }
+        ?? found(.inconclusive, "there was no \(spreadTerms.item) to spread")
     }
-    if let lost = figures.first(where: { $0.measure == words.lost })?.value(.max), lost > 0 {
+    if let lost = figures.first(where: { $0.measure == spreadTerms.lost })?.value(.max), lost > 0 {
       let gone = "lost: no node has \(lost == 1 ? "it" : "them") anymore"
       return found(
         .violated,
-        "\(HumanFormat.count(UInt64(lost), "acknowledged \(words.item)")) \(lost == 1 ? "is" : "are") \(gone)")
+        "\(HumanFormat.count(UInt64(lost), "acknowledged \(spreadTerms.item)")) \(lost == 1 ? "is" : "are") \(gone)"
+      )
     }
     var slowest = Nanoseconds.zero
     var undecided = 0
@@ -185,7 +188,7 @@ struct ExpectationEvaluator {
         let time = (reached ?? clients.end) - from
         if time > bound {
           if spread.isAcknowledged, spread.knownAt.allSatisfy({ $0 == nil }) {
-            let what = words.name(spread, clients.recording.processes)
+            let what = spreadTerms.name(spread, clients.recording.processes)
             return found(
               .violated,
               "no node has \(what), which was acknowledged \(text(clients.end - spread.begunAt)) before the end")
@@ -194,20 +197,20 @@ struct ExpectationEvaluator {
           let name = clients.recording.processes[node]
           return found(
             .violated,
-            "\(name) \(what) \(text(time)) to learn \(words.name(spread, clients.recording.processes)), "
+            "\(name) \(what) \(text(time)) to learn \(spreadTerms.name(spread, clients.recording.processes)), "
               + "expected within \(text(bound))")
         }
         if reached == nil { undecided += 1 } else { slowest = max(slowest, time) }
       }
     }
     guard undecided == 0 else {
-      return found(.inconclusive, "the run ended while some \(words.item)s were still spreading")
+      return found(.inconclusive, "the run ended while some \(spreadTerms.item)s were still spreading")
     }
-    return found(.passed, "every live node knew \(words.everything) within \(text(slowest))")
+    return found(.passed, "every live node knew \(spreadTerms.everything) within \(text(slowest))")
   }
 
   private func measure(_ bound: Scenario.MeasureBound) -> Finding {
-    let name = bound.measure.name + bound.operations.words
+    let name = bound.measure.name + bound.operations.nameSuffix
     let limit = bound.bound.number
     let figures = bound.operations == .all ? figures : clients.clientFigures(of: bound.operations)
     func found(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
@@ -265,7 +268,8 @@ struct ExpectationEvaluator {
       "\(statistic)\(value)\(qualifier), expected \(isUpperBound ? "at most" : "at least") \(bound.text(limit))")
   }
 
-  /// Returns an idle period of real clients that could hide an outage longer than the bound; nil if there is none.
+  /// Returns the length of the longest period in which real clients were idle, if it exceeds `bound`, and otherwise
+  /// nil. An outage that violates the bound could go unnoticed during such a period.
   private func unobserved(beyond bound: Scenario.MeasureBound) -> Nanoseconds? {
     guard clients.scenario.cluster.program.kind.usesRealProcesses else { return nil }
     let pause = clients.longestUnobserved(
@@ -288,7 +292,7 @@ extension Scenario.Expectation {
     case .monotonicReads: "monotonic_reads"
     case .monotonicWrites: "monotonic_writes"
     case .committedReads: "committed_reads"
-    case .isolation(let demand): demand.name
+    case .isolation(let isolationCriterion): isolationCriterion.name
     case .equalReplicas: "equal_replicas"
     case .recovers: "recovers"
     case .converges: "converges"

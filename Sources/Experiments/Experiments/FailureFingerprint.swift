@@ -9,6 +9,8 @@ package struct FailureFingerprint: Hashable, Sendable, CustomStringConvertible {
   /// The fingerprint as a string, such as `log-matching · follower · n# and n# differ at #`.
   package let description: String
 
+  /// Creates a fingerprint from a failure message, ignoring the numbers in the message.
+  ///
   /// - Parameters:
   ///   - check: the name of the violated invariant or expectation.
   ///   - role: the role of the violating process; empty if the failure is not specific to a process.
@@ -17,8 +19,8 @@ package struct FailureFingerprint: Hashable, Sendable, CustomStringConvertible {
     description = parts.filter { !$0.isEmpty }.joined(separator: " · ")
   }
 
-  /// The message with each number replaced by `#`: `n3 voted twice in term 12` becomes `n# voted twice in term #`. A
-  /// word of at least eight hexadecimal digits is a number too.
+  /// Returns the failure message with each number replaced by `#`. For example, `n3 voted twice in term 12` becomes
+  /// `n# voted twice in term #`. Words of eight or more hexadecimal digits are also replaced.
   static func shape(of detail: String) -> String {
     var shape = ""
     for word in detail.split(separator: " ") {
@@ -69,8 +71,8 @@ extension RunResult {
       check: violated.name, role: "", detail: violated.name == "recovers" ? recoveryShape(violated) : "")
   }
 
-  /// Classifies a recovery failure by whether any operation succeeded after the heal, whether clients sent a
-  /// request before the deadline, and whether any fault was injected.
+  /// Classifies a failure to recover by three criteria: whether any operation succeeded after the faults healed,
+  /// whether clients sent a request before the recovery deadline, and whether any fault was injected.
   private func recoveryShape(_ violated: Finding) -> String {
     let clients = ClientMeasures(scenario: scenario, recording: recording, end: end)
     guard let heal = clients.lastHeal, let (bound, _) = scenario.recovery else { return "" }

@@ -4,9 +4,9 @@ import CFaultlineMalloc
 
 /// Configures what the allocator does with memory that a run has freed.
 public enum FreedMemory {
-  /// Keeps up to 256 MiB of freed memory for the next run, and requests memory from the system in steps of 64 MiB.
-  /// Without this, new pages took a tenth of a run's time, because a sweep builds and frees a cluster for each seed.
-  /// Call it once, before the first run. It has no effect without Glibc.
+  /// Configures the allocator to keep up to 256 MiB of freed memory for reuse, and to grow the heap in steps of 64
+  /// MiB. A sweep builds and frees a cluster for each seed, and would otherwise spend about 10% of its time
+  /// obtaining new pages. Call this once, before the first run. It has an effect only with glibc.
   public static func keepForNextRun() {
     #if canImport(Glibc)
     _ = mallopt(M_TRIM_THRESHOLD, 256 << 20)

@@ -10,23 +10,26 @@ import FaultlineWorld
 struct HistoryEvaluation {
   /// The parsed operation history; empty if no check needs it.
   private(set) var history = History()
-  /// The first violation of a workload invariant, if any.
+  /// The first violation of a workload invariant as a single-element array, or an empty array if there is none.
   private(set) var violations: [Violation] = []
-  /// The proof of the workload violation, or else of the first violated isolation expectation.
+  /// The proof of the first violation. If both a workload invariant and an isolation expectation were violated,
+  /// this is the proof for the invariant.
   private(set) var proof: Proof?
-  /// The reasons why the run could not have revealed the anomalies that its workload tests for.
+  /// The reasons why this run was unable to expose the anomalies that its workload is designed to detect.
   private(set) var inconclusiveReasons: [String] = []
   /// A summary of what the workload checker verified; may be empty.
   private(set) var remark = ""
   private var isolation: (anomalies: Isolation, hasContention: Bool)?
 
+  /// Runs the workload and isolation checks on the recorded history.
+  ///
   /// - Parameter reads: additional operations that are not in the recording.
   init(
     _ scenario: Scenario, _ recording: Recording, besides reads: [HistoryEvent], settling: SettleReport?,
     until end: Instant
   ) {
     guard let workload = scenario.workload?.operations.base else { return }
-    let demands = scenario.expectations.compactMap(\.demand)
+    let criteria = scenario.expectations.compactMap(\.isolationCriterion)
     let events = reads.isEmpty ? recording.history : (recording.history + reads).sorted { $0.at < $1.at }
     do {
       // The register workload has no invariant of its own.
@@ -38,11 +41,11 @@ struct HistoryEvaluation {
           take(.violated(anomaly), recording, until: end)
         }
       }
-      if !demands.isEmpty, violations.isEmpty {
+      if !criteria.isEmpty, violations.isEmpty {
         let transactions = try Transactions(events, processes: recording.processes)
         let anomalies = Isolation(transactions)
         isolation = (anomalies, transactions.hasContention)
-        for case .violated(let proofs) in demands.map(anomalies.verdict) where proof == nil { proof = proofs[0] }
+        for case .violated(let proofs) in criteria.map(anomalies.verdict) where proof == nil { proof = proofs[0] }
       }
     } catch {
       let event = events[error.position]
@@ -50,15 +53,15 @@ struct HistoryEvaluation {
         Violation(invariant: "history-is-valid", at: event.at, process: event.process, detail: error.message)
       ]
     }
-    if demands.isEmpty, !workload.isGenerated, events.contains(where: { $0.name == "txn" }) {
+    if criteria.isEmpty, !workload.isGenerated, events.contains(where: { $0.name == "txn" }) {
       inconclusiveReasons.append(
-        "the clients' transactions were not checked; expect a model such as `serializable`")
+        "the clients' transactions were not checked; add a model such as `serializable` to `expect`")
     }
   }
 
   private mutating func take(_ verdict: WorkloadVerdict, _ recording: Recording, until end: Instant) {
     switch verdict {
-    case .passed(let words): remark = words
+    case .passed(let detail): remark = detail
     case .inconclusive(let inconclusiveReason): inconclusiveReasons.append(inconclusiveReason)
     case .violated(let anomaly):
       let process = recording.processes.firstIndex(of: anomaly.call.server ?? anomaly.call.client) ?? 0
@@ -68,20 +71,20 @@ struct HistoryEvaluation {
     }
   }
 
-  func finding(on demand: Isolation.Criterion) -> Finding {
+  func finding(on isolationCriterion: Isolation.Criterion) -> Finding {
     func found(_ outcome: Finding.Outcome, _ detail: String) -> Finding {
-      Finding(name: demand.name, outcome: outcome, detail: detail)
+      Finding(name: isolationCriterion.name, outcome: outcome, detail: detail)
     }
     guard let (anomalies, hasContention) = isolation else {
       return found(.inconclusive, "not checked: the history is not valid")
     }
-    switch anomalies.verdict(on: demand) {
+    switch anomalies.verdict(on: isolationCriterion) {
     case .violated(let proofs): return found(.violated, "\(proofs[0].name): \(proofs[0].brief)")
     case .inconclusive(let inconclusiveReason): return found(.inconclusive, inconclusiveReason)
     case .passed where !hasContention:
       return found(
         .inconclusive, "no two transactions used a key at the same time; use more clients or a higher rate")
-    case .passed(let words): return found(.passed, words + (anomalies.summary.map { "; \($0)" } ?? ""))
+    case .passed(let detail): return found(.passed, detail + (anomalies.summary.map { "; \($0)" } ?? ""))
     }
   }
 
@@ -130,9 +133,9 @@ extension ClientMeasures {
 extension Finding {
   init(_ name: String, _ verdict: HistoryVerdict<String>) {
     switch verdict {
-    case .passed(let words): self.init(name: name, outcome: .passed, detail: words)
-    case .violated(let words): self.init(name: name, outcome: .violated, detail: words)
-    case .inconclusive(let words): self.init(name: name, outcome: .inconclusive, detail: words)
+    case .passed(let detail): self.init(name: name, outcome: .passed, detail: detail)
+    case .violated(let detail): self.init(name: name, outcome: .violated, detail: detail)
+    case .inconclusive(let detail): self.init(name: name, outcome: .inconclusive, detail: detail)
     }
   }
 }

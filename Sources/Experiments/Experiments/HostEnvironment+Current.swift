@@ -4,7 +4,8 @@ import Foundation
 import Synchronization
 
 extension HostEnvironment {
-  /// A cache of file hashes by path, because runs in one process usually start the same executables.
+  /// A cache of file hashes, keyed by path. Caching helps because the runs in one process usually start the same
+  /// executables.
   private static let knownHashes = Mutex<[String: String]>([:])
 
   /// Captures the current host environment.

@@ -21,7 +21,8 @@ struct LivenessEvaluator {
 
   private var occurrences: [FaultRecord.Occurrence] { clients.recording.faults.flatMap(\.occurrences) }
 
-  /// Returns at most one finding for each default check that did not pass. May perform a baseline run.
+  /// Evaluates the default liveness checks, and returns at most one finding for each check that did not pass. May
+  /// perform a baseline run for comparison.
   func findings(while shouldContinue: @escaping () -> Bool) throws(Interrupted) -> [Finding] {
     guard let processes, let report = processes.settling, processes.limit == nil else { return [] }
     let skipped = run.scenario.settle.skipped
@@ -61,7 +62,7 @@ struct LivenessEvaluator {
       name: Finding.liveness, outcome: .inconclusive, detail: "\(failure.detail) (\(alternativeCause))")
   }
 
-  /// The tests that timed out although at least the second half of their run time was fault-free.
+  /// The tests that timed out even though no fault was active during the second half of their run time.
   private var hungTests: [SettleReport.Failure] {
     clients.operations.filter { $0.name == "test" && clients.error(of: $0) == "timeout" }.compactMap { test in
       let lastFault = occurrences.filter { $0.from < test.ended }.map { $0.until ?? test.ended }.max() ?? .zero
@@ -93,7 +94,8 @@ struct LivenessEvaluator {
     return Finding(name: finding.name, outcome: .inconclusive, detail: "\(finding.detail) (\(alternativeCause))")
   }
 
-  /// Downgrades a server exit to inconclusive if an unfinished action, such as a member removal, may justify it.
+  /// Turns a violation caused by a server exit into an inconclusive finding if an unfinished operator action, such
+  /// as a member removal, may explain the exit.
   func downgrade(_ violations: [Violation]) -> (violations: [Violation], downgraded: Finding?) {
     guard let first = violations.first, first.invariant == "process-runs",
       let action = interrupted.first(where: { $0.partiallyChangedHosts.contains { $0.index == first.process } })
@@ -105,7 +107,7 @@ struct LivenessEvaluator {
 }
 
 extension Scenario {
-  /// Runs the scenario without its faults; nil if it has none.
+  /// Reruns the scenario without faults as a baseline. Returns nil if the scenario has no faults to remove.
   func baseline(
     seed: UInt64, lastingAtLeast length: Nanoseconds = .zero, while shouldContinue: @escaping () -> Bool
   )

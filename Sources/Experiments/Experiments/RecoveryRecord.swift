@@ -4,16 +4,16 @@ import FaultlineScenarios
 
 /// A record of how real programs recovered from faults, for reports and diagnoses.
 package struct RecoveryRecord: Hashable, Sendable {
-  /// The automatic restarts.
+  /// The server exits that were followed by an automatic restart.
   package let exits: [ProcessExit]
   package let failovers: Int
-  /// The nodes whose command finished.
+  /// The indices of the nodes whose command ran to completion.
   let finished: [Int]
   /// Whether the run completed all phases and the whole system recovered.
   let isComplete: Bool
   let hasDamagedNodes: Bool
   let waits: [String]
-  /// A summary of the settle and verify phases; nil unless `isComplete`.
+  /// A summary of the settle and verify phases, or nil if they did not complete (see `isComplete`).
   let sentence: String?
 
   init(_ report: ProcessReport) {
@@ -40,7 +40,7 @@ package struct RecoveryRecord: Hashable, Sendable {
     return parts.joined(separator: ", ")
   }
 
-  /// One sentence for each node that was restarted.
+  /// Returns one sentence per restarted node, with its restart count and the cause of its first exit.
   func restarts(names: [String]) -> [String] {
     Dictionary(grouping: exits, by: \.process).sorted { $0.key < $1.key }.map { process, exits in
       "\(names[process]) was restarted \(HumanFormat.count(UInt64(exits.count), "time")). "

@@ -8,7 +8,7 @@ extension Run {
   package enum Moment: Hashable, Sendable {
     /// The position after all events up to and including this time.
     case time(Instant)
-    /// The position after this number of events.
+    /// The point in a run at which the given number of events have been processed.
     case event(UInt64)
 
     /// Parses a time such as `12.5s`, or an event number such as `4711` or `#4711`.

@@ -17,7 +17,7 @@ extension Run {
   }
 
   private struct StallVisitor: SimulationVisitor {
-    /// The number of quorum checks between the heal and the deadline.
+    /// The number of times to check for a quorum between the healing of the faults and the recovery deadline.
     static let quorumChecks: Int64 = 32
 
     let scenario: Scenario

@@ -7,7 +7,7 @@ extension Run {
   /// than a normal run.
   ///
   /// - Parameter progress: called periodically; returns false to stop the run.
-  /// - Returns: nil if the run was stopped.
+  /// - Returns: the trace and the final checkpoint; nil if the run was stopped.
   package func trace(
     progress: @escaping (Progress) -> Bool = { _ in true }
   ) -> (trace: EventTrace, end: Checkpoint)? {

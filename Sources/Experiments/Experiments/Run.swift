@@ -14,28 +14,30 @@ package struct Run: Sendable {
   package let telemetry: TelemetryPlan
   /// The maximum number of events. A run that needs more is inconclusive.
   package let budget: UInt64
-  /// Whether digests are computed. A run without them is faster, but cannot be compared with another.
+  /// Whether the run computes digests. A run without digests is faster, but cannot be compared with another run.
   package let digests: Bool
-  /// Whether the abstract states are collected, which makes a run several times slower.
+  /// Whether the run collects abstract cluster states to measure coverage. Collecting them makes the run several
+  /// times slower.
   package let coverage: Bool
   package var requiredFaults = RequiredFaults.all
 
   /// The faults that must take effect for a run to pass.
   package enum RequiredFaults: Sendable {
-    /// All faults are required, because the user specified them.
+    /// Every fault must take effect for the run to pass, because the user specified each of them.
     case all
-    /// Only the last fault, a crash point, is required. It may prevent the scenario's own faults from taking
-    /// effect.
+    /// Only the last fault, which is the crash under test, must take effect. The other faults are exempt because
+    /// the crash may prevent them from taking effect.
     case last
-    /// No fault is required. The faults are random, so an action may fail or a trigger may never be reached.
+    /// No fault is required to take effect. This is used for randomly generated faults, whose actions may fail and
+    /// whose triggers may never fire.
     case none
   }
 
   /// The default event limit. Two billion events take hours of real time, so ordinary runs do not reach it.
   package static let defaultBudget: UInt64 = 2_000_000_000
 
-  /// The maximum number of events for which an HTML report is rendered by default. Rendering longer runs takes
-  /// seconds and hundreds of megabytes.
+  /// The maximum number of events that a run can have for its HTML report to be rendered by default. Rendering a
+  /// longer run takes several seconds and hundreds of megabytes of memory.
   package static let maxRenderedEvents: UInt64 = 1_500_000
 
   package init(
@@ -65,7 +67,7 @@ package struct Run: Sendable {
   package struct Progress: Sendable {
     package let now: Instant
     package let events: UInt64
-    /// The digest of everything up to now.
+    /// The digest of all events so far.
     package let digest: Digest
 
     init(_ checkpoint: Checkpoint) {
@@ -77,6 +79,8 @@ package struct Run: Sendable {
 
   package typealias Interrupted = FaultlineScenarios.Interrupted
 
+  /// Runs the scenario to completion and evaluates its expectations.
+  ///
   /// - Parameters:
   ///   - rendersReport: whether an HTML report may be rendered. Real processes then record the trace in this pass,
   ///     because they are slow and have side effects. Simulated programs are rerun if the report is needed.
@@ -98,7 +102,7 @@ package struct Run: Sendable {
     return result
   }
 
-  /// Runs a simulation from its first event to its result. The outcome is nil if the caller stopped it.
+  /// Runs a simulation to completion and evaluates it. The outcome is nil if the caller canceled the run.
   private struct RunVisitor: SimulationVisitor {
     let run: Run
     let traces: Bool
@@ -161,7 +165,7 @@ package struct Run: Sendable {
     return result
   }
 
-  /// - Parameter shouldContinue: called periodically; if it returns false, the result is nil.
+  /// Evaluates a finished simulation. Returns nil if `shouldContinue` cancels the evaluation.
   private func result<P, J: ProgramChecker>(
     _ simulation: Simulation<P, J>, _ stop: StopReason, checkpoints: [Checkpoint], states: [UInt64] = [],
     isReplayable: Bool = true, while shouldContinue: @escaping () -> Bool
@@ -225,7 +229,7 @@ package struct Run: Sendable {
       clients: clients, healing: healing, violations: violations,
       hitLimit: processes?.limit != nil || downgraded != nil,
       figures: figures,
-      spreads: spreads, requiredSpreads: requiredSpreads, words: J.spreadTerms,
+      spreads: spreads, requiredSpreads: requiredSpreads, spreadTerms: J.spreadTerms,
       liveNodes: live, core: simulation.healedCore, stall: stall, marks: marks, evaluation: evaluation,
       linearizability: linearizability, processes: processes)
     var explanation: LinearizabilityExplanation?
@@ -270,13 +274,13 @@ package struct Run: Sendable {
     return result
   }
 
-  /// The nodes that must make progress: those that are up, and in the healed core if there is one.
+  /// Returns the nodes that must make progress: all running nodes, or only the healed majority with `heal: core`.
   private func liveNodes<P, J>(of simulation: Simulation<P, J>) -> [Int] {
     let nodes = simulation.healedCore ?? Array(0..<scenario.cluster.nodes.count)
     return nodes.filter { simulation.isUp($0) }
   }
 
-  /// Returns the final tags of the process that caused the first violation.
+  /// Returns the final role tags, such as `leader`, of the process that caused the first violation.
   private func role<P, J>(ofFirstViolatorIn simulation: Simulation<P, J>) -> String {
     guard let process = simulation.checker.violations.first?.process else { return "" }
     let status = simulation.program(process).status
@@ -286,14 +290,16 @@ package struct Run: Sendable {
 }
 
 extension Scenario {
-  /// The scenario without expectations, for runs that only need a digest, because checking can take longer than the
-  /// run itself. Real programs keep their expectations, which control the verify phase.
+  /// A copy of the scenario without expectations, for runs that only need a digest. This saves time, because
+  /// checking expectations can take longer than the run itself. Scenarios of real programs keep their expectations,
+  /// because these control the verify phase.
   package var withoutChecks: Scenario {
     cluster.program.kind.usesRealProcesses ? self : changed { $0.expectations = [] }
   }
 }
 
-/// An event trace recorded during a run. Tracing does not affect a run, so all values compare equal.
+/// An event trace recorded during a run. All instances compare equal, so that enabling tracing does not affect
+/// whether two run results are equal.
 package struct RecordedTrace: Hashable, Sendable {
   package let events: EventTrace
 
@@ -312,8 +318,9 @@ package struct RunResult: Hashable, Sendable {
   package internal(set) var recording: Recording
   /// The violations that the checker found.
   package let violations: [Violation]
-  /// One finding per expectation, followed by any limit that real processes hit or any reasons for an inconclusive
-  /// result. If the run stopped early, all expectations except safety are inconclusive.
+  /// The run's findings, starting with one for each expectation. Further findings report a limit that a real
+  /// process hit, or explain why the result is inconclusive. If the run stopped early, all expectations except
+  /// safety are inconclusive.
   package var findings: [Finding]
   /// Why the history is not linearizable; nil if it is, or if that was not checked.
   package let explanation: LinearizabilityExplanation?
@@ -326,11 +333,12 @@ package struct RunResult: Hashable, Sendable {
   package let marks: [MarkCount]
   /// The abstract states that the run reached, ascending; empty unless they were requested.
   package let states: [UInt64]
-  /// The tags of the process that first violated an invariant; empty if none did.
+  /// The role tags of the process that first violated an invariant; empty if there was no violation.
   package let violatorRole: String
   /// The reason why the run may be nondeterministic; nil if it is deterministic.
   package let nondeterminismReason: String?
-  /// Host paths that may refer to executables or scripts that the run started; nil without real processes.
+  /// The host paths of the executables that the run started, plus any arguments that might name scripts; nil if the
+  /// run has no real processes.
   package let startedFiles: Set<String>?
   package let approximations: [Approximation]
   package let crashPoints: [CrashPoint]
@@ -343,7 +351,7 @@ package struct RunResult: Hashable, Sendable {
   let requiredFaults: Run.RequiredFaults
   /// The record of how real processes recovered; nil for simulated programs.
   package let recovery: RecoveryRecord?
-  /// A clause that describes the data loss that caused the failure; nil unless `diagnosed` found one.
+  /// A description of the data loss that caused the failure; nil unless `diagnosed(while:)` identified one.
   package internal(set) var losses: String?
   package internal(set) var recordedTrace: RecordedTrace?
 
@@ -363,8 +371,10 @@ package struct RunResult: Hashable, Sendable {
     violations.first?.at ?? (explanation?.culprit.end ?? proof?.end).map(Instant.init(nanoseconds:))
   }
 
-  /// Whether the run proves nothing: a timed fault had no effect or was limited by the disk budget, a pinned choice was
-  /// never needed, or no operation of the workload succeeded.
+  /// Whether the run failed to test what the scenario intended, for one of these reasons:
+  /// - No workload operation succeeded.
+  /// - A timed fault had no effect or was limited by the disk budget.
+  /// - A pinned choice was never used.
   package var isVacuous: Bool {
     let hasSuccess = recording.history.contains { $0.kind == .outcome(.ok) }
     guard hasSuccess || recording.history.isEmpty else { return true }

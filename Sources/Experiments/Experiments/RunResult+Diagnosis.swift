@@ -7,8 +7,9 @@ import FaultlineWorld
 import Glibc
 
 extension RunResult {
-  /// Returns the result annotated with the verified causes of its violation. This takes extra runs for real
-  /// programs, so only results shown to the user are diagnosed. The verdict and the digest do not change.
+  /// Returns this result annotated with the verified causes of its violation. The verdict and the digest do not
+  /// change. For real programs, verifying a cause takes extra runs, so only results shown to the user are
+  /// diagnosed.
   ///
   /// - Throws: `Interrupted` if `shouldContinue` returned false.
   package func diagnosed(while shouldContinue: @escaping () -> Bool = { !Interruption.isRequested })
@@ -40,12 +41,12 @@ extension Finding {
   }
 }
 
-/// Finds the data loss that causes a failure by rerunning with fewer losses.
+/// Determines which lost data causes a failure, by repeating the run with less data lost.
 private struct LossSearch {
   private static let maxRuns = 16
   private static let maxNamedLosses = 3
 
-  /// The failing run with the fewest losses so far.
+  /// Among the failing runs found so far, the one that lost the fewest unsynced changes.
   private var best: RunResult
   private let shouldContinue: () -> Bool
   private var runs = 0
@@ -55,7 +56,7 @@ private struct LossSearch {
     self.shouldContinue = shouldContinue
   }
 
-  /// The last loss in each file before the failure, most recent first.
+  /// The last data loss in each file before the failure, most recent first.
   private var losses: [(subject: String, sentence: String, at: Instant)] {
     let failure = best.failedAt ?? best.end
     let faults = best.recording.faults.flatMap(\.occurrences).filter { $0.from <= failure }.sorted {
@@ -68,7 +69,8 @@ private struct LossSearch {
     return all.filter { seen.insert($0.subject).inserted }
   }
 
-  /// Returns a clause that describes the losses that cause the failure; nil unless the run passes without them.
+  /// Describes the data losses that caused the run to fail. Returns nil if the run does not pass even when it is
+  /// repeated without data loss.
   mutating func cause() throws(Interrupted) -> String? {
     guard !losses.isEmpty, try run(losing: []).verdict == .pass else { return nil }
     try minimize()
@@ -81,7 +83,8 @@ private struct LossSearch {
       + (hidden > 0 ? "; and \(hidden) more" : "") + "; the run passes if nothing is lost"
   }
 
-  /// Minimizes the set of losses by delta debugging (Zeller and Hildebrandt, 2002).
+  /// Finds a minimal set of lost disk changes that still causes the failure, using delta debugging (Zeller and
+  /// Hildebrandt, 2002).
   private mutating func minimize() throws(Interrupted) {
     var subjects = losses.map(\.subject)
     var size = subjects.count
@@ -109,13 +112,15 @@ private struct LossSearch {
 }
 
 extension RunResult {
-  /// Identifies the failure. It includes the node, because the same loss on another node is another cause.
+  /// A key that identifies the failure. The key includes the node, because the same failure on another node would
+  /// be caused by a different data loss.
   fileprivate var violatedCheck: String? {
     violations.first.map { "\($0.invariant) \($0.process)" } ?? findings.first { $0.outcome == .violated }?.name
   }
 }
 
-/// The error lines of a run that its baseline does not have. Lines that differ only in their numbers count as equal.
+/// The error log lines that appear in a run but not in its fault-free baseline run. Numbers are ignored when
+/// comparing lines.
 private struct NewErrors {
   private static let errorKeywords = [
     "err", "exception", "fail", "fatal", "panic", "cannot", "unable", "refused", "timed out", "warn",

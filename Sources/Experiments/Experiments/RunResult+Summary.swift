@@ -4,6 +4,8 @@ import FaultlineScenarioLanguage
 import FaultlineScenarios
 
 extension RunResult {
+  /// Builds the run summary that is used for reports and `summary.json`.
+  ///
   /// - Parameters:
   ///   - version: the Faultline version.
   ///   - wall: how long the run took in real time.

@@ -6,10 +6,10 @@ import Foundation
 package struct RunStore: Sendable {
   package let root: String
 
-  /// - Parameter root: a directory that exists or can be created.
+  /// Creates a store in `root`, a directory that must exist or be creatable.
   package init(root: String) { self.root = root }
 
-  /// A file of a run that is not written yet.
+  /// The name and contents of an output file to write.
   package struct File: Sendable {
     package let name: String
     package let bytes: [UInt8]
@@ -36,7 +36,7 @@ package struct RunStore: Sendable {
     package var description: String { "\(path): \(reason)" }
   }
 
-  /// Checks that runs can be stored, before hours are spent on them. Creates the root if it is missing.
+  /// Creates the root directory if needed and checks that it is writable, so that errors surface before a long run.
   package func prepare() throws(WriteError) {
     try makeDirectory(root)
     guard access(root, W_OK | X_OK) == 0 else { throw failure(root, "the directory is not writable") }
@@ -92,8 +92,9 @@ package struct RunStore: Sendable {
     }
   }
 
-  /// Links files that do not belong to the run, such as the user's notes or the scenario that `shrink` wrote, into the
-  /// new directory. The earlier directory stays complete until the new one replaces it.
+  /// Preserves extra files when a run's directory is replaced, such as the user's notes or the scenario that
+  /// `shrink` wrote. The files are linked into the new directory rather than moved, so the old directory stays
+  /// complete until it is replaced.
   private func keepOthers(from destination: String, in partial: String, _ files: [File]) throws(WriteError) {
     let manager = FileManager.default
     // A symbolic link in place of the run's directory is replaced and not followed.

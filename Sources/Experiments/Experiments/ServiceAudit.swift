@@ -2,8 +2,8 @@ import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineWorld
 
-/// Checks the availability of each server, client and key of real programs, because one success says nothing about
-/// the others.
+/// Checks availability separately for each server, client and key in a run of real programs, because overall
+/// success can hide a partial outage.
 struct ServiceAudit {
   typealias Operation = ClientMeasures.Operation
 
@@ -43,8 +43,8 @@ struct ServiceAudit {
     return parts.map(OperationGroup.init).sorted { ($0.name.count, $0.name) < ($1.name.count, $1.name) }
   }
 
-  /// Returns the server that an operation was sent to; nil if it is unknown or retired, and thus not required to
-  /// serve.
+  /// Returns the name of the server that an operation was sent to. Returns nil if the server is unknown, or if it
+  /// was retired and is therefore not required to serve requests.
   private func server(_ operation: Operation) -> String? {
     let name = clients.field("server", of: operation)
     return clients.recording.absent.contains { clients.recording.processes[$0.index] == name } ? nil : name
@@ -67,15 +67,16 @@ struct ServiceAudit {
     return machines + threads.filter { $0.isUnserved && !isReplacement($0) }
   }
 
-  /// Whether a thread only replaces an earlier one. Jepsen histories assign a new number after each unknown
-  /// outcome, so during a fault many numbers have a single operation.
+  /// Returns whether a client thread merely replaces an earlier thread. Jepsen histories assign a new thread ID
+  /// after each unknown outcome, so during a fault many IDs have only one operation.
   private func isReplacement(_ thread: OperationGroup) -> Bool {
     guard let firstFault, let first = thread.operations.first, first.ended >= firstFault else { return false }
     return !thread.operations.dropLast().contains { $0.outcome == .info }
       && thread.operations.last?.outcome != .fail
   }
 
-  /// The history indices of all invocations whose server or client never had a successful operation.
+  /// The history indices of the invocations that involve an unserved server or client, meaning one for which no
+  /// operation ever succeeded.
   var operationsOfUnserved: Set<Int> {
     guard operations.contains(where: \.isServed) else { return [] }
     return Set((unservedServers + unservedClients).flatMap(\.operations).map(\.invocation))
@@ -86,7 +87,7 @@ struct ServiceAudit {
     return failed.flatMap(clients.error(of:)).map { "; the last error was: \($0)" } ?? ""
   }
 
-  /// The reasons why the run is inconclusive about the cluster, one sentence each.
+  /// The reasons why the cluster's availability could not be determined, one sentence each.
   var inconclusiveReasons: [String] {
     guard let workload = clients.scenario.workload else { return [] }
     guard operations.contains(where: \.isServed) else {
@@ -99,12 +100,12 @@ struct ServiceAudit {
       return [notServing ?? "no operation succeeded before the settle phase" + lastError(of: planned)]
     }
     var inconclusiveReasons: [String] = []
-    func note(_ parts: [OperationGroup], _ words: (_ names: String, _ count: String) -> String) {
+    func note(_ parts: [OperationGroup], _ phrase: (_ names: String, _ count: String) -> String) {
       guard !parts.isEmpty else { return }
       let operations = parts.flatMap(\.operations)
       let names = parts.count > 6 ? parts.prefix(5).map(\.name) + ["\(parts.count - 5) more"] : parts.map(\.name)
       inconclusiveReasons.append(
-        words(names.listed, HumanFormat.count(UInt64(operations.count), "operation")) + lastError(of: operations))
+        phrase(names.listed, HumanFormat.count(UInt64(operations.count), "operation")) + lastError(of: operations))
     }
     note(unservedServers) { "\($0) served none of \($1)" }
     note(unservedClients) { "\($0) had no success in \($1)" }
@@ -127,7 +128,8 @@ struct ServiceAudit {
     return inconclusiveReasons
   }
 
-  /// Describes a user-supplied client that stopped after a failure before the last heal; nil if there is none.
+  /// A message about a user-supplied client that gave up: its last operation failed before the faults were healed,
+  /// and it sent no more. The value is nil if no client gave up.
   private var stoppedClient: String? {
     guard clients.scenario.workload?.isGenerated == false, let heal = clients.lastHeal else { return nil }
     for part in parts(of: operations, by: client) {
@@ -139,7 +141,8 @@ struct ServiceAudit {
     return nil
   }
 
-  /// Describes what was already unavailable when the first fault started; nil if everything worked or was untried.
+  /// Describes the server or operation class that was already failing when the first fault started; nil if there
+  /// was none.
   var notServing: String? {
     guard let firstFault else { return nil }
     let ignored = operationsOfUnserved
@@ -166,7 +169,8 @@ struct ServiceAudit {
 
   // MARK: Groups that stopped succeeding
 
-  /// A final streak of failed operations on the cluster, a server or a key while no fault was active.
+  /// An unbroken series of failed operations at the end of a run, while no fault was active. The series may affect
+  /// the whole cluster, one server or one key.
   struct FailureStreak {
     let sentence: String
     let length: Nanoseconds
@@ -214,7 +218,8 @@ struct ServiceAudit {
       }
   }
 
-  /// Whether this many consecutive failures have a probability below 1 in 10,000 at the baseline failure rate.
+  /// Whether `failures` consecutive failures are too many to be chance: at the failure rate of the `baseline`
+  /// operations, their probability is below 1 in 10,000.
   private static func isImprobable(_ failures: Int, given baseline: [Operation]) -> Bool {
     // Laplace's rule of succession prevents a rate of zero for small samples.
     let share = Double(baseline.count { !$0.isServed } + 1) / Double(baseline.count + 2)
@@ -223,12 +228,13 @@ struct ServiceAudit {
 
   // MARK: Recovery of each group
 
-  /// A server, key or operation type that worked before the last heal and must therefore recover.
+  /// A server, key or operation type that is required to recover, because it worked at some point before the last
+  /// fault healed.
   struct RecoveryTarget {
-    /// A phrase that follows "no operation" in messages, such as `on n2`.
-    let words: String
+    /// A description of the target, such as `on n2`. Failure messages append it to "no operation".
+    let phrase: String
     let isServer: Bool
-    /// The recovery time; nil if there was no request after the heal.
+    /// The target's recovery time; nil if it received no request after the last fault healed.
     let wait: ClientMeasures.RecoveryTime?
   }
 
@@ -248,16 +254,17 @@ struct ServiceAudit {
     }
   }
 
-  /// Returns the targets that must recover. A key must serve both reads and writes. For a server any success
-  /// counts, because a replica may legitimately reject writes.
+  /// Returns the targets, such as keys and servers, that must recover after the faults heal. A key has recovered
+  /// once both a read and a write succeed. A server needs only one successful operation, because a replica may
+  /// legitimately reject writes.
   func recoveryTargets(_ kinds: Scenario.Operations, after heal: Instant) -> [RecoveryTarget] {
     let served = operations.filter { $0.isServed && $0.invoked < heal && kinds.contains($0.name.description) }
     let requests = clients.afterHeal(kinds).filter { $0.invoked >= heal }
-    func targets(isServer: Bool, _ words: (Operation) -> String?) -> [RecoveryTarget] {
-      let later = Dictionary(uniqueKeysWithValues: parts(of: requests, by: words).map { ($0.name, $0.operations) })
-      return parts(of: served, by: words).map {
+    func targets(isServer: Bool, _ phrase: (Operation) -> String?) -> [RecoveryTarget] {
+      let later = Dictionary(uniqueKeysWithValues: parts(of: requests, by: phrase).map { ($0.name, $0.operations) })
+      return parts(of: served, by: phrase).map {
         RecoveryTarget(
-          words: $0.name, isServer: isServer, wait: clients.wait(for: later[$0.name] ?? [], after: heal))
+          phrase: $0.name, isServer: isServer, wait: clients.wait(for: later[$0.name] ?? [], after: heal))
       }
     }
     return targets(isServer: true) { server($0).map { "on \($0)" } }

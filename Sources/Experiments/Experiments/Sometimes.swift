@@ -4,7 +4,8 @@ import FaultlineScenarios
 /// The expectation `sometimes`, evaluated over the runs of one scenario: each of its events must happen in at least one
 /// run. If an event never happens, the scenario did not test what it was written for, and the result is inconclusive.
 package struct Sometimes: Sendable {
-  /// The number of seeds that a verdict needs. With fewer, a rare event may be missing by chance.
+  /// The minimum number of seeds needed to conclude that a rare event never occurs. With fewer seeds, the event may
+  /// be missing by chance.
   package static let minSeeds = 1_000
 
   private let awaited: [Scenario.Mark]
@@ -13,13 +14,13 @@ package struct Sometimes: Sendable {
 
   package init(_ scenario: Scenario) { awaited = scenario.expectedMarks }
 
-  /// - Parameter marks: the names of the events that happened in a run.
+  /// Records one run, given the names of the rare events that occurred in it.
   package mutating func add(_ marks: some Sequence<String>) {
     met.formUnion(marks)
     runs += 1
   }
 
-  /// The events that did not happen in any run, in the order of the scenario.
+  /// The expected rare events that occurred in no run, in the order in which the scenario lists them.
   package var missing: [String] { awaited.map(\.name).filter { !met.contains($0) } }
 
   /// The verdict over all runs; nil if there were too few runs or the scenario expects no rare events.

@@ -10,10 +10,12 @@ package struct StoredRun: Sendable {
   package let path: String
   package let scenario: Scenario
   package let tape: Tape
-  /// Whether pinned choices were changed or added since the run. A replay is then a different run, to which the tape's
-  /// checkpoints do not apply.
+  /// Whether pinned random choices were changed or added after the run was recorded. If so, a replay produces a
+  /// different run and cannot be verified against the recorded checkpoints.
   package let hasOtherChoices: Bool
 
+  /// Loads the scenario and the tape from the run directory at `path`.
+  ///
   /// - Parameter choices: additional pinned choices, each in the syntax of a scenario's `choices`.
   /// - Throws: `ScenarioError` if a file is missing, unreadable or corrupt, or if the scenario is not the one that was run.
   package init(path: String, choices: [String] = []) throws(ScenarioError) {
@@ -23,7 +25,7 @@ package struct StoredRun: Sendable {
     let recorded = try TapeFile.read(tapeFile.bytes, file: tapeFile.path)
     tape = recorded.tape
     guard let text = String(validating: scenarioFile.bytes, as: UTF8.self) else {
-      throw ScenarioError(at: FileLocation(file: scenarioFile.path), "the file is not UTF-8; expected a scenario")
+      throw ScenarioError(at: FileLocation(file: scenarioFile.path), "the scenario file is not valid UTF-8")
     }
     let plain = try ScenarioReader.read(text: text, file: scenarioFile.path)
     // The text of the file is accepted too, because another version may write the same scenario differently.
@@ -33,7 +35,7 @@ package struct StoredRun: Sendable {
     guard fingerprints.contains(tape.fingerprint) else {
       throw ScenarioError(
         at: FileLocation(file: scenarioFile.path),
-        "this is not the scenario that was run: the scenario or the tape was edited; expected both files unmodified "
+        "this is not the scenario that was run: the scenario or the tape was edited; restore the original files "
           + "('faultline run' runs an edited scenario)")
     }
     // The choices in the tape replace those in the scenario, because the tape is where users edit them.

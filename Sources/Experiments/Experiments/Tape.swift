@@ -8,12 +8,12 @@ package struct Checkpoint: Hashable, Sendable {
   package let digest: Digest
 }
 
-/// The data needed to verify that a replay matches the original run: the seed and pinned choices (both in the
-/// scenario), and checkpoints. Every random choice affects an event or a process step, and the checkpoint digests
-/// cover both.
+/// The data needed to verify that a replay matches the original run: the scenario, including its seed and pinned
+/// choices, and a series of checkpoint digests. Random choices need not be stored, because any change in a choice
+/// alters an event or a process step, and therefore the digests.
 package struct Tape: Hashable, Sendable {
-  /// The number of events between two points at which a run can be compared, stopped or observed. It is small enough to
-  /// react quickly to an interruption, even if single events are slow.
+  /// The number of events that run without interruption. A run can be compared, stopped or observed only between
+  /// such slices. A slice is small enough that a run stops promptly even if individual events are slow.
   package static let slice = eventsPerSlice
 
   package let version: String
@@ -25,7 +25,8 @@ package struct Tape: Hashable, Sendable {
   package let end: Checkpoint
 }
 
-/// Records at most `maxCheckpoints` checkpoints. Their spacing grows with the run to keep the tape small.
+/// Records up to `maxCheckpoints` checkpoints of a run. To keep the tape small, the interval between checkpoints
+/// grows as the run gets longer.
 struct TapeRecorder {
   static let maxCheckpoints = 512
 
@@ -41,11 +42,11 @@ struct TapeRecorder {
   }
 }
 
-/// Compares a run with a tape while it is running.
+/// Checks a run in progress against the tape of an earlier run, to detect where the two diverge.
 package struct TapeVerifier: Sendable {
   /// The interval in which a replay diverged from the tape.
   package struct TapeDivergence: Hashable, Sendable {
-    /// The last checkpoint that matched; nil if there is none.
+    /// The last checkpoint at which the run still matched the tape, or nil if no checkpoint matched.
     package let after: Checkpoint?
     /// The first checkpoint that did not match.
     package let by: Checkpoint
@@ -58,7 +59,7 @@ package struct TapeVerifier: Sendable {
 
   package init(_ tape: Tape) { self.tape = tape }
 
-  /// Returns false if the run diverged from the tape.
+  /// Compares the run's progress with the next checkpoint. Returns false if the run diverged from the tape.
   package mutating func follows(_ progress: Run.Progress) -> Bool {
     guard next < tape.checkpoints.count, tape.checkpoints[next].events <= progress.events else { return true }
     let expected = tape.checkpoints[next]
@@ -73,7 +74,7 @@ package struct TapeVerifier: Sendable {
     return true
   }
 
-  /// Returns whether the run ended in the same state as the tape.
+  /// Returns whether the run's final state matches the final state recorded on the tape.
   package mutating func ends(_ result: RunResult) -> Bool {
     guard drift == nil else { return false }
     if result.digest == tape.end.digest, result.events == tape.end.events, next == tape.checkpoints.count {

@@ -10,6 +10,8 @@ package enum TapeFile {
   package static let name = "tape.jsonl"
   private static let format = 1
 
+  /// Serializes a tape as JSON Lines.
+  ///
   /// - Parameter choices: the pinned choices, each in the syntax of a scenario's `choices`.
   package static func lines(_ tape: Tape, choices: [String]) -> [UInt8] {
     var text =
@@ -60,6 +62,8 @@ package enum TapeFile {
     }
   }
 
+  /// Parses a tape and its pinned choices from JSON Lines.
+  ///
   /// - Parameter file: the file's name, for error messages.
   /// - Throws: `ScenarioError` with the line number if the text is not a valid tape.
   package static func read(_ bytes: [UInt8], file: String) throws(ScenarioError) -> (tape: Tape, choices: [String])
@@ -114,7 +118,7 @@ package enum TapeFile {
 }
 
 extension RunResult {
-  /// - Parameter version: the Faultline version that performed the run.
+  /// Returns the tape for verifying replays of this run, labeled with the given Faultline version.
   package func tape(version: String) -> Tape {
     Tape(
       version: version, scenario: scenario.name, seed: seed, fingerprint: scenario.fingerprint(seed: seed),
@@ -128,7 +132,7 @@ extension Scenario {
     Self.fingerprint(text: Array(ScenarioWriter.yaml(self).utf8), seed: seed)
   }
 
-  /// - Parameter text: the scenario as canonical YAML.
+  /// Returns a hash of a scenario's canonical YAML text and a seed.
   static func fingerprint(text: [UInt8], seed: UInt64) -> String {
     var digest = Digest()
     digest.fold(bytes: text)

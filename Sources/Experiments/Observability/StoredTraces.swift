@@ -14,7 +14,8 @@ package struct StoredTraces {
     }
 
     let key: String
-    /// The attribute's value. In spans exported by servers, it may be missing or a list.
+    /// The attribute's value. Spans exported by servers under test may omit the value or use a list, which is not
+    /// decoded.
     let value: Value?
     var text: String {
       value?.stringValue ?? value?.intValue ?? value?.boolValue?.description ?? value?.doubleValue?.description
@@ -104,9 +105,9 @@ package struct StoredTraces {
 
   /// Renders a trace as an indented tree with one line per span.
   package func text(of trace: String) -> String {
-    let own = spans.filter { $0.traceId == trace }
-    let ids = Set(own.map(\.spanId))
-    var children = Dictionary(grouping: own) { ids.contains($0.parentSpanId ?? "") ? $0.parentSpanId : nil }
+    let traceSpans = spans.filter { $0.traceId == trace }
+    let ids = Set(traceSpans.map(\.spanId))
+    var children = Dictionary(grouping: traceSpans) { ids.contains($0.parentSpanId ?? "") ? $0.parentSpanId : nil }
     var waiting = (children[nil] ?? []).reversed().map { (span: $0, depth: 0) }
     var rows: [[String]] = []
     while let (span, depth) = waiting.popLast() {

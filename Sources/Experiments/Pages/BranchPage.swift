@@ -49,8 +49,8 @@ package struct BranchPage {
     if let last = points.prefix(while: { $0.share.value <= 0.1 }).last {
       parts.append("up to \(HumanFormat.moment(last.at.nanoseconds)) at most 1 of 10 branches fail")
     }
-    let doomed = points.reversed().prefix { $0.share.value >= 0.9 }
-    if let first = doomed.last {
+    let failingPoints = points.reversed().prefix { $0.share.value >= 0.9 }
+    if let first = failingPoints.last {
       parts.append("from \(HumanFormat.moment(first.at.nanoseconds)) on at least 9 of 10 fail")
     }
     return parts.isEmpty

@@ -3,14 +3,14 @@ import FaultlineWorld
 
 /// The timeline lane of each process, as a list of segments. Shared by the static, interactive and text renderings.
 struct Lanes {
-  /// A time interval of a lane.
+  /// A labeled time interval in a process's timeline lane.
   struct Segment {
-    /// The start time. Like `until`, it is in nanoseconds of virtual time.
+    /// The start time, in nanoseconds of virtual time.
     let from: Int64
     fileprivate(set) var until: Int64
     /// The segment's CSS classes, such as `leader term-3`.
     let kind: String
-    /// The label at the start of the segment; `last` is the label at its end.
+    /// The label at the start of the segment.
     fileprivate let first: String
     fileprivate var last: String
 
@@ -19,7 +19,7 @@ struct Lanes {
 
   /// The segments of one process's lane, ordered by time.
   struct Lane {
-    /// The condition and the role of the process.
+    /// The segments that show the process's status (such as down or paused) and role (such as leader).
     fileprivate(set) var role: [Segment] = []
     /// The intervals in which the process's clock is off by at least a millisecond.
     fileprivate(set) var clock: [Segment] = []
@@ -29,9 +29,9 @@ struct Lanes {
     fileprivate(set) var output: [Segment] = []
   }
 
-  /// The lanes, indexed by process. Without a trace, they contain only output.
+  /// The lanes, indexed by process. If the run has no event trace, they contain only process output.
   let all: [Lane]
-  /// The processes whose lanes are drawn: all except clients that are up all the time.
+  /// The indices of the processes whose lanes are drawn. Clients that stay up for the whole run are omitted.
   let rows: [Int]
 
   init(_ record: RunRecord) {
@@ -92,10 +92,10 @@ struct Lanes {
 }
 
 extension [Lanes.Segment] {
-  /// Extends the last segment if it is unchanged; otherwise ends it and starts a new one.
+  /// Records a state change at time `now` by starting a new segment. An unchanged state extends the last segment.
   ///
   /// - Parameters:
-  ///   - new: nil if there is nothing to show from now on.
+  ///   - new: the CSS classes and label of the new state, or nil to leave the lane empty from `now` on.
   ///   - merges: whether to extend a segment when only its label changes.
   fileprivate mutating func change(
     to new: (kind: String, label: String)?, at now: Int64, until end: Int64, merges: Bool = false

@@ -7,11 +7,11 @@ extension Markup {
     case drawing(Markup)
     /// A virtual time in nanoseconds, rendered as a button that navigates to that time and optionally to a process.
     case moment(Int64, of: String? = nil)
-    /// Several times, each with a description. Only the first 12 are listed; the others are counted.
+    /// A list of timestamps with descriptions. The first 12 are shown, followed by the number omitted.
     case moments([(at: Int64, text: String)])
-    /// A sentence, and the command that reproduces what it describes.
+    /// A description of a run's outcome, followed by the command that reproduces the run.
     case command(String, command: String)
-    /// A line with smaller lines below it. Empty lines are left out.
+    /// Multi-line text in which all lines after the first use a smaller font. Empty lines are omitted.
     case lines([String])
   }
 

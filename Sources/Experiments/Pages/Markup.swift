@@ -33,9 +33,9 @@ package struct Markup: ExpressibleByStringInterpolation {
 
   package static func += (left: inout Markup, right: Markup) { left.text += right.text }
 
-  /// Appends an element with text, which is escaped.
+  /// Appends an HTML element that contains the given text, escaping the text.
   ///
-  /// - Parameter tag: its name, and its attributes if it has any: `p class="quiet"`.
+  /// - Parameter tag: the element name and any attributes, such as `p class="quiet"`.
   package mutating func element(_ tag: StaticString, _ content: String) { element(tag) { $0 += "\(content)" } }
 
   package mutating func element(_ tag: StaticString, _ content: (inout Markup) -> Void) {

@@ -10,8 +10,8 @@ package struct ProofDrawing {
   private static let rowHeight = 64.0
 
   private let proof: Proof
-  /// The sorted invocation and completion times. They are spaced evenly, because durations vary by orders of
-  /// magnitude.
+  /// The invocation and completion times, in ascending order. They are drawn evenly spaced rather than to scale,
+  /// because durations vary by orders of magnitude.
   private let moments: [Int64]
 
   package init(_ proof: Proof) {
@@ -24,7 +24,7 @@ package struct ProofDrawing {
       html.element("h2", proof.name)
       html.element("p", proof.sentence.prefix(1).uppercased() + proof.sentence.dropFirst() + ".")
       html.element("div class=\"scroll\"") { $0 += drawing }
-      html.note("Time goes to the right, and is not to scale. A pale bar has no known end.")
+      html.note("Time goes to the right, and is not to scale. A pale bar is an operation with no known end.")
       html.table(rows: proof.operations.map { [.text($0.label), .text($0.text)] })
       if !proof.edges.isEmpty {
         html.element("h4", proof.cycleHeading)

@@ -1,6 +1,6 @@
 /// A dot plot with one row per case, showing the measured values, the expected value and the tolerance band.
 package struct RowsDrawing {
-  /// One case: a labeled measurement for each seed range, and the expected value, if any.
+  /// One row of the plot: its name, a labeled measurement for each seed range, and the expected value, if any.
   package typealias Row = (name: String, measured: [(value: Double, title: String)], expected: Double?)
 
   private let title: String

@@ -100,7 +100,7 @@ package struct RunPage {
   private func approximations(_ html: inout Markup) {
     guard !summary.approximations.isEmpty else { return }
     html.element("section id=\"approximations\"") { html in
-      html.element("h2", "Where the machines differed from Linux")
+      html.element("h2", "Where the simulated machines differed from Linux")
       html.table(
         rows: summary.approximations.map {
           [.text($0.what), .text($0.processes.joined(separator: ", ")), .text($0.hosts.joined(separator: ", "))]
@@ -183,7 +183,7 @@ package struct RunPage {
       html += """
         <div class="picture" id="order"></div><p class="quiet"><span id="order-note"></span> Bars: operations of \
         \(explanation.key.isEmpty ? "the object" : "key \(explanation.key)") that prove the violation, from request to \
-        response. The line is a linearization up to the wrong response; each takes effect where the line \
+        response. The line is a linearization up to the wrong response; each operation takes effect where the line \
         meets its bar. Select a bar to see its path through the cluster.</p>
         """
     }
@@ -208,7 +208,7 @@ package struct RunPage {
     let roles: Markup =
       "Lanes are colored by term: <b>strong</b> for a leader, pale for a follower, dashed for a candidate."
     let modes: Markup =
-      "Lanes show the loop's mode: pale healthy, pink degraded, red critical, green recovering, hollow out of service."
+      "Lanes show node health: pale healthy, pink degraded, red critical, green recovering, hollow out of service."
     let lanes: Markup =
       names.contains("role") && names.contains("term") ? roles : names.contains("mode") ? modes : ""
     let output: Markup =

@@ -77,7 +77,8 @@ struct RunPageData {
     plain("answered", operations.lazy.map { $0.completedIn == 0 ? 0 : $0.completedIn - $0.invokedIn + 1 })
   }
 
-  /// The outcome of a message, plus 32 if it is a copy, plus 64 if it was held back.
+  /// Encodes a message's outcome as a byte. The flag 32 marks a duplicate, and the flag 64 marks a held-back
+  /// message.
   private static func fate(of message: EventTrace.Message) -> UInt8 {
     let outcome: UInt8 =
       switch message.outcome {
@@ -114,7 +115,7 @@ struct RunPageData {
     deltas("length", operations.lazy.map { max(0, ($0.end ?? $0.call - 1) - $0.call + 1) })
     plain("outcome", operations.lazy.map(\.outcome.rawValue))
     text("asked", operations.map(\.text))
-    text("answer", operations.map(\.answer))
+    text("answer", operations.map(\.response))
   }
 
   private mutating func plain<Values: Sequence>(_ name: String, _ values: Values)
@@ -177,7 +178,8 @@ struct RunPageData {
 
   // MARK: Header
 
-  /// The unit of event times, in nanoseconds. Runs of ten seconds or more are exact to the microsecond.
+  /// The resolution of event timestamps in nanoseconds: 1 for runs shorter than ten seconds, and 1,000 for longer
+  /// runs.
   private var tick: Int64 { (record.trace?.end.nanoseconds ?? 0) < 10_000_000_000 ? 1 : 1_000 }
 
   private var header: [UInt8] {

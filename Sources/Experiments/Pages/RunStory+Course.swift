@@ -154,8 +154,9 @@ extension RunStory {
     }
   }
 
-  /// Returns one event per link endpoint that lists its state changes during a link incident. A control loop
-  /// measures a link only while it is up, so a link declared dead may explain why an incident was closed.
+  /// Returns an event for each end of a link with an incident, listing how the link's state changed during the
+  /// incident. These changes may explain why the incident was closed, because a control loop stops measuring a link
+  /// that is declared dead.
   private func linkEvents() -> [KeyEvent] {
     let listed = summary.incidents.filter {
       $0.node != $0.subject && ["link_loss", "link_latency"].contains($0.cause)
@@ -184,16 +185,16 @@ extension RunStory {
   private struct LinkVerdict {
     let at: Int64
     let isDead: Bool
-    /// The number of lost hellos among the last 64.
+    /// How many of the last 64 hello messages on the link were lost.
     let lost: Int
 
-    /// The link state and its lost hello count, such as `dead with 8`.
+    /// A sentence fragment with the link's new state and the number of lost hello messages, such as `dead with 8`.
     var words: String { "\(isDead ? "dead" : "alive again") with \(lost)" }
   }
 
-  /// The times at which nodes declared their links dead, or alive again.
+  /// Returns the state changes (alive to dead, or dead to alive) that nodes reported for each of the given links.
   ///
-  /// - Parameter ends: pairs of a node and the node at the other end of its link.
+  /// - Parameter ends: the links, each given as the names of the observing node and its peer.
   private func linkVerdicts(of ends: Set<[String]>) -> [[String]: [LinkVerdict]] {
     guard let trace = record.trace else { return [:] }
     var verdicts: [[String]: [LinkVerdict]] = [:]

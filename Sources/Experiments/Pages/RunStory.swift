@@ -3,12 +3,12 @@ import FaultlinePrimitives
 import FaultlineReports
 import FaultlineWorld
 
-/// The outcome of a run and its causes, in a few sentences, and the time window that shows them.
+/// Builds the narrative of a run's report: the outcome, its likely causes, and the time window to display first.
 package struct RunStory {
   let record: RunRecord
   var summary: RunSummary { record.summary }
 
-  /// The last relevant events before the failure, and the failure itself, in order; empty if nothing went wrong.
+  /// The events leading up to and including the failure, in time order. Empty if the run did not fail.
   package private(set) var keyEvents: [KeyEvent] = []
 
   package init(_ record: RunRecord) {
@@ -20,7 +20,7 @@ package struct RunStory {
   /// two leaders in term 5.` Never truncated, because the cause appears nowhere else.
   package var headline: String { "\(summary.scenario) \(summary.sentence)." }
 
-  /// The causes, in one or two sentences each; empty if the run passed.
+  /// Short paragraphs that explain the circumstances of the failure. Empty if the run passed.
   package var explanations: [String] {
     guard summary.verdict != .pass else { return [] }
     var sentences: [String] = []
@@ -49,7 +49,7 @@ package struct RunStory {
     return sentences
   }
 
-  /// Explanations for measures with names that do not say what is counted.
+  /// Descriptions of the measures whose names are not self-explanatory.
   private static let meanings: [(name: String, words: String)] = [
     ("thrash", "actions repeated on the same node within a minute"),
     ("false_alarms", "diagnoses that no fault explains"),
@@ -61,7 +61,7 @@ package struct RunStory {
     summary.expectations.filter { $0.outcome == .violated && $0.name != "safety" }
   }
 
-  /// The most relevant time of a failed run, usually that of the failure; nil if there is none.
+  /// The time that the report focuses on, in nanoseconds, or nil if there is none. Usually the time of the failure.
   package var moment: Int64? {
     if let violation = summary.violations.first { return violation.atNS }
     if let explanation = record.explanation { return explanation.operation.end_ns ?? explanation.operation.call_ns }
@@ -92,14 +92,14 @@ package struct RunStory {
         + "sent at \(HumanFormat.moment(trace.sentAt(index)))"
         + "\(waited ? ", queued since \(HumanFormat.moment(trace.endedAt(index)))" : "")."
     case .timer: return "The violation occurred when a timer of \(node) fired."
-    case .sync: return "The violation occurred when a sync of \(node) ended."
+    case .sync: return "The violation occurred when a disk sync on \(node) completed."
     case .start: return "The violation occurred when \(node) started."
     default: return nil
     }
   }
 
-  /// The process that the report selects initially: the one that violated an invariant, closed an incident too
-  /// early, diagnosed it again, or is named in a violated expectation. Empty if there is none.
+  /// The name of the process most closely involved in the failure, which the report selects initially. Empty if no
+  /// process can be identified.
   package var subject: String {
     if let node = summary.violations.first?.node { return node }
     if let early = summary.incidents.first(where: { !faultsStillActive(as: $0).isEmpty }) { return early.node }
@@ -110,14 +110,15 @@ package struct RunStory {
 
   // MARK: Control loops
 
-  /// Incidents with the same cause and subject that the same node diagnosed more than once, in the order of their
-  /// second diagnosis.
+  /// Groups of recurring incidents. The incidents in a group have the same cause and subject, and were diagnosed by
+  /// the same node. Groups are ordered by their first recurrence.
   private var repeatedIncidents: [[RunSummary.Incident]] {
     summary.incidents.grouped { [$0.node, $0.cause, $0.subject] }.map(\.elements).filter { $0.count > 1 }
       .sorted { $0[1].atNS < $1[1].atNS }
   }
 
-  /// One sentence for each incident that was diagnosed repeatedly, with its times, actions and premature closes.
+  /// One sentence for each repeatedly diagnosed incident. Each gives the diagnosis times, the remediation actions,
+  /// and the number of times the incident was closed prematurely.
   private var repetitions: [String] {
     guard summary.violations.isEmpty, record.explanation == nil else { return [] }
     return repeatedIncidents.prefix(3).map { group in
@@ -139,8 +140,9 @@ package struct RunStory {
     }
   }
 
-  /// The names of the faults on the hosts of an incident that were still active when the incident was closed. Incidents
-  /// about a dead node are excluded, because they are closed when other nodes have taken over.
+  /// Returns the names of the faults that were still active on an incident's hosts when the incident was closed.
+  /// Returns none for an incident about a dead node, because such an incident is closed as soon as other nodes take
+  /// over.
   func faultsStillActive(as incident: RunSummary.Incident) -> [String] {
     guard incident.isTrue, incident.end == "closed", let end = incident.endNS, incident.cause != "node_down" else {
       return []
@@ -148,7 +150,7 @@ package struct RunStory {
     return activeFaults(on: [incident.node, incident.subject], at: end)
   }
 
-  /// The names of the faults that affect any of these hosts at this moment.
+  /// Returns the names of the faults that affect any of the named hosts at the given time.
   private func activeFaults(on names: [String], at moment: Int64) -> [String] {
     let hosts = Set(names.compactMap { record.processes.firstIndex(of: $0) })
     let activeFaults = record.faultIntervals.filter {
@@ -157,7 +159,7 @@ package struct RunStory {
     return activeFaults.map(\.fault).distinct.map { record.faults[$0].name }
   }
 
-  /// The end of the last fault that ended before the run did.
+  /// The latest time at which a fault ended, ignoring faults that lasted until the end of the run.
   private var lastHeal: Int64? { record.faultIntervals.compactMap(\.until).filter { $0 < summary.virtualNS }.max() }
 
   /// The longest period in which no operation succeeded; nil if there were no operations.
@@ -169,7 +171,8 @@ package struct RunStory {
     return zip(bounds, bounds.dropFirst()).map { $0..<$1 }.max { $0.count < $1.count }
   }
 
-  /// The initial time window of the report: at most about 160 messages before the relevant moment, and 60 after it.
+  /// The time window that the report shows initially. It covers up to about 160 messages before the failure and 60
+  /// after it. Without a failure, the window is placed around the first fault.
   package var focus: Range<Int64> {
     let end = max(1, record.trace?.end.nanoseconds ?? summary.virtualNS)
     let moment = min(max(0, moment ?? record.faultIntervals.first?.from ?? 0), end)
@@ -184,7 +187,7 @@ package struct RunStory {
     }
     // Include the key events of the last second, unless there are too many messages to render.
     if let keyEvent = keyEvents.first(where: { moment - $0.at <= 1_000_000_000 })?.at, keyEvent < window.lowerBound,
-      isNear(keyEvent, moment)
+      canRenderMessages(keyEvent, moment)
     {
       window = max(0, keyEvent - (moment - keyEvent) / 10)..<window.upperBound
     }
@@ -192,7 +195,7 @@ package struct RunStory {
   }
 
   /// Whether fewer than 1,200 messages were sent between two times, so that each of them can be drawn.
-  private func isNear(_ from: Int64, _ until: Int64) -> Bool {
+  private func canRenderMessages(_ from: Int64, _ until: Int64) -> Bool {
     guard let trace = record.trace else { return true }
     return (0..<trace.messages.count).lazy.filter { (from...until).contains(trace.sentAt($0)) }.prefix(1_200).count
       < 1_200
@@ -248,7 +251,7 @@ package struct RunStory {
     return parts.isEmpty ? "" : parts.joined(separator: ", ") + clock + lease
   }
 
-  /// The faults that were active at this moment, and the last ones that had ended before.
+  /// Describes the faults that were active at the given time, and up to three that ended most recently before it.
   private func faults(before moment: Int64) -> String {
     let choices = record.scenario.firstMatch(of: /\nchoices:\n((?:  .*\n?)+)/).map {
       $0.1.split(separator: "\n").count
@@ -311,7 +314,7 @@ package struct RunStory {
 }
 
 extension String {
-  /// The text with its first letter in upper case.
+  /// The string with its first letter in uppercase.
   package var capitalizedFirst: String { prefix(1).uppercased() + dropFirst() }
 
   fileprivate var asSentence: String { hasSuffix(".") ? self : self + "." }

@@ -140,7 +140,7 @@ struct RunTables {
     }
   }
 
-  /// A bar from zero to the maximum, with marks at the percentiles.
+  /// Draws a measure's distribution as a bar from zero to its maximum, with marks at p50, p90 and p99.
   private static func range(_ measure: Measure) -> Markup {
     let maximum = measure[.max]
     guard maximum > 0 else { return "" }

@@ -35,7 +35,7 @@ package struct RunText {
     return lines.map { $0.sanitizedLine + "\n" }.joined()
   }
 
-  /// One line for each node, with one character for each time slice. A line of ↯ shows when faults were active.
+  /// A text timeline with one line per node and one character per time slice. A line of ↯ marks active faults.
   private var lanes: [String] {
     guard let trace = record.trace, trace.nodes <= 16 else { return [] }
     let end = max(1, trace.end.nanoseconds)
@@ -65,7 +65,7 @@ package struct RunText {
     (segment?.kind ?? "down").split(separator: " ").lazy.compactMap { letters[$0] }.first ?? "-"
   }
 
-  /// The last messages that were delivered to the node with the violation.
+  /// Lines that describe the last messages delivered to the node that violated an invariant.
   private var before: [String] {
     guard let trace = record.trace, let violation = record.summary.violations.first, let node = violation.node,
       let process = trace.processes.firstIndex(of: node)

@@ -66,7 +66,7 @@ package struct SVGText {
     curve(kind, "\(line)\(end)", hue, title)
   }
 
-  /// A step curve, which is horizontal from each point to the next.
+  /// Draws a step curve through the given points.
   ///
   /// - Parameter base: the y coordinate at which the curve begins.
   package mutating func steps(

@@ -8,8 +8,7 @@ package struct SpacetimeDrawing {
   private let width = 1_200.0
   private let left = 92.0
   private let gap = 52.0
-  /// The maximum number of messages that are drawn. If there are more, only the first are drawn, and the drawing says
-  /// so.
+  /// The maximum number of messages to draw. Later messages are omitted, and a note reports the truncation.
   package static let maxMessages = 2_000
 
   package init(_ record: RunRecord, window: Range<Int64>) {
@@ -58,13 +57,13 @@ package struct SpacetimeDrawing {
     return svg.finished
   }
 
-  /// The processes that are drawn: all nodes, or if there are more than 40, at most 40 of those with faults or
-  /// violations.
+  /// Returns the indices of the nodes to draw. At most 40 nodes are drawn; in a larger cluster, nodes with faults
+  /// or violations are preferred.
   private func rows(_ trace: EventTrace) -> [Int] {
     guard trace.nodes > 40 else { return Array(0..<trace.nodes) }
     let violators = record.summary.violations.compactMap { trace.processes.firstIndex(of: $0.node ?? "") }
-    let struck = record.faultIntervals.flatMap(\.hosts).filter { $0 < trace.nodes }
-    let concerned = Set(violators + struck).sorted().prefix(40)
+    let faultedNodes = record.faultIntervals.flatMap(\.hosts).filter { $0 < trace.nodes }
+    let concerned = Set(violators + faultedNodes).sorted().prefix(40)
     return concerned.isEmpty ? Array(0..<40) : Array(concerned)
   }
 

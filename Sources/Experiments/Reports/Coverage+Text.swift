@@ -2,7 +2,7 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 
 extension Coverage {
-  /// The summary as one JSON object on a line, newline included.
+  /// Returns the coverage summary as a single line of JSON, ending in a newline.
   package func line() -> [UInt8] {
     JSONText.document { json in
       json.member("scenario", scenario)
@@ -25,7 +25,8 @@ extension Coverage {
     }
   }
 
-  /// The summary as text for the terminal: the curve, an estimate for further runs, and the rare events.
+  /// Formats the coverage summary for the terminal: the growth in distinct states, an estimate of what more runs
+  /// would add, and the counts of rare events.
   package func text(style: TerminalStyle, width: Int) -> String {
     var terminal = TerminalText(style: style, width: width)
     terminal.gap()

@@ -8,10 +8,12 @@ package struct CriticalInterval: Sendable {
   private static let maxEvents = 60
 
   package let sentence: String
-  /// The interval's events in time order. If truncated, faults, highlighted lines and later events take priority.
+  /// The interval's events in time order. If there are more than `maxEvents`, faults and highlighted output are
+  /// kept first, followed by the most recent other events.
   package private(set) var events: [(at: Instant, host: String, text: String)] = []
 
-  /// Finds the interval after the last branch point with a failure rate below 90 %. Returns nil if there is none.
+  /// Finds the interval in which the failure became inevitable. The interval starts at the last branch point from
+  /// which fewer than 90 % of the branches fail. Returns nil if there is no such point.
   ///
   /// - Parameter end: the time at which the run failed.
   package init?(_ points: [BranchPoint], until end: Instant, _ recording: Recording) {

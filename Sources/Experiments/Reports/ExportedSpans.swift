@@ -22,7 +22,7 @@ struct ExportedSpans {
   var lines: [UInt8] {
     source.recording.exported.spans.flatMap { received in
       (received.content["scopeSpans"]?.elements ?? []).flatMap { scope in
-        let spans = (scope["spans"]?.elements ?? []).compactMap { adopt($0, lead: received.lead) }
+        let spans = (scope["spans"]?.elements ?? []).compactMap { rewrite($0, lead: received.lead) }
         return stride(from: 0, to: spans.count, by: TelemetrySource.itemsPerLine).flatMap { start in
           let part = Value.list(Array(spans[start...].prefix(TelemetrySource.itemsPerLine)))
           let content = Value.map([
@@ -46,8 +46,8 @@ struct ExportedSpans {
     return .map(["attributes": .list(own + attributes)])
   }
 
-  /// Rewrites a span's timestamps and trace IDs. Returns nil if it has no trace ID or span ID.
-  private func adopt(_ span: Value, lead: Nanoseconds) -> Value? {
+  /// Rewrites a span's timestamps and trace IDs. Returns nil if the span lacks a trace ID or a span ID.
+  private func rewrite(_ span: Value, lead: Nanoseconds) -> Value? {
     func shifted(_ time: Value?) -> Value {
       let reading = min(max(0, time?.text.flatMap { Int64($0) } ?? 0), 1 << 62)
       return .text("\(min(max(reading - lead.count, Instant.zero.unixNanoseconds), 1 << 61))")

@@ -22,8 +22,7 @@ extension Sequence where Element: Hashable {
 }
 
 extension Sequence where Element: FixedWidthInteger {
-  /// The sum of non-negative numbers, or the type's maximum if it overflows. Totals over many runs, and numbers from
-  /// files, may be too large.
+  /// The sum of the elements, saturating at `Element.max` on overflow. The elements must not be negative.
   package var clampedSum: Element {
     reduce(0) { sum, next in
       let (total, overflow) = sum.addingReportingOverflow(next)

@@ -2,8 +2,8 @@ import FaultlineNode
 import FaultlineTelemetry
 import FaultlineWorld
 
-/// The client history as JSON lines, one event per line, in the order of virtual time in which the events were
-/// recorded. It contains everything that an external checker needs to check the run.
+/// Serializes the client history as JSON Lines, with one event per line in virtual time order. The output contains
+/// everything that an external checker needs.
 ///
 /// `time_ns` counts from the start of the run. `type` is `invoke`, `ok`, `fail` or `info`, as in Jepsen. Arguments and
 /// results follow as members with their own names.
@@ -56,6 +56,6 @@ package enum HistoryLines {
     }
   }
 
-  /// The members that every line has.
+  /// The JSON keys present on every line, which operations must not use as field names.
   static let reserved = ["time_ns", "process", "type", "op", "operation"]
 }

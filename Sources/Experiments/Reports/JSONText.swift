@@ -13,7 +13,7 @@ import FaultlineTelemetry
 ///   precondition.
 package struct JSONText: Sendable {
   package enum Layout: Sendable {
-    /// No whitespace.
+    /// Compact output on a single line, without whitespace.
     case line
     /// One element per line, indented by two spaces per level.
     case indented
@@ -35,7 +35,7 @@ package struct JSONText: Sendable {
 
   /// Ends the current line, for files with one JSON value per line.
   package mutating func newline() {
-    precondition(depth == 0, "a line must not end inside a container")
+    precondition(depth == 0, "a line must not end inside a JSON object or array")
     text.append(UInt8(ascii: "\n"))
     first = true
   }
@@ -87,7 +87,7 @@ package struct JSONText: Sendable {
   }
 
   mutating func close(_ bracket: UInt8) {
-    precondition(!afterKey, "a key without a value")
+    precondition(!afterKey, "a JSON key must be followed by a value")
     depth -= 1
     if !first { breakLine() }
     text.append(bracket)
@@ -99,7 +99,7 @@ package struct JSONText: Sendable {
   /// Writes an object key. The name must not contain characters that need escaping.
   package mutating func key(_ name: StaticString) {
     guard layout == .line else { return key(text: name.description) }
-    precondition(!afterKey, "a key without a value")
+    precondition(!afterKey, "a JSON key must be followed by a value")
     text.append(first ? "\"" : ",\"")
     text.append(name)
     text.append("\":")
@@ -165,7 +165,7 @@ package struct JSONText: Sendable {
   }
 
   package mutating func value(_ value: Double) {
-    precondition(value.isFinite, "JSON has no NaN and no infinity")
+    precondition(value.isFinite, "JSON cannot represent NaN or infinity")
     begin()
     text.append(text: value.description)
   }
@@ -192,7 +192,7 @@ package struct JSONText: Sendable {
     text.append(UInt8(ascii: "\""))
   }
 
-  /// Lets the caller write values or members itself, which is faster for long constant parts.
+  /// Lets the caller append raw JSON values or members to the buffer, which is faster for long constant strings.
   mutating func elements(verbatim write: (inout TextBytes) -> Void) {
     begin()
     write(&text)
@@ -205,7 +205,7 @@ package struct JSONText: Sendable {
   }
 
   private mutating func separate() {
-    precondition(!afterKey, "a key without a value")
+    precondition(!afterKey, "a JSON key must be followed by a value")
     if !first { text.append(UInt8(ascii: ",")) }
     first = false
     breakLine()

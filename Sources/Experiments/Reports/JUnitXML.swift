@@ -1,9 +1,9 @@
 import FaultlineOutcomes
 import FaultlineSystem
 
-/// Results as JUnit XML, which CI servers display: one suite for each scenario, or for each point of a grid, and one
-/// test case for each seed. Violations and nondeterminism are failures; crashes, hangs and exhausted memory are errors;
-/// inconclusive runs are skipped.
+/// Builds a JUnit XML report with one test suite per scenario or grid point and one test case per seed. Violations
+/// and nondeterminism are reported as failures. Crashes, hangs and out-of-memory conditions are reported as errors.
+/// Inconclusive runs are reported as skipped.
 package struct JUnitXML {
   /// The result of one seed.
   package struct Case: Hashable, Sendable {
@@ -65,7 +65,8 @@ package struct JUnitXML {
     suites += "  </testsuite>\n"
   }
 
-  /// Adds a failing test case for each inconclusive reason, because the individual runs may all have passed.
+  /// Adds a failing test case for each reason why the overall result is inconclusive. This makes the problem
+  /// visible in CI even if every individual run passed.
   package mutating func suite(inconclusiveReasons: [String]) {
     guard !inconclusiveReasons.isEmpty else { return }
     let counts =

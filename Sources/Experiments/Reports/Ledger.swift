@@ -3,19 +3,20 @@ import FaultlinePrimitives
 import FaultlineWorld
 import Foundation
 
-/// The content of `ledger.json`: what each fault did. Times are nanoseconds of virtual time. Effects that did not occur
-/// are left out.
+/// The contents of `ledger.json`, which records the occurrences and effects of each fault. Times are in nanoseconds
+/// of virtual time. Effects that did not occur are omitted.
 package struct Ledger: Codable {
   fileprivate struct Fault: Codable {
     struct Occurrence: Codable {
       let from_ns: Int64
-      /// If the run ended before the fault did, the inner value is nil, which is written as null.
+      /// The time at which the fault ended, in nanoseconds. If the fault was still active at the end of the run,
+      /// the value is `.some(nil)`, which is encoded as JSON null.
       let until_ns: Int64??
       let branch: Int
-      /// A description of the action, or nil if it was not recorded.
+      /// A description of the fault action, or nil if none was recorded.
       let what: String?
       let hosts: [String]
-      /// Where and why the action failed, if it did.
+      /// A description of where and why the fault action failed, or nil if it did not fail.
       let failure: String?
     }
 

@@ -1,11 +1,18 @@
 import FaultlineHistories
 
-/// Serializes the explanation of a linearizability violation as JSON. The members are `key` (empty if there is only
-/// one object), `sentence`, `operation` (the one with the wrong response), `states` (its legal responses), `proof`
-/// (a small set of operations with no linearization, regardless of the others), `order` (their linearization up to
-/// the wrong response), `around` (the rest of the proof) and `judged` (the number of operations on the key). An
-/// operation has `number`, `process`, `text`, `line` (null for a run), `call_ns` and `end_ns`; unknown times are
-/// null.
+/// Serializes the explanation of a linearizability violation as a JSON object with these members:
+///
+/// - `key`: the affected key, or empty if the history has only one object.
+/// - `sentence`: a description of the violation.
+/// - `operation`: the operation with the wrong response.
+/// - `states`: the responses that would have been legal.
+/// - `proof`: a small set of operations that cannot be linearized, regardless of the rest of the history.
+/// - `order`: a linearization of the proof up to the wrong response.
+/// - `around`: the remaining operations of the proof.
+/// - `judged`: the number of operations on the key.
+///
+/// Each operation has `number`, `process`, `text`, `line` (null unless the history was read from a file), `call_ns`
+/// and `end_ns`. Unknown times are null.
 package enum LinearizabilityJSON {
   package static func file(_ explanation: LinearizabilityExplanation) -> [UInt8] {
     JSONText.document(.indented) { members(of: explanation, &$0) }

@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 import FaultlineWorld
 
-/// The event log, with one line for each entry: time, event number and text. Effects of an event are indented.
+/// Formats the event log as lines with a time, an event number and a description. An event's effects are indented.
 package enum LogText {
   /// Formats a log entry. If `digests` is true, appends the rolling run and process digests after the event, as 16
   /// hexadecimal digits each.

@@ -2,8 +2,8 @@ import FaultlinePrimitives
 import FaultlineTelemetry
 import FaultlineWorld
 
-/// Metrics as OTLP/JSON lines. Each line has data points of one series, in order of time. Sums and histograms are
-/// cumulative. Prometheus gives the series the same names and labels as in `OpenMetricsText`.
+/// Serializes metrics as OTLP/JSON lines. Each line holds data points of one series in time order. Sums and
+/// histograms are cumulative. In Prometheus, the series get the same names and labels as with `OpenMetricsText`.
 package enum OTLPMetrics {
   package static let name = "metrics.otlp.jsonl"
 
@@ -32,7 +32,8 @@ package enum OTLPMetrics {
     return json.bytes
   }
 
-  /// Writes a series scraped from a server as a unitless gauge, so that no backend renames it.
+  /// Writes a series that was scraped from a server. The series is exported as a gauge without a unit, so that
+  /// backends do not add a suffix to its name.
   private static func write(
     _ series: ExportedTelemetry.Series, at times: [Instant], _ source: TelemetrySource, _ json: inout JSONText
   ) {

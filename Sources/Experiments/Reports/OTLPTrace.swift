@@ -3,8 +3,8 @@ import FaultlinePrimitives
 import FaultlineTelemetry
 import FaultlineWorld
 
-/// Spans as OTLP/JSON lines, the format that OpenTelemetry's file exporter writes and its collector reads. Each line has
-/// spans of one process, in the order in which they began.
+/// Serializes spans as OTLP/JSON lines, the format of OpenTelemetry's file exporter. Each line holds spans of one
+/// process, ordered by start time.
 package final class OTLPTrace {
   package static let name = "trace.otlp.jsonl"
 
@@ -139,7 +139,8 @@ package final class OTLPTrace {
     }
   }
 
-  /// Writes the last value of each attribute, because names must be unique within a span (OTLP, `Span.attributes`).
+  /// Writes a span's attributes. If an attribute was set more than once, only its last value is written, because
+  /// names must be unique within a span (OTLP, `Span.attributes`).
   private func writeAttributes(_ notes: [Traces.Note], _ json: inout JSONText) {
     for case (let place, .attribute(let name, let value)) in notes.enumerated() {
       let isReplaced = notes[(place + 1)...].contains { if case .attribute(name, _) = $0 { true } else { false } }

@@ -2,12 +2,13 @@ import FaultlinePrimitives
 import FaultlineTelemetry
 import FaultlineWorld
 
-/// Metrics as OpenMetrics 1.0 text with virtual timestamps, for `promtool tsdb create-blocks-from openmetrics`. The
-/// samples of a series are contiguous and in time order (section "Overall structure").
+/// Serializes metrics as OpenMetrics 1.0 text with virtual timestamps, for `promtool tsdb create-blocks-from
+/// openmetrics`. The samples of a series are contiguous and in time order, as the specification requires (section
+/// "Overall structure").
 package enum OpenMetricsText {
   package static let name = "metrics.om"
 
-  /// A series as Prometheus stores it. A histogram has one for each bucket, one for its sum and one for its count.
+  /// A single Prometheus time series. A histogram expands to one series per bucket, plus its sum and count series.
   package struct Row {
     package let name: String
     /// The formatted labels, without the enclosing braces.
@@ -24,7 +25,8 @@ package enum OpenMetricsText {
     }
   }
 
-  /// The histogram bucket bounds in canonical form (section "Canonical numbers": `1.0`, not `1`).
+  /// The histogram bucket bounds, formatted as the "Canonical numbers" section of the OpenMetrics specification
+  /// requires (`1.0`, not `1`).
   package static let bounds = Histogram.bounds.map { "\(Double($0) / 1e9)" } + ["+Inf"]
 
   package static func rows(of series: SampledMetrics.Series, _ source: TelemetrySource) -> [Row] {
@@ -75,8 +77,8 @@ package enum OpenMetricsText {
     return text.bytes
   }
 
-  /// Writes the scraped series with type `unknown`, because Prometheus allows names that typed OpenMetrics families
-  /// do not.
+  /// Writes the scraped series with the metric type `unknown`, because some valid Prometheus names are not allowed
+  /// for the other OpenMetrics types.
   private static func writeScraped(_ source: TelemetrySource, _ text: inout TextBytes) {
     var previous: String?
     for (series, times) in source.scraped {

@@ -3,7 +3,7 @@ import FaultlinePrimitives
 /// A line that shows the progress of a run or a sweep. It only builds text: the caller decides when to show the line,
 /// and clears the previous one.
 package struct ProgressLine: Sendable {
-  /// The work that is done, out of the total.
+  /// The amount of completed work and the total, measured in virtual time or in runs.
   package enum Done: Sendable {
     case virtual(Nanoseconds, of: Nanoseconds)
     case runs(UInt64, of: UInt64)
@@ -80,7 +80,7 @@ package struct ProgressLine: Sendable {
     TerminalText.right(part, widest) + " of " + whole
   }
 
-  /// The full and the empty part of the bar, with a resolution of an eighth of a cell.
+  /// Returns the filled and unfilled parts of the progress bar, at a resolution of one eighth of a character.
   private func bar(_ cells: Int) -> (full: String, empty: String) {
     let eighths = Int(fraction * Double(cells * 8))
     let parts: [String] = ["", "▏", "▎", "▍", "▌", "▋", "▊", "▉"]

@@ -21,16 +21,16 @@ package struct RunRecord: Sendable {
     /// The operation and its arguments, such as `put key k3, value 12`.
     package var text: String
     /// The result, such as `value 12`, or the failure reason. Empty if there is neither.
-    package var answer = ""
-    /// The invocation time. Like `end`, it is in nanoseconds of virtual time.
+    package var response = ""
+    /// The invocation time, in nanoseconds of virtual time.
     package var call: Int64
     package var end: Int64?
     package var outcome = Outcome.open
-    /// The key of the operation; empty if it has none.
+    /// The key that the operation accesses, or an empty string if it has none.
     package var key: String
   }
 
-  /// Why the history is not linearizable.
+  /// The explanation of a linearizability violation, decoded from `linearizability.json`.
   package struct Explanation: Sendable, Decodable {
     package struct Line: Sendable, Decodable {
       package var number: UInt64
@@ -47,7 +47,7 @@ package struct RunRecord: Sendable {
     package var order: [Line]
     package var around: [Line]
 
-    fileprivate mutating func keepTimesInBounds() {
+    fileprivate mutating func clampTimes() {
       func bound(_ line: inout Line) {
         line.call_ns = RunRecord.moment(line.call_ns)
         line.end_ns = line.end_ns.map(RunRecord.moment)
@@ -62,7 +62,7 @@ package struct RunRecord: Sendable {
   package struct FaultInterval: Hashable, Sendable {
     /// The index of the fault in `faults`.
     package let fault: Int
-    /// A description of the action, or the fault's name if `ledger.json` has none.
+    /// A description of the fault action. Falls back to the fault's name if `ledger.json` has no description.
     package let action: String
     /// The affected hosts, as indices into `processes`.
     package let hosts: [Int]
@@ -81,15 +81,15 @@ package struct RunRecord: Sendable {
   package var proof: Proof?
   /// The text of the scenario as it was run; empty if the file is missing.
   package var scenario = ""
-  /// The smallest scenario that fails in the same way, as `shrink` writes it; nil if there is none.
+  /// The YAML of the minimized scenario written by `faultline shrink`, or nil if the run was not shrunk.
   package var smallest: String?
   package var trace: EventTrace?
   /// The alerts that fired, or nil if no alerting rules were evaluated on the run.
   package var alerts: [FiringAlert]?
   package var output = ProcessOutput()
-  /// The names of the nodes, followed by those of the clients.
+  /// The names of all processes: nodes first, then clients.
   package var processes: [String] = []
-  /// One message for each part of the report that cannot be shown.
+  /// Messages that tell the reader which parts of the report cannot be shown, one message per part.
   package private(set) var omissions: [String] = []
 
   /// The name of the file that `shrink` writes into the directory of a run.
@@ -145,7 +145,7 @@ package struct RunRecord: Sendable {
     }
     if case .success(let bytes) = files("linearizability.json") {
       explanation = try? JSONDecoder().decode(Explanation.self, from: Data(bytes))
-      explanation?.keepTimesInBounds()
+      explanation?.clampTimes()
       if explanation == nil { omissions.append("linearizability.json is damaged: no explanation is shown.") }
     }
     if case .success(let bytes) = files("anomaly.json") {
@@ -207,7 +207,7 @@ package struct RunRecord: Sendable {
             key: object["key"].map { "\($0)" } ?? ""))
       } else if let position = open.removeValue(forKey: operation) {
         operations[position].end = time
-        operations[position].answer = fields
+        operations[position].response = fields
         operations[position].outcome = type == "ok" ? .ok : type == "fail" ? .fail : .info
       }
     }
@@ -224,7 +224,7 @@ package struct RunRecord: Sendable {
     }.joined(separator: ", ")
   }
 
-  /// The offset of the first occurrence of a key in a line; the line's length if there is none.
+  /// Returns the byte offset of the first occurrence of `key` in `line`, or the line's length if it is not found.
   private static func offset(of key: String, in line: ArraySlice<UInt8>) -> Int {
     let key = Array(key.utf8)
     return line.withUnsafeBufferPointer { line in

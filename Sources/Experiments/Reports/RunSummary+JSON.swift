@@ -2,7 +2,7 @@ import FaultlineOutcomes
 import Foundation
 
 extension RunSummary {
-  /// The content of `summary.json`, indented by two spaces per level, with a newline at the end.
+  /// Returns the contents of `summary.json`, indented by two spaces per level and ending in a newline.
   package func summaryJSON() -> [UInt8] {
     var summary = self
     summary.file = nil
@@ -20,7 +20,7 @@ extension RunSummary {
     do {
       self = try JSONDecoder().decode(RunSummary.self, from: Data(bytes))
     } catch DecodingError.dataCorrupted(let found) where found.codingPath.last?.stringValue == "verdict" {
-      throw RunRecord.Unreadable("summary.json has \(found.debugDescription), which this version does not know")
+      throw RunRecord.Unreadable("summary.json has \(found.debugDescription), which this version does not support")
     } catch {
       throw RunRecord.Unreadable("summary.json is damaged or not a run summary")
     }

@@ -18,11 +18,12 @@ extension RunSummary {
     case .violation: violationDescription
     case .inconclusive: "is inconclusive: \(inconclusiveReason)"
     case .nondeterminism: nondeterminismDescription
-    case .crashed, .outOfMemory, .hung: verdict.words
+    case .crashed, .outOfMemory, .hung: verdict.displayName
     }
   }
 
-  /// The outcome description, or nil for a reproducible run that passed without automatic restarts.
+  /// A description of the run's outcome, or nil if there is nothing to point out: the run passed, is reproducible,
+  /// and had no automatic restarts.
   package var remark: String? {
     verdict == .pass && nondeterminismReason == nil && restarts.isEmpty ? nil : sentence
   }
@@ -90,11 +91,12 @@ extension RunSummary {
 }
 
 extension FaultRecord {
-  /// The effects of the fault: `1 process crashed, 3 unsynced records lost`, with U+00A0 after the numbers.
+  /// A description of the fault's effects, such as `1 process crashed, 3 unsynced records lost`. Each number is
+  /// followed by a non-breaking space.
   package var inWords: String {
     var phrases = Effect.allCases.filter { count($0) > 0 }.map { Self.phrase($0, count($0)) + caveat(after: $0) }
     if count(.recordsSpared) > 0 {
-      phrases[phrases.count - 1] += " by the disk budget (\(Self.unlimitedBudget) lifts it)"
+      phrases[phrases.count - 1] += " by the disk budget (\(Self.unlimitedBudget) removes this limit)"
     }
     if withoutTarget > 0 {
       let times = withoutTarget == 1 ? "once" : "\(HumanFormat.count(withoutTarget))\u{A0}times"
@@ -104,7 +106,7 @@ extension FaultRecord {
     return phrases.joined(separator: ", ")
   }
 
-  /// The setting that lifts the disk budget.
+  /// The scenario setting that removes the limit on how much disk damage faults may cause.
   private static let unlimitedBudget = "'disks.budget: unlimited'"
 
   /// Why this fault makes the run inconclusive.
@@ -112,7 +114,7 @@ extension FaultRecord {
     let disks = count(.disksSpared)
     if disks > 0 {
       return
-        "the disk budget kept “\(name)” from harming \(HumanFormat.count(disks, "disk")); \(Self.unlimitedBudget) lifts it"
+        "the disk budget kept “\(name)” from harming \(HumanFormat.count(disks, "disk")); \(Self.unlimitedBudget) removes this limit"
     }
     let isUnread = count(.clocksChanged) > 0 && count(.clocksRead) == 0
     return "“\(name)” had no effect" + (isUnread ? ": no program read the clock that it changed" : "")
@@ -120,7 +122,8 @@ extension FaultRecord {
 
   private func count(_ effect: Effect) -> UInt64 { effects[effect.rawValue] }
 
-  /// Returns a caveat if the effect is observable only through a second effect that did not occur.
+  /// Returns a suffix such as ` but never read` if a fault had the given effect but no program could have noticed
+  /// it. Otherwise, returns an empty string.
   private func caveat(after effect: Effect) -> String {
     switch effect {
     case .clocksChanged where count(.clocksRead) == 0: " but never read"

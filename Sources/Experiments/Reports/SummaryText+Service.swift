@@ -52,7 +52,7 @@ extension TerminalReport {
     }
   }
 
-  /// Shows when faults were active: `╰──╯` from begin to end, `╵` if both are in one cell.
+  /// Returns a timeline row that marks each fault interval with `╰──╯`, or with `╵` if it fits in one character.
   private func windows(_ summary: RunSummary, cells: Int) -> [Character] {
     func cell(_ nanoseconds: Int64) -> Int {
       min(max(Int(Double(nanoseconds) / Double(summary.virtualNS) * Double(cells)), 0), cells - 1)

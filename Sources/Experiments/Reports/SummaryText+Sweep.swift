@@ -2,9 +2,11 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 
 extension SummaryText {
-  /// Several runs as text for the terminal: the spread of every measure if all runs are of one scenario, then the first
-  /// `listed` runs that did not pass, with the commands that reproduce them, and finally the number of runs by verdict.
-  /// Failures come last because a log is read from its end.
+  /// Formats the results of several runs for the terminal.
+  ///
+  /// If all runs share a scenario, the text starts with each measure's range. It then lists up to `listed` runs
+  /// that did not pass, with their replay commands, and ends with the verdict counts. Failures come last because
+  /// logs are read from the end.
   ///
   /// - Parameter inconclusiveReasons: gaps in what the runs tested. Any entry makes the result inconclusive at best.
   package static func sweepText(
@@ -18,7 +20,8 @@ extension SummaryText {
     return page.terminal.text
   }
 
-  /// Formats the runs that did not pass and the inconclusive reasons. Empty if there are none.
+  /// Formats the runs that did not pass, and any reasons why the overall result is inconclusive. Returns an empty
+  /// string if there is nothing to report.
   package static func failuresText(
     _ summaries: [RunSummary], inconclusiveReasons: [String] = [], style: TerminalStyle, width: Int, listed: Int = 5
   ) -> String {
@@ -43,8 +46,8 @@ extension SummaryText {
     return page.terminal.text
   }
 
-  /// The runs by scenario, in the order of their first runs. Scenarios with the same name in different files are kept
-  /// apart.
+  /// Groups runs by scenario, in order of first occurrence. Scenarios with the same name in different files form
+  /// separate groups.
   static func scenarios(_ summaries: [RunSummary]) -> [(name: String, runs: [RunSummary])] {
     summaries.grouped { [$0.scenario, $0.file ?? ""] }.map { ($0.key[0], $0.elements) }
   }
@@ -53,7 +56,7 @@ extension SummaryText {
 extension TerminalReport {
   static func worst(of summaries: [RunSummary]) -> Verdict { summaries.map(\.verdict).min() ?? .inconclusive }
 
-  /// The worst verdict of a scenario's runs, and how many runs have it.
+  /// Describes the worst verdict among a scenario's runs, such as `failed in 4 of 200 runs`.
   static func sentence(_ summaries: [RunSummary]) -> String {
     let worst = worst(of: summaries)
     let number = summaries.count { $0.verdict == worst }
@@ -74,7 +77,7 @@ extension TerminalReport {
   ) {
     terminal.gap()
     guard !summaries.isEmpty else {
-      terminal.line([StyledText("? ", .warning), StyledText("The sweep ran nothing.")], hanging: 4)
+      terminal.line([StyledText("? ", .warning), StyledText("The sweep executed no runs.")], hanging: 4)
       return
     }
     if summaries.count > scenarios.count {
@@ -100,11 +103,12 @@ extension TerminalReport {
   private static func sentence(_ scenarios: [[RunSummary]]) -> String {
     let verdicts = scenarios.map(worst)
     let failed = verdicts.count(where: \.isFailure)
-    let unproved = verdicts.count { $0 == .inconclusive }
+    let inconclusiveCount = verdicts.count { $0 == .inconclusive }
     let all = HumanFormat.count(UInt64(scenarios.count), "scenario")
-    guard failed + unproved > 0 else { return "All \(all) passed" }
-    guard failed > 0 else { return "\(HumanFormat.count(UInt64(unproved))) of \(all) ended inconclusive" }
-    let others = unproved == 0 ? "" : ", and \(HumanFormat.count(UInt64(unproved))) ended inconclusive"
+    guard failed + inconclusiveCount > 0 else { return "All \(all) passed" }
+    guard failed > 0 else { return "\(HumanFormat.count(UInt64(inconclusiveCount))) of \(all) ended inconclusive" }
+    let others =
+      inconclusiveCount == 0 ? "" : ", and \(HumanFormat.count(UInt64(inconclusiveCount))) ended inconclusive"
     return "\(HumanFormat.count(UInt64(failed))) of \(all) failed\(others)"
   }
 
@@ -129,7 +133,8 @@ extension TerminalReport {
     }
   }
 
-  /// Writes the minimum, median and maximum of each measure across runs. Distributions use their p50 and p99.
+  /// Writes the minimum, median and maximum of each measure across runs. A measure with several observations per
+  /// run gets one row for its p50 and one for its p99.
   mutating func sweepMeasures(_ summaries: [RunSummary], title: String) {
     // A measure with one observation in some runs and several in others counts as a distribution.
     let distributions = Set(summaries.lazy.flatMap(\.measures).filter { $0.count > 1 }.map(\.name))
@@ -154,7 +159,8 @@ extension TerminalReport {
     zeroMeasures(of: idle)
   }
 
-  /// Lists the measures that are zero in every run on one line, instead of a table row for each.
+  /// Writes a single line that lists the measures that were zero in every run, so that they do not each need a
+  /// table row.
   package mutating func zeroMeasures(of names: [String]) {
     guard !names.isEmpty else { return }
     terminal.line([StyledText("Zero in every run: \(names.joined(separator: ", ")).", .faint)])

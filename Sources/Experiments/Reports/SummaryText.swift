@@ -2,9 +2,9 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineWorld
 
-/// Formats a run summary for the terminal: the verdict, the supporting details, and the artifact paths. Fits any
-/// width from 40 columns; below 60, labels go above their text. Commands and paths are never wrapped, so they can
-/// be copied.
+/// Formats a run summary for the terminal: the verdict, the supporting details, and the artifact paths. The output
+/// fits terminals that are at least 40 columns wide. With fewer than 60 columns, each label is placed above its
+/// text. Commands and paths are never wrapped, so they can be copied.
 package enum SummaryText {
   package static func text(_ summary: RunSummary, style: TerminalStyle, width: Int) -> String {
     var page = TerminalReport(style: style, width: width)
@@ -245,14 +245,14 @@ extension Measure {
   /// Whether the measure is a single value and not a distribution.
   var hasOneValue: Bool { count == 1 }
 
-  /// A note on the measure's limited resolution, or nil if the request rate was high enough.
+  /// A note that the measure is imprecise because operations were infrequent, or nil if they were frequent enough.
   var precision: String? {
     resolution.map { "only known to within \(HumanFormat.figure($0, unit: unit)) at this rate of operations" }
   }
 }
 
 extension String {
-  /// A name without underscores: `client_latency` becomes `client latency`.
+  /// The string with underscores replaced by spaces: `client_latency` becomes `client latency`.
   package var inWords: String { replacing("_", with: " ") }
 
   /// The text with every space replaced by U+00A0, so that it is not wrapped.

@@ -41,7 +41,8 @@ package struct TelemetrySource: Sendable {
     start = since
   }
 
-  /// OpenTelemetry's `service.name` and `service.instance.id`, which are `job` and `instance` in Prometheus.
+  /// Returns a process's OpenTelemetry `service.name` and `service.instance.id` (`job` and `instance` in
+  /// Prometheus).
   private func service(_ process: Int?) -> (name: String, instance: String) {
     process.map { ($0 < nodes ? "faultline-node" : "faultline-client", recording.processes[$0]) } ?? (
       "faultline", "cluster"
@@ -55,8 +56,8 @@ package struct TelemetrySource: Sendable {
 
   package typealias Labels = [(name: String, value: String)]
 
-  /// Returns all labels of a series, including `job` and `instance`, which not every backend derives from the OTLP
-  /// resource.
+  /// Returns all labels of a series. The `job` and `instance` labels are included explicitly, because not every
+  /// backend derives them from the OTLP resource.
   package func labels(of series: SampledMetrics.Series) -> Labels {
     let (job, instance) = service(series.process)
     return [("job", job), ("instance", instance), ("scenario", scenario), ("run", run)]

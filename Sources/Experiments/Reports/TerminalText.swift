@@ -1,12 +1,12 @@
 /// How text is styled for the terminal.
 package enum TerminalStyle: Sendable {
-  /// No escape codes: for files, pipes and `NO_COLOR`.
+  /// Text without escape codes. Used for files and pipes, and when `NO_COLOR` is set.
   case plain
-  /// The terminal's own colors, as SGR codes (ECMA-48, section 8.3.117).
+  /// Text colored from the terminal's palette with SGR escape codes (ECMA-48, section 8.3.117).
   case color
 }
 
-/// The role of a piece of text. The terminal determines the actual color.
+/// The semantic style of a text fragment. The terminal's palette determines the actual color.
 package enum Tone {
   case plain, strong, faint, good, bad, warning, accent
 
@@ -41,7 +41,7 @@ package struct TerminalText {
   let style: TerminalStyle
   package let width: Int
   package private(set) var text = ""
-  /// The current line. Neighboring text with the same tone is one piece, which needs fewer escape codes.
+  /// The fragments of the current line. Adjacent fragments with the same style are merged to save escape codes.
   private var current: [StyledText] = []
 
   package init(style: TerminalStyle, width: Int) {
@@ -51,7 +51,7 @@ package struct TerminalText {
 
   package mutating func gap() { endLine() }
 
-  /// Writes text that is wrapped at the width. Continuation lines are indented by `hanging` columns.
+  /// Writes text, wrapping it at the terminal width. Continuation lines are indented by `hanging` columns.
   package mutating func line(_ pieces: [StyledText], indent: Int = 2, hanging: Int? = nil) {
     let hanging = hanging ?? indent
     var column = indent
@@ -81,7 +81,8 @@ package struct TerminalText {
     endLine()
   }
 
-  /// Writes a line that is never wrapped: text to be copied (commands, paths), and rows that are known to fit.
+  /// Writes a line without wrapping it. Used for commands and paths that users copy, and for preformatted table
+  /// rows.
   package mutating func verbatim(_ pieces: [StyledText], indent: Int = 2) {
     appendStyled(StyledText(Self.spaces(indent)))
     for piece in pieces { appendStyled(StyledText(Self.sanitized(piece.text), piece.tone)) }
@@ -130,7 +131,7 @@ package struct TerminalText {
 
   static func spaces(_ count: Int) -> String { String(repeating: " ", count: max(count, 0)) }
 
-  /// Splits pieces at spaces. A word may consist of several pieces.
+  /// Splits styled text into words at spaces. A word may consist of several differently styled fragments.
   private static func words(_ pieces: [StyledText]) -> [[StyledText]] {
     var words: [[StyledText]] = []
     var word: [StyledText] = []
@@ -169,7 +170,7 @@ package struct TerminalText {
     return shown
   }
 
-  /// The number of terminal columns that the text takes.
+  /// Returns the display width of the text, in terminal columns.
   package static func columns(_ text: String) -> Int {
     if text.utf8.allSatisfy({ $0 < 0x80 }) { return text.utf8.count }
     return text.reduce(0) { $0 + columns(of: $1) }
@@ -215,8 +216,9 @@ extension String {
   /// The string with terminal control characters replaced, and with line feeds and tabs turned into spaces.
   package var sanitizedLine: String { TerminalText.sanitized(self) }
 
-  /// Whether the string is a single invocation of this executable, by any path, with only plain or single-quoted
-  /// arguments. Users copy commands from reports, which may be generated from untrusted files.
+  /// Whether the string is a single command that invokes this executable, by any path, with only plain or
+  /// single-quoted arguments. This check is needed because users copy commands from reports into a shell, and
+  /// reports may be generated from untrusted files.
   package var isOwnCommand: Bool {
     var program: [UInt8] = []
     var isFirst = true

@@ -44,8 +44,8 @@ package struct TextBytes: Sendable {
     }
   }
 
-  /// Appends nanoseconds as exact seconds, without trailing zeros, but with at least `places` (0...9) digits after the
-  /// point.
+  /// Appends a nanosecond count as an exact decimal number of seconds. Writes at least `places` (0...9) decimal
+  /// places, and omits trailing zeros beyond them.
   package mutating func append(seconds nanoseconds: Int64, places: Int = 0) {
     let billion: UInt64 = 1_000_000_000
     if nanoseconds < 0 { bytes.append(UInt8(ascii: "-")) }

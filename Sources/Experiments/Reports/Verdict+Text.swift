@@ -4,7 +4,8 @@ import FaultlinePrimitives
 extension Verdict {
   package var tone: Tone { self == .pass ? .good : self == .inconclusive ? .warning : .bad }
 
-  /// The style for a description of this verdict. A pass is plain, so that only problems stand out.
+  /// The text style for a description of this verdict. A passing verdict is not highlighted, so that only problems
+  /// stand out.
   package var textTone: Tone { self == .pass ? .plain : tone }
 
   package var mark: StyledText {
@@ -18,7 +19,7 @@ extension Verdict {
 }
 
 extension Finding.Outcome {
-  /// The verdict of a run whose only check had this outcome.
+  /// The verdict that a run would get if this were the outcome of its only check.
   package var verdict: Verdict {
     switch self {
     case .passed: .pass

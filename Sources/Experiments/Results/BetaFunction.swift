@@ -3,8 +3,8 @@ import Foundation
 /// The regularized incomplete beta function, from which Student's t distribution and the binomial distribution are
 /// calculated.
 enum BetaFunction {
-  /// I_x(a, b) for a, b > 0 and x from 0 to 1, by Lentz's continued fraction (DLMF 8.17.22). Accurate to about twelve
-  /// digits.
+  /// Computes I_x(a, b) for a, b > 0 and 0 ≤ x ≤ 1 by evaluating a continued fraction (DLMF 8.17.22) with Lentz's
+  /// method. Accurate to about twelve digits.
   static func regularized(_ x: Double, _ a: Double, _ b: Double) -> Double {
     guard x > 0 else { return 0 }
     guard x < 1 else { return 1 }
@@ -46,8 +46,8 @@ package enum StudentT {
     return t < 0 ? tail : 1 - tail
   }
 
-  /// The t for which `confidence` of the distribution lies between −t and t: 2.262 for nine degrees of freedom and
-  /// 0.95.
+  /// Returns the two-sided critical value t, for which P(−t ≤ T ≤ t) equals `confidence`. For example, t is 2.262
+  /// for nine degrees of freedom and a confidence of 0.95.
   package static func quantile(confidence: Double, freedom: Double) -> Double {
     let share = (1 + confidence) / 2
     var low = 0.0

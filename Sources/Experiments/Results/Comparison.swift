@@ -1,8 +1,8 @@
 import FaultlineOutcomes
 import FaultlineSQL
 
-/// Compares two result sets seed by seed. A seed makes the same random choices in both, so that differences are caused
-/// by what was changed.
+/// Compares the results of two sweeps seed by seed. A seed makes the same random choices in both sweeps, so any
+/// difference is due to the change under test.
 package enum Comparison {
   /// Compares two result sets. Throws `ResultError` if they have no seed in common.
   package static func of(_ before: ResultSet, _ after: ResultSet) throws(ResultError) -> SweepComparison {
@@ -21,7 +21,7 @@ package enum Comparison {
     guard !verdicts.isEmpty else {
       throw .bad(
         path: after.directory,
-        "has no seed in common with \(before.directory); expected sweeps of the same scenarios")
+        "has no seed in common with \(before.directory); compare sweeps of the same scenarios and seeds")
     }
     let adjusted = PairedTests.holm(differences.map(\.wilcoxon))
     for index in differences.indices {
@@ -34,13 +34,13 @@ package enum Comparison {
     )
   }
 
-  /// The measures for which more is better. For all others, less is better.
-  static let moreIsBetter: Set<String> = ["operations_ok", "availability", "heal_rate", "utility", "benefit"]
+  /// The measures for which higher values are better. For all other measures, lower values are better.
+  static let higherIsBetter: Set<String> = ["operations_ok", "availability", "heal_rate", "utility", "benefit"]
 
   private static func change(_ difference: SweepComparison.Difference) -> SweepComparison.Change {
     guard difference.adjusted < 1 - Intervals.confidence, difference.mean.value != 0 else { return .same }
     let rises = difference.mean.value > 0
-    return rises == moreIsBetter.contains(difference.measure) ? .better : .worse
+    return rises == higherIsBetter.contains(difference.measure) ? .better : .worse
   }
 
   // MARK: Points
@@ -51,7 +51,7 @@ package enum Comparison {
     let settings: String
     let before: (set: ResultSet, id: Int64, point: Int)
     let after: (set: ResultSet, id: Int64, point: Int)
-    /// The command that reproduces a run of the `after` set, without `--seed`.
+    /// The command that reproduces a run of the later sweep, without its `--seed` option.
     let command: String
 
     var title: String { settings.isEmpty ? scenario : "\(scenario) at \(settings)" }
@@ -155,7 +155,7 @@ package enum Comparison {
     try side.set.read { try PointRuns(database: $0, set: side.id, point: side.point).observations() }
   }
 
-  /// The pairs of indices at which two lists have the same seed.
+  /// Returns the index in `left` and the index in `right` of each seed that occurs in both arrays.
   private static func indices(_ left: [Int64], _ right: [Int64]) -> [(Int, Int)] {
     let positions = Dictionary(zip(right, right.indices)) { first, _ in first }
     return zip(left.indices, left).compactMap { position, seed in positions[seed].map { (position, $0) } }

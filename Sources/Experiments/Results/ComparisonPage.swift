@@ -100,8 +100,8 @@ package struct ComparisonPage {
       })
   }
 
-  /// The confidence interval of the mean difference, relative to the value before, on a scale from −50 % to +50 %.
-  /// Values beyond the scale are drawn at its edge.
+  /// Draws the confidence interval of the mean difference as a percentage of the earlier value. Values are clamped
+  /// to the range from −50 % to +50 %.
   private static func bar(_ difference: SweepComparison.Difference) -> Markup {
     guard difference.before != 0 else { return "" }
     let base = abs(difference.before)

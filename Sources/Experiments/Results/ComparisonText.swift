@@ -2,8 +2,8 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineReports
 
-/// A comparison of two sweeps as text for the terminal: gates, changed verdicts, and statistically significant
-/// differences.
+/// Formats a comparison of two sweeps for the terminal: threshold results, changed verdicts, and statistically
+/// significant differences.
 package enum ComparisonText {
   /// Formats a comparison. If `all` is true, includes statistics without a significant change.
   package static func text(_ comparison: SweepComparison, style: TerminalStyle, width: Int, all: Bool) -> String {
@@ -12,7 +12,7 @@ package enum ComparisonText {
     return page.terminal.text
   }
 
-  /// A difference with its sign: `−3 ms`, `+2.50 points`.
+  /// Formats a difference with an explicit sign, such as `−3 ms` or `+2.50 points`.
   static func signed(_ value: Double, unit: String) -> String {
     let sign = value < 0 ? "−" : value > 0 ? "+" : ""
     let points = unit == "%" ? "\u{A0}points" : ""
@@ -20,13 +20,13 @@ package enum ComparisonText {
     return sign + figure + points
   }
 
-  /// Percentage points, with two decimals.
+  /// Formats a number of percentage points with two decimal places.
   private static func decimal(_ value: Double) -> String {
     let hundredths = Int64((min(value, 1e6) * 100).rounded())
     return "\(hundredths / 100).\(hundredths % 100 < 10 ? "0" : "")\(hundredths % 100)"
   }
 
-  /// A relative change with its sign: `+7.4 %`.
+  /// Formats a relative change as a signed percentage, such as `+7.4 %`.
   static func relative(_ share: Double) -> String {
     let percent = HumanFormat.percent(abs(share) * 100)
     return share == 0 ? "0\u{A0}%" : (share < 0 ? "−" : "+") + percent
@@ -133,7 +133,7 @@ extension TerminalReport {
   }
 }
 
-/// The comparison as one JSON object on a line.
+/// Serializes a comparison of two sweeps as a single line of JSON.
 package enum ComparisonJSON {
   package static func line(_ comparison: SweepComparison) -> [UInt8] {
     JSONText.document { json in

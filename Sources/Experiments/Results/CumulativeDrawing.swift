@@ -3,7 +3,7 @@ import FaultlinePages
 import FaultlinePrimitives
 import FaultlineReports
 
-/// The cumulative distribution of a measure over the seeds, with a confidence band, for one or more grid points.
+/// A chart of a measure's cumulative distribution across seeds, with one curve and confidence band per grid point.
 struct CumulativeDrawing {
   private let all: [SweepSummary.Distribution]
   private let width = 300.0

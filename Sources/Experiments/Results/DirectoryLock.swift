@@ -19,7 +19,7 @@ package final class DirectoryLock {
     guard descriptor >= 0 else { throw .inputOutput(path: directory, String(cString: strerror(errno))) }
     guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
       close(descriptor)
-      throw .inputOutput(path: directory, "another \(holder) is writing there")
+      throw .inputOutput(path: directory, "another \(holder) is writing to this directory")
     }
   }
 

@@ -5,7 +5,7 @@ import FaultlineReports
 /// Heat maps of a sweep's grid: one for the failure rate, and one for each measure that differs between points.
 struct GridMaps {
   private let points: [SweepSummary.Point]
-  /// The values of the varying keys, by point.
+  /// For each grid point, the values of the varied settings, keyed by scenario key.
   private let coordinates: [[String: String]]
   private let keys: [String]
   static let maxMaps = 12
@@ -17,7 +17,7 @@ struct GridMaps {
   }
 
   func write(into html: inout Markup) {
-    html.element("h3", "The grid")
+    html.element("h3", "Parameter grid")
     html += "<div class=\"maps\">\n"
     map(&html, "failure rate", unit: "%", points.map { $0.failing.value * 100 })
     let measures = points.flatMap(\.figures).grouped(by: \.name).map { name, figures in
@@ -36,7 +36,7 @@ struct GridMaps {
     }
     html += "</div>\n"
     let left = differing.count - Self.maxMaps
-    if left > 0 { html.note("\(left) more measures differ among the points; they are in the charts below.") }
+    if left > 0 { html.note("\(left) more measures vary across grid points; see the charts below.") }
     SettingCurves(points)?.write(differing.map { ($0.name, $0.unit) }, into: &html)
   }
 

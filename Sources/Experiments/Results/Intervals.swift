@@ -8,7 +8,7 @@ package enum Intervals {
 
   /// Estimates the mean with a Student's t interval. The interval is too narrow for small, highly skewed samples.
   ///
-  /// - Parameter values: at least one; a single value has no interval.
+  /// - Parameter values: the sample, which must not be empty. A single value yields no interval.
   package static func mean(_ values: [Double]) -> Estimate {
     let n = Double(values.count)
     let mean = values.reduce(0, +) / n
@@ -21,16 +21,17 @@ package enum Intervals {
   /// Estimates a percentile with a distribution-free interval from order statistics. A bound is nil if the sample
   /// is too small.
   ///
-  /// - Parameter sorted: ascending, at least one.
+  /// - Parameter sorted: the sample in ascending order. Must not be empty.
   package static func percentile(_ percent: Int, sorted: [Double]) -> Estimate {
     let (low, high) = ranks(percent, of: sorted.count)
     return Estimate(
       value: sorted.percentile(percent), low: low.map { sorted[$0 - 1] }, high: high.map { sorted[$0 - 1] })
   }
 
-  /// The ranks of the lower and the upper bound, counted from 1. With X for the number of values below the percentile,
-  /// they are the greatest rank r with P(X < r) ≤ 2.5 %, and the least with P(X ≥ r) ≤ 2.5 %. A rank is nil if there is
-  /// no such value.
+  /// Returns the 1-based ranks of the sample values that bound a percentile's confidence interval.
+  ///
+  /// Let X be the number of values below the percentile. `low` is the largest rank r with P(X < r) ≤ 2.5 %, and
+  /// `high` is the smallest rank r with P(X ≥ r) ≤ 2.5 %. A rank is nil if the sample is too small.
   package static func ranks(_ percent: Int, of n: Int) -> (low: Int?, high: Int?) {
     let q = Double(percent) / 100
     let tail = (1 - confidence) / 2

@@ -2,11 +2,11 @@ import FaultlineReports
 
 /// Formats Markdown tables and updates them in documents.
 package enum MarkdownTable {
-  /// The markers that delimit the generated table in a document.
+  /// The marker that precedes the generated table in a Markdown document.
   private static let begin = "<!-- begin table -->"
   private static let end = "<!-- end table -->"
 
-  /// Aligns the cells, so that the table is readable as plain text.
+  /// Formats rows as a Markdown table, padding the cells so that it is also readable as plain text.
   ///
   /// - Parameters:
   ///   - rows: the header row, followed by rows of the same length.
@@ -30,8 +30,8 @@ package enum MarkdownTable {
     TerminalText.sanitized(String(text.map { $0 == "\u{A0}" ? " " : $0 })).replacing("|", with: "\\|")
   }
 
-  /// Replaces what is between the markers of `page`. Returns the marked table alone if there is no page or it has no
-  /// markers.
+  /// Returns the document `page` with `markdown` between its table markers. If `page` is nil or has no markers,
+  /// returns only the table and its markers.
   package static func placing(_ markdown: String, in page: String?) -> String {
     let table = "\(begin)\n\(markdown)\(end)\n"
     guard let page, let begin = page.firstRange(of: begin), let end = page.firstRange(of: end + "\n"),

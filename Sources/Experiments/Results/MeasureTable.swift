@@ -1,6 +1,6 @@
 import FaultlinePrimitives
 
-/// A table of a sweep in the form that papers use: one row for each grid point, one column for each chosen measure.
+/// A table of sweep results with one row per grid point and one column per selected measure.
 package struct MeasureTable {
   package struct Row {
     package var scenario: String
@@ -36,8 +36,7 @@ package struct MeasureTable {
     }
   }
 
-  /// The table in Markdown, aligned so that it is readable as plain text: the mean over the seeds with its 95 %
-  /// confidence interval.
+  /// The table as aligned Markdown. Each cell shows the mean across seeds with its 95 % confidence interval.
   package var markdown: String {
     let isNamed = Set(rows.map(\.scenario)).count > 1
     let headers = (isNamed ? ["scenario"] : []) + ["settings", "seeds"] + measures.map { "\($0), mean ± 95 %" }
@@ -48,7 +47,8 @@ package struct MeasureTable {
     return MarkdownTable.text([headers] + lines, textColumns: isNamed ? 2 : 1)
   }
 
-  /// The cells of a CSV file in full precision, with four columns for each measure.
+  /// The table as CSV cells in full precision. Each measure has four columns: the mean, the two confidence bounds
+  /// and the seed count.
   package var cells: [[String]] {
     let varied = VariedKeys(rows.map(\.settings))
     let figures = measures.flatMap { [$0, "\($0)_low95", "\($0)_high95", "\($0)_seeds"] }

@@ -2,14 +2,15 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineReports
 
-/// The effect of a setting, as a table in Markdown: each scenario without and with the setting, on the same seeds.
+/// A Markdown table that shows the effect of a setting by comparing runs with and without it on the same seeds.
 package struct PairedTable {
-  /// One measure at one point of the grid.
+  /// The comparison of one measure at one grid point.
   private struct Row {
     let point: SweepSummary.Point
     let measure: String
     let unit: String
-    /// The statistics of the `without` sweep, or nil if the measure was never observed.
+    /// The measure's statistics for the runs without the setting under test, or nil if those runs never observed
+    /// the measure.
     let without: SweepSummary.MeasureStatistics?
     let with: SweepSummary.MeasureStatistics?
     /// The paired difference, `with` − `without`, or nil if no seed has both values. Its p-value is Holm-adjusted

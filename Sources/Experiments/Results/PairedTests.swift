@@ -1,6 +1,6 @@
 import Foundation
 
-/// Tests whether pairs of values differ in one direction. Differences of zero are ignored.
+/// Statistical significance tests for paired samples. Pairs with a difference of zero are ignored.
 package enum PairedTests {
   /// The two-sided p-value of the sign test.
   package static func sign(_ differences: [Double]) -> Double {
@@ -9,15 +9,17 @@ package enum PairedTests {
     return sign(positive, negative)
   }
 
-  /// The sign test for given counts. If these count pairs with different verdicts, it is McNemar's exact test.
+  /// Returns the two-sided p-value of the sign test, given the numbers of positive and negative differences.
+  /// Applied to pairs with different verdicts, this is McNemar's exact test.
   package static func sign(_ positive: Int, _ negative: Int) -> Double {
     let n = positive + negative
     guard n > 0 else { return 1 }
     return min(1, 2 * Binomial.cumulative(min(positive, negative), trials: n, probability: 0.5))
   }
 
-  /// The two-sided p-value of Wilcoxon's signed-rank test. It is exact for up to `exactLimit` differences, ties
-  /// included. For more, it uses the normal approximation with corrections for ties and continuity.
+  /// Returns the two-sided p-value of Wilcoxon's signed-rank test. The result is exact for up to `exactLimit`
+  /// differences, even if there are ties. Larger samples use the normal approximation with corrections for ties and
+  /// continuity.
   package static func wilcoxon(_ differences: [Double]) -> Double {
     let sorted = differences.filter { $0 != 0 }.sorted { abs($0) < abs($1) }
     guard !sorted.isEmpty else { return 1 }
@@ -61,8 +63,8 @@ package enum PairedTests {
     return Normal.twoSided(distance / variance.squareRoot())
   }
 
-  /// Holm's correction for multiple tests. If an adjusted p-value is below a level, the result is significant at this
-  /// level.
+  /// Adjusts p-values for multiple comparisons with the Holm–Bonferroni method. The adjusted values can be compared
+  /// directly with the significance level.
   package static func holm(_ values: [Double]) -> [Double] {
     var adjusted = values
     var greatest = 0.0

@@ -26,13 +26,13 @@ struct PointRuns {
   /// The values of one measure, indexed by statistic and then by seed.
   struct Observed {
     var unit = ""
-    /// Whether any seed had several observations.
+    /// Whether the measure was observed more than once in any run.
     var isDistribution = false
     var seeds: [Int64] = []
     var values: [[Double]] = Array(repeating: [], count: Statistic.allCases.count)
   }
 
-  /// All measures, ordered by name.
+  /// Returns the observed values of every measure at this grid point, sorted by measure name.
   func observations() throws -> [(name: String, observed: Observed)] {
     var observed: [String: Observed] = [:]
     let columns = "seed, name, unit, count, \(ResultSchema.statistics)"

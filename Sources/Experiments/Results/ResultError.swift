@@ -1,6 +1,6 @@
 /// An error while reading or storing results.
 package enum ResultError: Error, Hashable, Sendable, CustomStringConvertible {
-  /// The input is not valid. The text says what was found and what was expected.
+  /// The input at `path` is invalid. The message says what was found and what was expected.
   case bad(path: String, String)
   /// The file could not be read or written.
   case inputOutput(path: String, String)

@@ -10,9 +10,8 @@ extension Row {
   }
 }
 
-/// The valid contents of each column. SQLite accepts a string in an integer column, and a file may come from an untrusted
-/// source. All contents are checked once, when a file is opened, so that code that reads rows can rely on their types
-/// and ranges.
+/// Validation of column contents. SQLite does not enforce column types, and a file may be untrusted. All values are
+/// therefore checked when the file is opened, so that readers can rely on their types and ranges.
 extension ResultSchema {
   enum Content {
     case text, optionalText
@@ -79,12 +78,11 @@ extension ResultSchema {
       ),
     ] + parts.map { ($0.name, [("run", .count)] + $0.columns) }
 
-  /// Describes the first invalid value, or the first row that refers to a missing one. Returns nil if everything is
-  /// valid.
+  /// Describes the first invalid value or dangling reference in the database. Returns nil if the database is valid.
   static func damage(in database: Database) throws -> String? {
     let tables: [String] = try database.map("SELECT name FROM sqlite_master WHERE type = 'table'") { $0[0] }
     for (table, columns) in contents {
-      guard tables.contains(table) else { return "there is no table \(table); expected one" }
+      guard tables.contains(table) else { return "the required table \(table) is missing" }
       let cases = columns.map { name, content in
         "WHEN NOT (\(content.condition(name))) THEN "
           + "'\(table).\(name) holds ' || substr(quote(\(name)), 1, 60) || '; expected \(content.expected)'"
@@ -98,9 +96,11 @@ extension ResultSchema {
       if let found { return found }
     }
     let gaps = "SELECT set_id FROM points GROUP BY set_id HAVING min(point) <> 0 OR max(point) <> count(*) - 1"
-    if try database.first(Int64.self, gaps) != nil { return "points are missing; expected them numbered from 0" }
+    if try database.first(Int64.self, gaps) != nil {
+      return "grid points are missing; expected consecutive numbers from 0"
+    }
     return try database.map("PRAGMA foreign_key_check") { row in
-      "a row of \(row[0] as String) references a missing row of \(row[2] as String); expected valid foreign keys"
+      "a row of \(row[0] as String) references a missing row of \(row[2] as String) (foreign key violation)"
     }.first
   }
 }

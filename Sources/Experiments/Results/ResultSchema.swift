@@ -1,7 +1,7 @@
 import FaultlineOutcomes
 import FaultlineSQL
 
-/// The tables of a result set. `docs/reference/sweep-results.md` describes them.
+/// The SQLite schema of sweep results, documented in `docs/reference/sweep-results.md`.
 enum ResultSchema {
   /// The SQLite application ID (`FLTR`), which distinguishes result sets from other databases.
   static let applicationID = 0x464C_5452
@@ -53,7 +53,7 @@ enum ResultSchema {
       ORDER BY scenario, point, seed;
     """
 
-  /// The columns of `measures` with the statistics.
+  /// The comma-separated names of the statistics columns in the `measures` table.
   static let statistics = Statistic.allCases.map(\.rawValue).joined(separator: ", ")
 
   /// The child tables of `runs`.
@@ -72,7 +72,7 @@ enum ResultSchema {
 
   struct Part {
     let name: String
-    /// The columns after `run`.
+    /// The table's columns, excluding the leading foreign key `run`.
     let columns: [(name: String, content: Content)]
     /// The columns that, together with `run`, form the primary key.
     let keys: [String]

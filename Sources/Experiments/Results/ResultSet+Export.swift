@@ -2,9 +2,9 @@ import FaultlineOutcomes
 import FaultlineSQL
 import Foundation
 
-/// Exports the tables as CSV for other tools: `runs.csv` with a line for each seed, `faults.csv`, `effects.csv`,
-/// `expectations.csv`, `marks.csv`, and `costs.csv` with the values that depend on the machine. For the same seeds, all
-/// files but the last are byte-identical, regardless of the host and the number of shards.
+/// CSV export of sweep results. The files are `runs.csv` (one line per seed), `faults.csv`, `effects.csv`,
+/// `expectations.csv`, `marks.csv` and `costs.csv`. For the same seeds, every file except `costs.csv` is
+/// byte-identical regardless of the host and the number of shards.
 extension ResultSet {
   /// Streams the CSV files by calling `take` with a file name and the next chunk of its lines.
   package func export(_ take: (String, [UInt8]) throws(ResultError) -> Void) throws(ResultError) {
@@ -32,13 +32,14 @@ extension ResultSet {
 
   private struct List {
     let file: String
-    /// The child table to export, or nil to export columns of `runs`.
+    /// The name of the database table to export, or nil if the columns come from the main `runs` table.
     var table: String?
     let columns: [String]
     var keys: [String] = []
   }
 
-  /// The CSV files other than `runs.csv`, which already includes the measures.
+  /// The definitions of all exported CSV files except `runs.csv`. Measures have no file of their own, because they
+  /// are exported in `runs.csv`.
   private static let lists =
     ResultSchema.parts.dropFirst().map {
       List(file: "\($0.name).csv", table: $0.name, columns: $0.columns.map(\.name), keys: $0.keys)
@@ -50,7 +51,7 @@ extension ResultSet {
     let name: String
     let unit: String
 
-    /// The names of the columns. They contain the unit, so that each column has one type and one meaning.
+    /// The CSV column names for this measure. They include the unit, so that each column has one type and meaning.
     var titles: [String] {
       let suffix = unit == "ns" ? "_ns" : unit == "%" ? "_percent" : ""
       return ["\(name)_count"] + Statistic.allCases.map { "\(name)_\($0)\(suffix)" }
@@ -106,7 +107,8 @@ extension ResultSet {
 
   // MARK: Fields
 
-  /// Formats a number. Durations and counts are integers, so that every CSV reader infers the same column type.
+  /// Formats a number for CSV, rounding it to an integer if `isWhole` is true. Durations and counts are always
+  /// rounded, so that every CSV reader infers the same column type.
   private static func number(_ value: Double, isWhole: Bool) -> String {
     isWhole ? "\(Int64(value.rounded()))" : "\(value)"
   }

@@ -12,7 +12,7 @@ extension ResultSet {
     _ directories: [String], into directory: String, note: (String) -> Void = { _ in }
   ) throws(ResultError) -> ResultSet {
     guard !exists(in: directory) else {
-      throw .bad(path: directory, "already contains results; expected an output directory without results")
+      throw .bad(path: directory, "already contains results; choose another output directory")
     }
     var parts: [ResultSet] = []
     for directory in directories { parts.append(try open(directory)) }
@@ -38,45 +38,46 @@ extension ResultSet {
   }
 
   private func take(_ part: ResultSet, note: (String) -> Void) throws(ResultError) {
-    for (theirs, set) in try part.sets() {
-      let mine: Int64
+    for (sourceID, set) in try part.sets() {
+      let targetID: Int64
       var seeds = try part.read { try Self.seeds(of: set, $0) }
       if let (id, found) = try sets().first(where: { $0.set.scenario == set.scenario }) {
         var sameBuild = set
         sameBuild.build = found.build
         if let reason = sameBuild.difference(from: found) {
-          throw .bad(path: part.directory, "\(reason); expected shards of one sweep")
+          throw .bad(path: part.directory, "\(reason); merge only shards of the same sweep")
         }
         if set.build != found.build {
           note("\(part.directory): '\(set.scenario)' is from build \(set.build), others from build \(found.build)")
         }
-        mine = id
+        targetID = id
         for range in try read({ try Self.seeds(of: found, $0) }).ranges { seeds.insert(range) }
       } else {
-        mine = try write { try Self.insert(set, $0) }
+        targetID = try write { try Self.insert(set, $0) }
       }
-      try write { [seeds] in try Self.keep(seeds, of: mine, set.scenario, $0) }
+      try write { [seeds] in try Self.keep(seeds, of: targetID, set.scenario, $0) }
       if var version = try part.version(of: set.scenario) {
         let earlier = try self.version(of: set.scenario) ?? SystemVersion()
         if let change = version.change(from: earlier) {
           throw .bad(
             path: part.directory,
-            "contains '\(set.scenario)' with another version of the program: \(change); expected shards of one version"
+            "contains '\(set.scenario)' with another version of the program: \(change); all shards must use one version"
           )
         }
         version.merge(earlier)
         try store(version, of: set.scenario)
       }
-      try copy(part, theirs, to: mine, set)
+      try copy(part, sourceID, to: targetID, set)
     }
   }
 
-  private func copy(_ part: ResultSet, _ theirs: Int64, to mine: Int64, _ set: PlannedSet) throws(ResultError) {
+  private func copy(_ part: ResultSet, _ sourceID: Int64, to targetID: Int64, _ set: PlannedSet) throws(ResultError)
+  {
     do {
       try file.execute("ATTACH DATABASE ? AS part", [part.path])
       defer { try? file.execute("DETACH DATABASE part") }
       try file.write { database in
-        try rejectOverlap(database, part, theirs, mine, set)
+        try rejectOverlap(database, part, sourceID, targetID, set)
         let offset = try database.first(Int64.self, "SELECT coalesce(max(id), 0) FROM main.runs") ?? 0
         try database.execute(
           """
@@ -84,7 +85,7 @@ extension ResultSet {
           SELECT id + ?, ?, point, seed, verdict, digest, events, virtual_ns, cpu_ns, wall_ns, fingerprint, sentence
           FROM part.runs WHERE set_id = ? ORDER BY point, seed
           """,
-          [offset, mine, theirs])
+          [offset, targetID, sourceID])
         for table in ResultSchema.parts {
           try database.execute(
             """
@@ -92,7 +93,7 @@ extension ResultSet {
             SELECT run + ?, \(table.columns.map(\.name).joined(separator: ", ")) FROM part.\(table.name)
             WHERE run IN (SELECT id FROM part.runs WHERE set_id = ?)
             """,
-            [offset, theirs])
+            [offset, sourceID])
         }
       }
     } catch {
@@ -101,7 +102,7 @@ extension ResultSet {
   }
 
   private func rejectOverlap(
-    _ database: Database, _ part: ResultSet, _ theirs: Int64, _ mine: Int64, _ set: PlannedSet
+    _ database: Database, _ part: ResultSet, _ sourceID: Int64, _ targetID: Int64, _ set: PlannedSet
   ) throws {
     let overlaps: [(Int, Int64, Int, Bool)] = try database.map(
       """
@@ -109,7 +110,7 @@ extension ResultSet {
       FROM main.runs AS a JOIN part.runs AS b USING (point, seed)
       WHERE a.set_id = ? AND b.set_id = ? ORDER BY point, seed LIMIT 1
       """,
-      [mine, theirs]
+      [targetID, sourceID]
     ) { ($0[0], $0[1], $0[2], $0[3]) }
     guard let (point, seed, many, same) = overlaps.first else { return }
     let settings = set.points.indices.contains(point) ? set.points[point].settings : ""
@@ -118,6 +119,6 @@ extension ResultSet {
       many > 1 ? " and \(many - 1) more that are in an earlier shard too" : ", which is in an earlier shard too"
     let differing = same ? "" : ", and not all with the same digest"
     throw ResultError.bad(
-      path: part.directory, "contains \(pointName)\(others)\(differing); expected shards that share no seed")
+      path: part.directory, "contains \(pointName)\(others)\(differing); merge only shards that have no seeds in common")
   }
 }

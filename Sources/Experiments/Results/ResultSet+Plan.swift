@@ -5,7 +5,7 @@ import FaultlineSQL
 package struct PlannedSet: Hashable, Sendable {
   package struct Point: Hashable, Sendable {
     package var settings: String
-    /// The command that reproduces a run at this point, without its `--seed`.
+    /// The command line that reproduces a run at this grid point, without the `--seed` option.
     package var command: String
 
     package init(settings: String, command: String) {
@@ -19,7 +19,7 @@ package struct PlannedSet: Hashable, Sendable {
   /// The scenario as canonical YAML, without its seeds.
   package var text: String
   package var version: String
-  /// Identifies the program's executable, because two builds may have the same version.
+  /// The build ID of the Faultline executable, which distinguishes builds that have the same version.
   package var build: String
   package var seeds: ClosedRange<Int64>
   package var points: [Point]
@@ -39,9 +39,9 @@ package struct PlannedSet: Hashable, Sendable {
 }
 
 extension ResultSet {
-  /// Adds a plan to the result set. If the scenario is already there, only adds the seeds.
+  /// Registers a scenario's plan in the result set. If the scenario is already registered, adds only the new seeds.
   ///
-  /// - Returns: the id of the set.
+  /// - Returns: the scenario's ID in the `sets` table.
   /// - Throws: `ResultError` if the directory holds a scenario of this name with different contents, or from another
   ///   version or build.
   package func enter(_ plan: PlannedSet) throws(ResultError) -> Int64 {
@@ -76,7 +76,7 @@ extension ResultSet {
     return id
   }
 
-  /// All sets, ordered by scenario.
+  /// Returns the database ID and stored plan of every scenario, sorted by scenario name.
   package func sets() throws(ResultError) -> [(id: Int64, set: PlannedSet)] {
     try read { database in
       try database.map(
@@ -87,12 +87,12 @@ extension ResultSet {
           "SELECT settings, command FROM points WHERE set_id = ? ORDER BY point", [id]
         ) { PlannedSet.Point(settings: $0[0], command: $0[1]) }
         if let invalid = points.first(where: { !$0.command.isOwnCommand }) {
-          throw DatabaseError(damage: "found the command \(invalid.command)")
+          throw DatabaseError(damage: "found the invalid replay command \(invalid.command)")
         }
         let low: Int64 = row[6]
         let high: Int64 = row[7]
         guard low <= high else {
-          throw DatabaseError(damage: "seeds \(low)..\(high)")
+          throw DatabaseError(damage: "found the invalid seed range \(low)..\(high)")
         }
         return (
           id,
@@ -104,7 +104,7 @@ extension ResultSet {
     }
   }
 
-  /// The seeds that already have a result, for each point.
+  /// Returns the seeds that already have a result, indexed by grid point.
   package func finished(_ set: Int64, points: Int) throws(ResultError) -> [Set<Int64>] {
     try read { database in
       var finished = [Set<Int64>](repeating: [], count: points)
@@ -142,7 +142,7 @@ extension PlannedSet {
     return nil
   }
 
-  /// Describes the first line that differs.
+  /// Describes the first line at which two serialized scenarios differ.
   private static func firstDifference(_ one: String, _ other: String) -> String {
     let lines = one.split(separator: "\n", omittingEmptySubsequences: false)
     let others = other.split(separator: "\n", omittingEmptySubsequences: false)

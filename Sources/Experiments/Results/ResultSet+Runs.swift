@@ -2,7 +2,7 @@ import FaultlineOutcomes
 import FaultlineSQL
 
 extension ResultSet {
-  /// The result of a seed, with the set and the point that it belongs to.
+  /// The result of one run, with its scenario's database ID and its grid point index.
   package typealias Finished = (set: Int64, point: Int, run: RunRow)
 
   /// Stores results in a single transaction.

@@ -33,13 +33,13 @@ struct SeedRanges: Hashable {
 extension ResultSet {
   private static func key(_ scenario: String) -> String { "seeds of \(scenario)" }
 
-  /// The seeds that were requested for a scenario. Older result sets have no entry for them; there they range from the
-  /// first to the last seed of the set.
+  /// Returns the seeds that were requested for a scenario. Falls back to `set.seeds` if no seed list is stored, as
+  /// in older result sets.
   static func seeds(of set: PlannedSet, _ database: Database) throws -> SeedRanges {
     let text = try database.first(String.self, "SELECT value FROM info WHERE name = ?", [key(set.scenario)])
     guard let text else { return SeedRanges(set.seeds) }
     guard let seeds = SeedRanges(text: text) else {
-      throw DatabaseError(damage: "found the seeds '\(text)'")
+      throw DatabaseError(damage: "found the invalid seed list '\(text)'")
     }
     return seeds
   }

@@ -3,7 +3,8 @@ import FaultlineReports
 import FaultlineSQL
 
 extension ResultSet {
-  /// A summary of the whole set, with confidence intervals. It depends only on the rows, and not on their order.
+  /// Summarizes all results, with confidence intervals. The summary does not depend on the order of the stored
+  /// runs.
   package func summary() throws(ResultError) -> SweepSummary {
     let sets = try sets()
     var points: [SweepSummary.Point] = []
@@ -46,9 +47,9 @@ extension ResultSet {
     }
   }
 
-  /// The values of every measure at every point, one for each seed. If runs have several observations of a measure,
-  /// these are the median and the 99th percentile. Values are ascending; distributions are ordered by scenario, point
-  /// and name.
+  /// Returns the distribution across seeds of every measure at every grid point, sorted by scenario, point and
+  /// name. A measure with several observations per run yields two distributions: the per-run medians and the
+  /// per-run 99th percentiles.
   package func distributions() throws(ResultError) -> [SweepSummary.Distribution] {
     var all: [SweepSummary.Distribution] = []
     for (id, set) in try sets() {

@@ -3,7 +3,7 @@ import FaultlineReports
 import FaultlineSQL
 
 extension ResultSet {
-  /// All seeds as JUnit XML, with a suite for each point.
+  /// Returns a JUnit XML report with one test suite per grid point and one test case per seed.
   ///
   /// - Parameter attachment: returns the link for a failed seed, or nil if there is nothing to link to.
   package func junit(

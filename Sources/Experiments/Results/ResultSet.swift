@@ -2,7 +2,7 @@ import FaultlineSQL
 import FaultlineSystem
 import Foundation
 
-/// The results of a sweep: `DIR/results.sqlite`.
+/// The stored results of a sweep, kept in the SQLite database `results.sqlite` in the sweep's directory.
 package struct ResultSet: Sendable {
   package let directory: String
   let file: DatabaseFile
@@ -17,9 +17,9 @@ package struct ResultSet: Sendable {
 
   // MARK: Opening
 
-  /// Opens an existing result set, after checking its complete contents.
+  /// Opens an existing result set and validates all of its contents.
   ///
-  /// - Throws: `ResultError` if there is no file, if it is another database, or if it is damaged.
+  /// - Throws: `ResultError` if the file is missing, corrupt, or not a Faultline database.
   package static func open(_ directory: String, readOnly: Bool = true) throws(ResultError) -> ResultSet {
     let path = path(in: directory)
     guard FileManager.default.fileExists(atPath: directory) else {
@@ -50,18 +50,18 @@ package struct ResultSet: Sendable {
     try database.first(Int.self, "PRAGMA page_count") == 0
   }
 
-  /// Whether a directory has results. An empty file does not count.
+  /// Returns true if the directory contains a non-empty `results.sqlite`.
   package static func exists(in directory: String) -> Bool {
     let attributes = try? FileManager.default.attributesOfItem(atPath: path(in: directory))
     return attributes.map { ($0[.size] as? Int) != 0 } ?? false
   }
 
-  /// Whether a directory contains a file for results, even if it is empty.
+  /// Returns true if the directory contains `results.sqlite`, even if the file is empty.
   package static func hasFile(in directory: String) -> Bool {
     FileManager.default.fileExists(atPath: path(in: directory))
   }
 
-  /// The number of runs in a directory, without checking their contents; nil if it has no results.
+  /// Returns the number of runs stored in a directory without validating them, or nil if it has no results.
   package static func count(in directory: String) -> Int? {
     guard exists(in: directory), let file = try? connect(path(in: directory), readOnly: true) else { return nil }
     return try? file.read { try $0.first(Int.self, "SELECT count(*) FROM runs") }
@@ -104,8 +104,8 @@ package struct ResultSet: Sendable {
         path: path, "has format \(found.format); expected \(ResultSchema.format), which this version reads")
     }
     let damage = try read { database -> String? in
-      let answer = try database.first(String.self, "PRAGMA quick_check(1)") ?? "ok"
-      guard answer == "ok" else { return "\(answer); expected intact sweep results" }
+      let checkResult = try database.first(String.self, "PRAGMA quick_check(1)") ?? "ok"
+      guard checkResult == "ok" else { return "\(checkResult); expected intact sweep results" }
       return try ResultSchema.damage(in: database)
     }
     if let damage { throw .bad(path: path, "is damaged: \(damage)") }

@@ -1,8 +1,8 @@
 import FaultlineOutcomes
 import FaultlineReports
 
-/// The results of a sweep as one JSON object on a line. Durations are in nanoseconds and rates from 0 to 1; an unknown
-/// bound of an interval is null.
+/// Serializes sweep results as a single line of JSON. Durations are in nanoseconds, and rates range from 0 to 1.
+/// Unknown confidence bounds are null.
 package enum ResultsJSON {
   package static func line(_ summary: SweepSummary) -> [UInt8] {
     JSONText.document { json in
@@ -16,7 +16,7 @@ package enum ResultsJSON {
     }
   }
 
-  /// The counts of all verdicts, the best first.
+  /// Returns the number of runs with each verdict, ordered from the best verdict to the worst.
   private static func counts(_ verdicts: [Verdict: Int]) -> ByName<MarkCount> {
     ByName(Verdict.allCases.reversed().map { MarkCount(name: $0.rawValue, count: UInt64(verdicts[$0] ?? 0)) })
   }

@@ -2,8 +2,8 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineReports
 
-/// The results of a sweep as text for the terminal: for each grid point every measure with 95 % confidence intervals,
-/// then each distinct failure, with the command that reproduces it, and finally the number of seeds by verdict.
+/// Formats sweep results for the terminal. The text lists each grid point's measures with 95 % confidence
+/// intervals, then each distinct failure with its replay command, and finally the verdict counts.
 package enum ResultsText {
   /// Formats a sweep summary.
   ///

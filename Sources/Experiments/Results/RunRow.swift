@@ -2,7 +2,8 @@ import FaultlineOutcomes
 import FaultlineReports
 import FaultlineWorld
 
-/// The result of a seed as a sweep stores it: a row of `runs`, with its rows in the other tables.
+/// The stored result of one run in a sweep. It consists of one row of the `runs` table and the related rows of the
+/// child tables.
 package struct RunRow: Hashable, Sendable, Codable {
   package struct Fault: Hashable, Sendable, Codable {
     package let name: String
@@ -20,17 +21,17 @@ package struct RunRow: Hashable, Sendable, Codable {
     }
   }
 
-  /// The summary of the run. Its faults are in `faults`.
+  /// The summary of the run, excluding its faults, which are stored separately in `faults`.
   package var summary: RunSummary
   package let faults: [Fault]
   /// The run's CPU time in nanoseconds. Like wall-clock time, it is host-dependent and nondeterministic.
   package let cpuNS: Int64
-  /// Identifies failures of the same kind; nil if the run passed.
+  /// The key that groups failures of the same kind, or nil if the run passed.
   package let fingerprint: String?
   /// A description of the outcome, or nil if the run passed without caveats.
   package let sentence: String?
 
-  /// The row of a run that was completed.
+  /// Creates the row for a completed run.
   package init(_ summary: RunSummary, fingerprint: String?, cpuNS: Int64) {
     self.summary = summary
     // A sweep does not store these fields, so a worker need not send them.
@@ -44,7 +45,7 @@ package struct RunRow: Hashable, Sendable, Codable {
     sentence = summary.remark
   }
 
-  /// The row of a run that was not completed because its process crashed or hung.
+  /// Creates the row for a run whose worker process crashed, hung or ran out of memory.
   package init(seed: UInt64, endedAs verdict: Verdict, fingerprint: String, sentence: String) {
     summary = RunSummary(seed: seed, verdict: verdict)
     faults = []

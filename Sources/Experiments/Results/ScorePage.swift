@@ -22,7 +22,7 @@ package struct ScorePage {
       html.element("section id=\"scores\"") { html in
         html.element("h1", "Scores of healing policies")
         html.note(
-          "Means over the seeds, with 95 % intervals. The score is the gain in utility over none, as a percentage of the oracle's gain."
+          "Values are means with 95 % confidence intervals. No healing scores 0, and the oracle scores 100."
         )
         let table = scores.table
         html.table(

@@ -2,9 +2,10 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineReports
 
-/// The utility of healing policies in a scenario suite, and their scores on a scale from no healing to the oracle.
+/// The scores of self-healing policies on a scenario suite. Each policy's `utility` measure is scaled so that no
+/// healing scores 0, and an oracle that knows the injected faults scores 100.
 package struct Scores {
-  /// The means of the measures of one run, by name.
+  /// The mean of each measure in one run, keyed by measure name.
   private typealias Run = [String: Double]
 
   /// The policy names. The first is the no-healing baseline, and the last is the oracle.
@@ -16,14 +17,14 @@ package struct Scores {
 
   package static let defaultPolicy = "guarded"
 
-  /// The columns of `csv`. Durations are in nanoseconds.
+  /// The measures exported as columns of `csv`. Durations are in nanoseconds.
   private static let measures = [
     "utility", "availability", "degraded_answers", "remedies", "spare_time", "response_time",
   ]
 
   /// Loads the scores from a complete sweep that has one grid point per policy and the same seeds at every point.
   ///
-  /// - Throws: `ResultError` if a run has no utility.
+  /// - Throws: `ResultError` if a run lacks the utility measure from which the scores are computed.
   package init(_ results: ResultSet, policies: [String]) throws(ResultError) {
     let sets = try results.sets()
     let seeds = sets[0].set.seeds
@@ -33,7 +34,7 @@ package struct Scores {
         try policies.indices.map { try Self.runs(PointRuns(database: database, set: id, point: $0), seeds) }
       }
       guard ofScenario.joined().allSatisfy({ $0["utility"] != nil }) else {
-        throw ResultError.bad(path: set.path, "a run has no utility; expected a mesh with `requests`")
+        throw ResultError.bad(path: set.path, "a run has no utility measure; use a mesh with `requests`")
       }
       runs.append(ofScenario)
     }
@@ -57,7 +58,7 @@ package struct Scores {
 
   /// Returns a policy's utility for each seed.
   ///
-  /// - Parameter scenario: nil for the mean of all scenarios.
+  /// - Parameter scenario: the index of a scenario, or nil to average over all scenarios.
   private func utilities(_ policy: Int, in scenario: Int?) -> [Double] {
     let chosen = scenario.map { [runs[$0]] } ?? runs
     return (0..<seeds.count).map { seed in
@@ -73,12 +74,14 @@ package struct Scores {
     Intervals.mean(utilities(policy, in: scenario))
   }
 
-  /// Returns a policy's paired utility gain over the baseline, in percentage points.
+  /// Returns how much higher a policy's utility is than the baseline's, in percentage points, by comparing runs
+  /// with the same seed.
   package func gain(_ policy: Int, in scenario: Int?) -> Estimate { Intervals.mean(gains(policy, in: scenario)) }
 
-  /// The gain as a percentage of the oracle's; nil if the oracle gains less than one point.
+  /// Returns a policy's utility gain as a percentage of the oracle's gain, or nil if the oracle gains less than one
+  /// percentage point.
   ///
-  /// The interval is that of a ratio of paired means (Cochran, "Sampling Techniques", 1977, section 6.4).
+  /// The confidence interval uses the ratio estimator (Cochran, "Sampling Techniques", 1977, section 6.4).
   package func score(_ policy: Int, in scenario: Int?) -> Estimate? {
     let possible = gain(policies.count - 1, in: scenario).value
     guard possible >= 1 else { return nil }
@@ -87,7 +90,7 @@ package struct Scores {
     return Intervals.mean(pairs.map { 100 * (ratio + ($0 - ratio * $1) / possible) })
   }
 
-  /// The scenario in which a policy gains least.
+  /// Returns the index of the scenario in which a policy has the smallest utility gain over the baseline.
   package func worstScenario(_ policy: Int) -> Int {
     scenarios.indices.min { gain(policy, in: $0).value < gain(policy, in: $1).value } ?? 0
   }

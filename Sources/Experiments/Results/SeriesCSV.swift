@@ -1,6 +1,6 @@
 import FaultlinePrimitives
 
-/// The metrics of a run as a table with one line for each sample, and one column for each label.
+/// Converts a run's metrics to CSV, with one line per sample and one column per label.
 package enum SeriesCSV {
   package static let name = "metrics.csv"
 

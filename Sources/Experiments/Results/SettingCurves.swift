@@ -6,7 +6,7 @@ import FaultlineReports
 /// Plots a sweep's measures against one setting, with one curve per combination of the other settings.
 struct SettingCurves {
   private let key: String
-  /// The values of `key`, in the order of the grid.
+  /// The values of the setting on the x-axis, in grid order.
   private let values: [String]
   private let curves: [(name: String, points: [(value: Int, point: SweepSummary.Point)])]
   private let width = 380.0, height = 200.0

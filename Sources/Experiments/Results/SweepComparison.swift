@@ -4,7 +4,7 @@ import FaultlineOutcomes
 package struct SweepComparison: Sendable {
   package enum Change: String, Hashable, Sendable, Encodable { case worse, better, same }
 
-  /// The change of one statistic of a measure at one grid point.
+  /// The difference between two sweeps in one statistic of a measure, such as p99 latency, at one grid point.
   package struct Difference: Hashable, Sendable, Encodable {
     package var scenario: String
     package var settings: String
@@ -15,10 +15,10 @@ package struct SweepComparison: Sendable {
     package var pairs: Int
     package var before: Double
     package var after: Double
-    /// The mean of the paired differences, after minus before; `median` is their median.
+    /// The mean of the per-seed differences, each computed as the later value minus the earlier value.
     package var mean: Estimate
     package var median: Estimate
-    /// The p-value of the sign test; `wilcoxon` is that of Wilcoxon's signed-rank test.
+    /// The p-value of the sign test.
     package var sign: Double
     package var wilcoxon: Double
     /// The p-value of Wilcoxon's test, adjusted for the number of tests (Holm).
@@ -38,21 +38,21 @@ package struct SweepComparison: Sendable {
     /// The qualified name of the statistic, such as `client_latency.p99`.
     package var name: String { statistic == "value" ? measure : "\(measure).\(statistic)" }
 
-    /// The relative change, such as 0.05 for 5 % more; nil if the value before was zero.
+    /// The relative change, such as 0.05 for a 5 % increase, or nil if the earlier value is zero.
     package var relative: Double? { before == 0 ? nil : after / before - 1 }
   }
 
-  /// The verdict changes at one grid point.
+  /// The differences between the verdicts of two sweeps at one grid point.
   package struct Verdicts: Sendable, Encodable {
     package var scenario: String
     package var settings: String
     package var pairs: Int
-    /// The number of seeds that fail only in the later sweep. `newlyPassing` counts the opposite change.
+    /// The number of seeds that fail only in the later sweep.
     package var newlyFailing: Int
     package var newlyPassing: Int
     /// The p-value of McNemar's exact test.
     package var pValue: Double
-    /// The first seed that newly fails: what happened, and the command that reproduces it.
+    /// The first newly failing seed, with a description of the failure and the command that reproduces it.
     package var example: (seed: Int64, sentence: String, replay: String)?
 
     private enum CodingKeys: String, CodingKey {
@@ -63,9 +63,9 @@ package struct SweepComparison: Sendable {
     }
   }
 
-  /// A threshold for a difference, and whether the comparison is within it.
+  /// The result of checking one `--threshold` at one grid point.
   package struct Gate: Hashable, Sendable, Encodable {
-    /// The threshold as the user gave it.
+    /// The threshold as written on the command line.
     package var text: String
     package var scenario: String
     package var settings: String
@@ -86,7 +86,7 @@ package struct SweepComparison: Sendable {
   package var gates: [Gate] = []
   /// Notes about grid points and seeds that only one of the two result sets has.
   package var notes: [String] = []
-  /// A p-value to four decimals: `0.0312`, or `< 0.0001`.
+  /// Formats a p-value with up to four decimal places, such as `0.0312` or `< 0.0001`.
   package static func pValue(_ value: Double) -> String {
     value < 0.0001 ? "< 0.0001" : "\((value * 10_000).rounded() / 10_000)"
   }

@@ -15,11 +15,11 @@ package struct SweepPage {
   }
 
   package var bytes: [UInt8] {
-    let words = [
+    let headerItems = [
       summary.subject, HumanFormat.count(UInt64(summary.runs), "run"),
       HumanFormat.count(UInt64(summary.points.count), "point"), "version \(summary.version)",
     ]
-    return PageFrame.page("Sweep of \(summary.subject)", words) { html in
+    return PageFrame.page("Sweep of \(summary.subject)", headerItems) { html in
       verdict(&html)
       groups(&html)
       let names = summary.scenarios
@@ -88,7 +88,7 @@ package struct SweepPage {
   private func charts(_ distributions: [SweepSummary.Distribution], points: Int, _ html: inout Markup) {
     let drawn = distributions.grouped(by: \.name).map(\.elements)
     let flat = drawn.filter { all in Set(all.flatMap { [$0.values.first!, $0.values.last!] }).count == 1 }
-    html.element("h3", "Measures over the seeds")
+    html.element("h3", "Distribution of measures across seeds")
     html.note(
       "Fraction of seeds at or below each value, with a 95 % Dvoretzky–Kiefer–Wolfowitz band. A tick marks the median."
         + (points > CumulativeDrawing.maxCurves
@@ -101,7 +101,7 @@ package struct SweepPage {
     html += "</div>\n"
     if !flat.isEmpty {
       let same = flat.map { "\($0[0].name.inWords) \(HumanFormat.figure($0[0].values[0], unit: $0[0].unit))" }
-      html.note("The same in every run: \(same.joined(separator: ", ")).")
+      html.note("These measures were the same in every run: \(same.joined(separator: ", ")).")
     }
   }
 

@@ -2,9 +2,9 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineReports
 
-/// The summary of a result set, by grid point.
+/// The aggregated results of a sweep: statistics for each grid point, and the distinct failures.
 package struct SweepSummary: Hashable, Sendable {
-  /// One statistic of one measure over the seeds in which it was observed.
+  /// A summary, across all seeds, of one statistic that each run reports, such as the p99 of client latency.
   package struct MeasureStatistics: Hashable, Sendable {
     /// The name of the measure, such as `client_latency`.
     package var measure: String
@@ -23,7 +23,8 @@ package struct SweepSummary: Hashable, Sendable {
   }
 
   package struct Expectation: Hashable, Sendable, Encodable {
-    /// The expectation's name in the scenario. Expectations with the same name are separate entries.
+    /// The expectation's name in the scenario. Names need not be unique: each expectation has its own entry even if
+    /// it shares a name with another.
     package var name: String
     package var passed: Int
     package var violated: Int
@@ -49,7 +50,7 @@ package struct SweepSummary: Hashable, Sendable {
 
   package struct Mark: Hashable, Sendable, Encodable {
     package var name: String
-    /// The number of seeds in which the event occurred.
+    /// The number of runs in which the rare event or assertion was reached.
     package var seen: Int
     package var runs: Int
     package var times: Int
@@ -61,7 +62,7 @@ package struct SweepSummary: Hashable, Sendable {
     package var settings: String
     /// The number of seeds that were requested.
     package var requested: Int
-    /// The number of seeds by verdict.
+    /// The number of seeds that ended with each verdict.
     package var verdicts: [Verdict: Int]
     package var virtualNS: Int64
     package var events: Int64
@@ -80,7 +81,7 @@ package struct SweepSummary: Hashable, Sendable {
     package var verdict: Verdict
     package var fingerprint: String
     package var seeds: Int
-    /// The settings of the group's first seed. The following properties also describe that seed.
+    /// The grid point settings of the first run in the group.
     package var settings: String
     package var seed: Int64
     package var sentence: String
@@ -110,29 +111,31 @@ package struct SweepSummary: Hashable, Sendable {
   package var version: String
   package var points: [Point]
   package var groups: [Group]
-  /// Whether the sweep stopped early and can be resumed. Nil if the summary was read from stored results later.
+  /// Whether the sweep stopped early and can be resumed. Nil if this is unknown because the summary was rebuilt
+  /// from stored results.
   package var isStopped: Bool?
 
   package var runs: Int { points.reduce(0) { $0 + $1.runs } }
   package var requested: Int { points.map(\.requested).clampedSum }
 
-  /// The number of seeds by verdict.
+  /// The number of seeds that ended with each verdict.
   package var verdicts: [Verdict: Int] { points.reduce(into: [:]) { $0.merge($1.verdicts, uniquingKeysWith: +) } }
 
-  /// The worst verdict of all seeds; nil if there are none. If a random fault never had an effect, or an expected rare
-  /// event never occurred, the result is inconclusive at best.
+  /// The worst verdict of any run, or nil if there are no runs. A pass is downgraded to inconclusive if
+  /// `inconclusiveReasons` is not empty.
   package var worst: Verdict? {
     let found = verdicts.filter { $0.value > 0 }.keys.min()
     return found == .pass && !inconclusiveReasons.isEmpty ? .inconclusive : found
   }
 
-  /// Messages that describe random faults without any effect and expected events that never occurred.
+  /// The reasons why the sweep is inconclusive: one message for each random fault that never had an effect, and one
+  /// for each expected event that never occurred.
   package var inconclusiveReasons: [String] {
     idleFaults.map { "\($0): “\($1.name)” had no effect in any of \($1.runs) runs." }
       + missedMarks.map { "\($0): never reached in \(HumanFormat.count(UInt64($1.runs), "run")): \($1.name)" }
   }
 
-  /// The verdict on the whole sweep. As long as runs are missing, it is inconclusive at best.
+  /// The overall verdict of the sweep. An incomplete sweep without failures is inconclusive.
   package var verdict: Verdict { min(worst ?? .inconclusive, isComplete ? .pass : .inconclusive) }
 
   /// Whether every requested run has a result. A shard that finished its own runs also counts as complete.
@@ -147,8 +150,8 @@ package struct SweepSummary: Hashable, Sendable {
     return names.count == 1 ? names[0] : HumanFormat.count(UInt64(names.count), "scenario")
   }
 
-  /// The outcome of a non-empty sweep, such as `failed in 4 of 200 runs`. Follows `subject`, and has no final
-  /// period.
+  /// A phrase that describes the outcome of a non-empty sweep, such as `failed in 4 of 200 runs`. It is meant to be
+  /// printed after `subject`, and has no final period.
   package var sentence: String {
     let failing = verdicts.failing
     let all = HumanFormat.count(UInt64(runs), "run")
@@ -161,18 +164,18 @@ package struct SweepSummary: Hashable, Sendable {
       + (isStopped == true ? "; run the same command again to continue" : "")
   }
 
-  /// The exit code of the worst verdict, in the order 70, 3, 1, 2, 0.
+  /// The exit code for the worst verdict. From worst to best, the codes are 70, 3, 1, 2 and 0.
   package var exitCode: Int32 { worst?.exitCode ?? 2 }
 
-  /// The random faults that had no effect in any run, if there were at least ten runs.
+  /// The random faults that had no effect in any run. Only grid points with at least ten runs are considered.
   package var idleFaults: [(scenario: String, fault: Fault)] {
     points.flatMap { point in
       point.faults.filter { !$0.timed && $0.bit == 0 && $0.runs >= 10 }.map { (point.scenario, $0) }
     }
   }
 
-  /// The expected rare events that never occurred, if there were at least 1,000 runs, and the assertions that were never
-  /// reached. Both are recorded even if their count is zero.
+  /// The assertions that no run reached, and the expected rare events that occurred in no run. Rare events are
+  /// reported only for grid points with at least 1,000 runs.
   package var missedMarks: [(scenario: String, mark: Mark)] {
     points.flatMap { point in
       point.marks.filter { $0.seen == 0 && ($0.runs >= 1_000 || MarkCount.isProperty($0.name)) }.map {

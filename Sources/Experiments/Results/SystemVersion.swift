@@ -9,7 +9,8 @@ import Foundation
 package struct SystemVersion: Equatable, Sendable, Codable {
   package struct Listing: Equatable, Sendable, Codable {
     package let names: Set<String>
-    /// The names of command output files, which are ignored when listings are compared.
+    /// The names of the files that Faultline commands write. These files are ignored when directory listings are
+    /// compared.
     package let outputs: Set<String>
 
     package init(names: Set<String>, outputs: Set<String>) {
@@ -17,15 +18,16 @@ package struct SystemVersion: Equatable, Sendable, Codable {
       self.outputs = outputs
     }
 
-    /// Returns the names that occur in only one of the two listings, excluding outputs.
+    /// Returns the file names that occur in only one of the two directory listings, ignoring the output files of
+    /// commands.
     package func differences(from other: Listing) -> [String] {
       names.symmetricDifference(other.names).subtracting(outputs).subtracting(other.outputs).sorted()
     }
   }
 
-  /// Hashes of the inputs that are not files, by a description such as `a container image`.
+  /// The hashes of non-file inputs, keyed by a description such as `a container image`.
   package var values: [String: String] = [:]
-  /// Fingerprints by path, including paths that were looked up and did not exist.
+  /// The fingerprint of each input file, keyed by path. Includes paths that were looked up but did not exist.
   package var files: [String: String] = [:]
   package var listings: [String: Listing] = [:]
 
@@ -52,7 +54,7 @@ package struct SystemVersion: Equatable, Sendable, Codable {
 
   private static let maximumNamedChanges = 5
 
-  /// Adds the inputs of a version that agrees with this one.
+  /// Adds the inputs recorded in `other`. Inputs present in both versions must be identical.
   package mutating func merge(_ other: SystemVersion) {
     values.merge(other.values) { own, _ in own }
     files.merge(other.files) { own, _ in own }
@@ -63,7 +65,8 @@ package struct SystemVersion: Equatable, Sendable, Codable {
 extension ResultSet {
   private static func versionKey(_ scenario: String) -> String { "inputs of \(scenario)" }
 
-  /// Returns a scenario's stored version, or nil if there is none, as for a scenario that starts no processes.
+  /// Returns the stored version of a scenario's system under test, or nil if none is stored. Scenarios without real
+  /// processes have no stored version.
   package func version(of scenario: String) throws(ResultError) -> SystemVersion? {
     try read { database in
       let text = try database.first(
@@ -85,7 +88,7 @@ extension ResultSet {
     }
   }
 
-  /// Deletes a set's runs and stored version, and resets its requested seeds to those of `plan`.
+  /// Deletes a scenario's runs and its stored system version, and resets its requested seeds to `plan.seeds`.
   package func restart(_ set: Int64, as plan: PlannedSet) throws(ResultError) {
     try write { database in
       try database.execute("DELETE FROM runs WHERE set_id = ?", [set])

@@ -1,11 +1,11 @@
 import FaultlineOutcomes
 import FaultlinePrimitives
 
-/// A limit for how much worse a measure may get: `client_latency.p99=+5%`, `availability=-0.5%`, `recovery_time=+20ms`,
-/// `leader_changes=+0.5`, `failures=+0`.
+/// A limit on how much a measure may regress between two sweeps. Examples: `client_latency.p99=+5%`,
+/// `availability=-0.5%`, `recovery_time=+20ms`, `leader_changes=+0.5`, `failures=+0`.
 ///
 /// `+` limits an increase, `-` a decrease. A percentage is relative to the earlier value, or in percentage points
-/// if the measure is itself a percentage. `failures` counts the seeds that failed only in the later set.
+/// if the measure is itself a percentage. `failures` counts the seeds that failed only in the later sweep.
 package struct Threshold: Hashable, Sendable {
   package enum Amount: Hashable, Sendable {
     /// A relative change, in percent.
@@ -46,7 +46,7 @@ package struct Threshold: Hashable, Sendable {
     rises = sign == "+"
   }
 
-  /// Applies the limit at each point that has the measure.
+  /// Evaluates the threshold at each grid point that has the measure.
   ///
   /// - Throws: `ResultError` if no point has the measure, or if the unit of the amount does not fit the measure.
   package func gates(_ comparison: SweepComparison, path: String) throws(ResultError) -> [SweepComparison.Gate] {
@@ -81,8 +81,9 @@ package struct Threshold: Hashable, Sendable {
     }
   }
 
-  /// Evaluates the threshold. It fails if the mean difference exceeds it and the confidence interval excludes zero.
-  /// A single pair has no interval, so only its difference counts.
+  /// Checks a difference between two sweeps against this threshold. The check fails if the mean difference exceeds
+  /// the threshold and its confidence interval excludes zero. With only one pair of runs there is no interval, so
+  /// only the first condition applies.
   private func gate(_ difference: SweepComparison.Difference, _ path: String) throws(ResultError)
     -> SweepComparison.Gate
   {

@@ -1,11 +1,11 @@
-/// The keys that a sweep varies, as columns of a table.
+/// The scenario keys whose values a sweep varies. Each key becomes a column in result tables.
 struct VariedKeys {
   let keys: [String]
 
   /// Collects the keys from the settings of each point, such as `a=1, b=[x, y]`.
   init(_ points: [String]) { keys = Set(points.flatMap { Self.settings($0).keys }).sorted() }
 
-  /// One value for each of `keys`; empty if the point does not set it.
+  /// Returns a grid point's value for each element of `keys`, using an empty string for keys that it does not set.
   func values(in point: String) -> [String] {
     let settings = Self.settings(point)
     return keys.map { settings[$0] ?? "" }

@@ -93,7 +93,8 @@ package final class Database: @unchecked Sendable {
       sqlite3_reset(statement)
       sqlite3_finalize(statements.updateValue(statement, forKey: sql))
     }
-    precondition(values.count == sqlite3_bind_parameter_count(statement), "each parameter needs a value")
+    precondition(
+      values.count == sqlite3_bind_parameter_count(statement), "each SQL parameter must have exactly one value")
     for (index, value) in zip(Int32(1)..., values) { try check(value.bind(to: statement, at: index)) }
     while case let code = sqlite3_step(statement), code != SQLITE_DONE {
       guard code == SQLITE_ROW else { throw DatabaseError(of: connection) }
@@ -109,7 +110,7 @@ package final class Database: @unchecked Sendable {
     return all
   }
 
-  /// The first column of the first row; nil if there is no row.
+  /// Runs a query and returns the first column of its first row, or nil if there are no rows.
   package func first<Value: SQLValue>(_: Value.Type, _ sql: String, _ values: [any SQLValue] = []) throws -> Value?
   {
     try map(sql, values) { $0[0] as Value }.first

@@ -25,8 +25,8 @@ extension CanonicalYAML {
     return pairs + [(NamedChoice.Purposes.word(choice.purpose), value)]
   }
 
-  /// Returns a cluster's `roles` section; nil unless roles fully describe the nodes and are shorter than a node
-  /// list.
+  /// Returns a cluster's `roles` section. Returns nil if roles cannot fully describe the nodes, or if a plain list
+  /// of nodes would be no longer.
   static func roles(_ cluster: Scenario.Cluster) -> Pairs? {
     guard let program = cluster.program.processes else { return nil }
     let own = cluster.nodes.indices.map { map(program.written(ofNode: NodeID(UInt32($0)))) }

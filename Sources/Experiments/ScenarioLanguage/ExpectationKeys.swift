@@ -12,7 +12,9 @@ struct ExpectationParameters {
   var budget = Scenario.defaultSearchBudget
   var check = EventualCheck()
 
-  private static let within = Key("within", \Self.within, .positiveDuration, "The maximum time.").required
+  private static let within = Key(
+    "within", \Self.within, .positiveDuration, "The time limit for meeting the expectation."
+  ).required
   static let operations = Key("of", \Self.operations, .word, "The client operations to check.").written {
     $0.operations != .all
   }
@@ -20,33 +22,38 @@ struct ExpectationParameters {
   /// The expectations that take parameters, with their descriptions.
   static let maps: [(name: String, explanation: String, keys: Section<ExpectationParameters>)] = [
     (
-      "linearizable", "The clients' operations are linearizable. The budget limits the search.",
-      Section("The search limit.", Self()) {
-        Key("budget", \.budget, .integer(1...1_000_000_000_000), "The maximum number of steps.").required
+      "linearizable", "Checks that client operations are linearizable, with a custom limit on search steps.",
+      Section("Settings for the linearizability check.", Self()) {
+        Key(
+          "budget", \.budget, .integer(1...1_000_000_000_000),
+          "The maximum number of search steps before the linearizability check gives up."
+        ).required
       }
     ),
     (
-      "recovers", "The cluster serves reads and writes again within this time after the last fault ends.",
-      Section("The time is measured from the end of the last fault.", Self()) {
+      "recovers",
+      "Checks that the cluster serves reads and writes again within a time limit after the last fault ends.",
+      Section("Settings for this check. The time limit counts from the end of the last fault.", Self()) {
         within
         operations
       }
     ),
     (
       "converges",
-      "Every live node knows every rumor, change or committed entry within this time after the last fault.",
-      Section("The time is measured from the end of the last fault.", Self()) { within }
+      "Checks that every rumor, change or committed entry reaches all live nodes within a time limit.",
+      Section("Settings for this check. The time limit counts from the end of the last fault.", Self()) { within }
     ),
     (
-      "eventually", "A command on a node succeeds after the faults have healed.",
-      Section("The time is measured from when the faults have healed and the clients have stopped.", Self()) {
+      "eventually", "Checks that a command on a node succeeds after the faults have healed.",
+      Section("Settings for this check. The time limit counts from the end of the faults and the workload.", Self())
+      {
         EventualCheck.keys.map { $0.within(\Self.check) }
       }
     ),
     (
-      "heals", "Service is restored within this time while a fault of these kinds is still active.",
-      Section("The time is measured from the beginning of each fault.", Self()) {
-        Key("kinds", \.kinds, .kinds, "The kinds of faults.").required
+      "heals", "Checks that service is restored within a time limit while a fault is still active.",
+      Section("Settings for this check. The time limit counts from the beginning of each fault.", Self()) {
+        Key("kinds", \.kinds, .kinds, "The fault kinds that the cluster must heal automatically.").required
         within
       }
     ),
@@ -55,19 +62,28 @@ struct ExpectationParameters {
   /// The expectations that are written as a single keyword.
   static let words: [(name: String, explanation: String, expectation: Scenario.Expectation)] =
     [
-      ("safety", "No invariant of the program is violated.", .safety),
+      ("safety", "Checks that no invariant of the program is violated.", .safety),
       (
-        "linearizable", "The clients' operations are linearizable.",
+        "linearizable", "Checks that client operations are linearizable.",
         .linearizable(budget: Scenario.defaultSearchBudget)
       ),
-      ("read_your_writes", "A client's read reflects all its completed writes.", .readYourWrites),
-      ("monotonic_reads", "A client never reads an older state than it has read before.", .monotonicReads),
-      ("monotonic_writes", "A client's writes take effect in the order in which it issued them.", .monotonicWrites),
-      ("committed_reads", "Every read, even a stale one, returns a committed state.", .committedReads),
-      ("equal_replicas", "All servers return the same responses to the final reads.", .equalReplicas),
+      ("read_your_writes", "Checks that a client's read reflects all its completed writes.", .readYourWrites),
+      (
+        "monotonic_reads", "Checks that a client never reads an older state than it has read before.",
+        .monotonicReads
+      ),
+      (
+        "monotonic_writes", "Checks that a client's writes take effect in the order in which it issued them.",
+        .monotonicWrites
+      ),
+      ("committed_reads", "Checks that every read, even a stale one, returns a committed state.", .committedReads),
+      ("equal_replicas", "Checks that all servers return the same responses to the final reads.", .equalReplicas),
     ]
     + IsolationModel.all.map {
-      (Isolation.Criterion.model($0).name, "The transactions satisfy the model \($0.name).", .isolation(.model($0)))
+      (
+        Isolation.Criterion.model($0).name, "Checks that transactions satisfy the isolation model \($0.name).",
+        .isolation(.model($0))
+      )
     }
 
   static let anomaly = Format<IsolationAnomaly>(
@@ -141,7 +157,7 @@ extension ScenarioSchema {
       "Rare events that must each occur with at least one seed. Checked only with 1,000 seeds or more.",
       required: ["sometimes"], [("sometimes", ["anyOf": [mark, ["type": "array", "minItems": 1, "items": mark]]])])
     let without = map(
-      "The transactions do not have this anomaly.", required: ["without"],
+      "Checks that transactions are free of the given isolation anomaly.", required: ["without"],
       [("without", ExpectationParameters.anomaly.schema)])
     return ["anyOf": .list(words + maps + [without, measure, sometimes])]
   }
@@ -156,7 +172,7 @@ extension ScenarioSchema {
       "^(\(measures))(\\.(\(statistics)))?$",
       "The name of a measure, optionally with a statistic such as .p99. The default is .max.")
     var measure = map(
-      "A measure of the run is within a bound, which has the unit of the measure.", required: ["measure"],
+      "Checks a measure against an upper or lower limit, given in the measure's unit.", required: ["measure"],
       [
         ("measure", name), ("of", ExpectationParameters.operations.schema), ("at_most", bound), ("at_least", bound),
       ])

@@ -6,7 +6,7 @@ import FaultlineWorld
 struct FaultParameters {
   var id: UInt32?
   var name: String?
-  /// The occurrence of another fault whose random choices this one reuses.
+  /// Identifies an occurrence of another fault. If set, this fault reuses the random choices of that occurrence.
   var choiceKey: PlannedFault.ChoiceKey?
   var at = Instant.zero
   var trigger: FaultTrigger?
@@ -21,8 +21,9 @@ struct FaultParameters {
   private static var common: [Key<Self>] {
     Key(
       "id", \.id, .integer(1...4_000_000_000),
-      "The number that identifies the fault's random choices. The default is its 1-based list position.")
-    Key("name", \.name, .faultName, "The name of the fault in reports. The default describes the fault.")
+      "The fault's ID, which seeds its random choices. The default is its 1-based position in the list.")
+    Key(
+      "name", \.name, .faultName, "The name of the fault in reports. By default, a descriptive name is generated.")
   }
 
   static func once(_ hosts: Hosts = Hosts(nodes: [])) -> Section<Self> {
@@ -38,7 +39,7 @@ struct FaultParameters {
       Key("when", \.trigger, trigger.format, trigger.explanation)
       Key(
         "for", \.length, .length,
-        "How long the fault lasts, or its distribution. By default it lasts until heal_at.")
+        "How long the fault lasts, as a fixed duration or a distribution. By default it lasts until `heal_at`.")
     }
   }
 
@@ -60,7 +61,8 @@ struct FaultParameters {
 
   static let branch = Section("An action and how long it lasts.", Self()) {
     Key(
-      "for", \.length, .length, "The duration or its distribution. Not for instant actions such as restart.")
+      "for", \.length, .length,
+      "How long the action lasts, as a duration or a distribution. Not allowed for instantaneous actions.")
     Key(
       "weight", \.weight, .integer(1...1_000_000), "The relative probability of this action. The default is 1.")
   }
@@ -68,13 +70,14 @@ struct FaultParameters {
 
 extension PlannedFault.ChoiceKey {
   fileprivate static let keys = Section(
-    "The fault makes the same random choices as one injection of another fault.",
+    "Makes this fault reuse the random choices from one injection of another fault.",
     PlannedFault.ChoiceKey(fault: 0, number: 0)
   ) {
-    Key("fault", \.fault, .integer(1...4_000_000_000), "The id of the fault.").required
+    Key("fault", \.fault, .integer(1...4_000_000_000), "The ID of the fault whose random choices are reused.")
+      .required
     Key(
       "number", \.number, .integer(0...UInt32.max),
-      "The number of the other fault's injection, counted from 0."
+      "The zero-based index of the injection whose random choices are reused."
     ).required
   }
 }

@@ -6,8 +6,9 @@ import FaultlineWorld
 enum Grammar {
   static let node = ["name", "disk"] + Scenario.variedPrograms.map { $0.section }
 
-  /// The fault action keys. `modes` lists the modifier keys, each with the action that it belongs to.
+  /// The keys that name a fault action, such as `crash`.
   static let actions = FaultContext.allKinds.map { $0.key }
+  /// The optional keys that modify a fault action. Each is paired with the name of the action that it modifies.
   static let modes = FaultContext.allKinds.flatMap { modes(of: $0) }
 
   private static func modes<F: Fault>(of kind: F.Type) -> [(mode: String, action: String)] {
@@ -19,14 +20,15 @@ enum Grammar {
   /// Top-level keys reserved for future versions. Using them is an error.
   static let reservedTopLevelKeys = ["mapek"]
 
-  /// The role selectors of all programs.
+  /// The keywords that select nodes by role, such as `leader`, collected from all programs.
   static let roleWords = Scenario.programs.flatMap { $0.about.roles.map(\.word) }
   static func roleWords(besides program: Scenario.ProgramChoice) -> [String] {
     roleWords.filter { word in !program.about.roles.contains { $0.word == word } }
   }
   /// The host selector keywords, which are not allowed as node names.
   static let selectorWords = roleWords + Selector.words.map(\.key)
-  /// The names not allowed for roles: selector keywords, the client prefix, and the list names in placeholders.
+  /// The names that cannot be used for roles: the selector keywords, the prefix `c` of client names, and the
+  /// placeholder names `nodes` and `peers`.
   static let reservedRoles = selectorWords + ["c", "nodes", "peers"]
   /// The zone and rack selector keywords, which are not allowed as zone or rack names.
   static let domainWords = ["random", "leader"]

@@ -7,34 +7,37 @@ extension HuntPlan {
   static let keys = Section(
     "Settings for `faultline hunt`. Other commands ignore them. See [hunt.md](../how-to/hunt.md).", HuntPlan()
   ) {
-    Key("with", \.added, .kinds, "Additional fault kinds: `wipe`, `damage` or `io_error`.")
-      .written { !$0.added.isEmpty }.otherwise("none")
+    Key(
+      "with", \.added, .kinds, "Fault kinds to inject in addition to the defaults: `wipe`, `damage` or `io_error`."
+    )
+    .written { !$0.added.isEmpty }.otherwise("none")
     Key("without", \.removed, .kinds, "Fault kinds to exclude, such as `[crash, power]`.")
       .written { !$0.removed.isEmpty }.otherwise("none")
     Key(
-      "nodes", \.sparesMajority, .word(["all": false, "minority": true]),
-      "With `minority`, all faults of a run target the same minority of the nodes.")
+      "nodes", \.targetsMinority, .word(["all": false, "minority": true]),
+      "Which nodes faults can target: `all`, or a `minority` that stays fixed throughout each run.")
     Key(
-      "spare", \.spared, .list("node names"), "Nodes that no fault targets, such as one that runs tests."
+      "spare", \.exemptNodes, .list("node names"),
+      "The nodes that are exempt from faults, such as a node that runs tests."
     )
-    .written { !$0.spared.isEmpty }.otherwise("none")
+    .written { !$0.exemptNodes.isEmpty }.otherwise("none")
     Key("clock_error", \.clockError, .positiveDuration, "The maximum wall-clock error that the hunt introduces.")
     Key(
       "actions", ["type": "array", "items": ScenarioSchema.fault(FaultParameters.branch)],
-      "Custom faults, as in `one_of`: `[{run: {nodes: leader, command: etcdctl defrag}}]`."
+      "Custom faults to inject, in `one_of` syntax: `[{run: {nodes: leader, command: etcdctl defrag}}]`."
     ).otherwise("none")
   }
 
   init(_ field: Field, _ context: FaultContext) throws(ScenarioError) {
     self = try Self.keys.read(field)
-    for name in try spared.isEmpty ? [] : field.inner("spare")?.oneOrMore("") ?? [] {
+    for name in try exemptNodes.isEmpty ? [] : field.inner("spare")?.oneOrMore("") ?? [] {
       _ = try name.word(of: context.hosts.nodes)
     }
-    let victims = context.hosts.nodes.count { !spared.contains($0) }
+    let victims = context.hosts.nodes.count { !exemptNodes.contains($0) }
     guard victims > 0 else {
-      throw (field.inner("spare") ?? field).error("all nodes are spared; expected at least one fault target")
+      throw (field.inner("spare") ?? field).error("all nodes are spared; leave at least one as a fault target")
     }
-    if sparesMajority, victims < 3 {
+    if targetsMinority, victims < 3 {
       throw (field.inner("nodes") ?? field).mismatch(expected: "all, because a minority needs at least 3 nodes")
     }
     for element in try field.inner("actions")?.list("a list of actions") ?? [] {

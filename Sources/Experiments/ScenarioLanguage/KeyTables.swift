@@ -20,7 +20,8 @@ package enum KeyTables {
     ]
   }
 
-  /// The rows of a fault, without the properties of links and disks that other tables explain.
+  /// Returns the documentation table rows for a fault type, omitting link and disk properties that other tables
+  /// cover.
   private static func rows<F: Fault>(of kind: F.Type) -> [KeyRow] {
     let keys = kind.keys(FaultContext(hosts: Hosts(nodes: []))).enumerated().map { index, key in
       index == 0 ? key.otherwise(key.rows.isEmpty ? "" : "below") : key

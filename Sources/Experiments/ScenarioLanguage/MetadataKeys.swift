@@ -19,13 +19,15 @@ enum MetadataKeys {
   private static let verdicts = ["pass", "violation", "inconclusive"]
 
   private static let requirements = Section<Void>("The required packages.", ()) {
-    Key(ignoring: "apt", packages, "Debian packages.")
-    Key(ignoring: "conda", environments, "Packages from conda-forge, by installation directory.")
+    Key(ignoring: "apt", packages, "The Debian packages that the scenario needs.")
+    Key(
+      ignoring: "conda", environments,
+      "The conda-forge packages that the scenario needs, keyed by installation directory.")
   }
 
   private static let violation = Section<Void>("The expected violation.", ()) {
     Key(ignoring: "violation", .text, "The name of the violated check or invariant.").required
-    Key(ignoring: "message", .text, "A substring of the violation's message.")
+    Key(ignoring: "message", .text, "Text that the violation message must contain.")
     Key(ignoring: "seeds", seeds, "The seeds to try, such as `1..10`.")
   }
 

@@ -3,7 +3,8 @@ import Synchronization
 
 /// The deprecated names of keys. They are replaced directly after parsing, so other code only sees current names.
 package enum RenamedKeys {
-  /// The new name for each old name, by the path of the parent map. `*` matches any name or list index.
+  /// The renamed scenario keys. Each entry has the paths of the maps that contain the keys, and a dictionary from
+  /// old name to new name. In a path, `*` matches any name or list index.
   private static let table: [(parents: [[Substring]], names: [Substring: Substring])] = [
     (paths(of: "server"), ["folder": "directory"]),
     // Compose projects have `client` at the top level.
@@ -41,7 +42,7 @@ package enum RenamedKeys {
     table.contains { $0.parents.contains { $0.starts(with: path, by: matches) } }
   }
 
-  /// Returns the current name of a key, and warns if it differs.
+  /// Returns the current name of `key`, and emits a deprecation warning if the key has been renamed.
   fileprivate static func currentName(of key: Substring, in parent: [Substring], at location: FileLocation)
     -> Substring
   {
@@ -54,10 +55,11 @@ package enum RenamedKeys {
 }
 
 extension Tree {
-  /// Returns the tree with all deprecated keys renamed. Source locations, which determine privileges, are preserved.
+  /// Returns the tree with all deprecated keys renamed. Source locations are preserved, because a value's
+  /// privileges depend on where it was defined.
   ///
-  /// - Parameter path: the position of this tree in a scenario.
-  /// - Throws: if a map has both names of a key.
+  /// - Parameter path: the key path of this tree within a scenario.
+  /// - Throws: if a map contains both the deprecated name and the current name of a key.
   package func renamingKeys(at path: [Substring] = []) throws(ScenarioError) -> Tree {
     guard RenamedKeys.canOccur(below: path) else { return self }
     var tree = self
@@ -83,7 +85,8 @@ extension Tree {
 }
 
 extension Tree.Entry {
-  /// Renames deprecated keys in the key and the value. The key may be a dotted path, or several joined by `+`.
+  /// Returns this entry with deprecated key names replaced by current ones, both in its own key and within its
+  /// value. The entry's key may be a dotted path, or several paths joined by `+`.
   func renamingKeys(in parent: [Substring] = []) throws(ScenarioError) -> Self {
     var paths: [[Substring]] = []
     for dotted in key.split(separator: "+", omittingEmptySubsequences: false) {

@@ -10,11 +10,14 @@ package struct Catalog: Sendable {
   /// The settings type of the `identity` section; nil if the section is unavailable.
   fileprivate var companion: (any CompanionSettings.Type)?
 
-  /// The catalog while it is open for registration; nil once the key tables are built from it.
+  /// The program catalog while programs can still be registered. It becomes nil when the catalog is first used,
+  /// which closes registration.
   private static let growing = Mutex<Catalog?>(Catalog())
 
   fileprivate static let complete = growing.withLock { $0.take() ?? Catalog() }
 
+  /// Registers a program so that scenarios can use it.
+  ///
   /// - Precondition: no scenario has been parsed yet.
   /// - Returns: false if the program's name is already registered.
   package static func add(_ program: any ProgramSettings.Type) -> Bool {
@@ -26,6 +29,8 @@ package struct Catalog: Sendable {
     }
   }
 
+  /// Registers the settings type for the scenario's `identity` section.
+  ///
   /// - Precondition: no scenario has been parsed yet.
   package static func add(companion: any CompanionSettings.Type) { change { $0.companion = companion } }
 
@@ -39,11 +44,11 @@ package struct Catalog: Sendable {
 }
 
 extension Scenario {
-  /// All programs. The first one is the default.
+  /// All registered programs. The first is the default for `cluster.program`.
   package static let programs = Catalog.complete.programs
   static let variedPrograms = programs.compactMap { $0 as? any OverridableSettings.Type }
 
-  /// The measures and rare events of all programs.
+  /// The measures of all registered programs.
   package static let measures = (Measure.common + programs.flatMap { $0.about.measures } + identityMeasures)
     .withoutDuplicates
   package static let marks = programs.flatMap { $0.about.marks } + Mark.common
@@ -64,7 +69,7 @@ extension [Scenario.Measure] {
 
 extension Scenario {
   static let identityMeasures = Catalog.complete.companion?.measures ?? []
-  /// The `identity` key; empty if no companion is registered.
+  /// The definition of the `identity` scenario key; empty if no identity system is registered.
   static let identityKeys = Catalog.complete.companion.map { [$0.key] } ?? []
 }
 
@@ -89,12 +94,12 @@ extension ProgramSettings {
     return Scenario.ProgramChoice(settings)
   }
 
-  /// Returns the settings as YAML, with the key of their section.
+  /// Returns the name of the program's section in a scenario, and these settings as YAML key-value pairs.
   func written(_ nodes: [String]) -> (key: String, settings: CanonicalYAML.Pairs) {
     (Self.section, Self.keys(nodes).write(self))
   }
 
-  /// Reads `measures`.
+  /// Returns these settings with the scenario's `measures` section applied.
   func reading(measures field: Field) throws(ScenarioError) -> Scenario.ProgramChoice {
     if case .map(let entries) = field.value.content, entries.isEmpty { return Scenario.ProgramChoice(self) }
     guard let keys = Self.measureKeys else {
@@ -103,15 +108,15 @@ extension ProgramSettings {
     return Scenario.ProgramChoice(try keys.read(field, over: self))
   }
 
-  /// Returns `measures` as YAML; empty if all definitions are the default ones.
+  /// The scenario's `measures` section as YAML key-value pairs. Empty if every measure uses its default definition.
   var writtenMeasures: CanonicalYAML.Pairs { Self.measureKeys?.write(self) ?? [] }
 
   /// Whether the settings replace the program name, as in `program: {command: [./node]}`.
   package static var replacesName: Bool { section == "program" }
 
-  /// Describes the section in the documentation and the JSON Schema.
+  /// Returns the key that describes the program's section in the documentation and the JSON Schema.
   static func key(_ nodes: [String]) -> Key<Scenario.Cluster> { Key(section, keys(nodes)) }
-  /// Lists the keys of the section below another key.
+  /// Returns a copy of `key` whose documentation lists the program's keys as subkeys.
   static func listed(in key: Key<Scenario.Cluster>, _ nodes: [String]) -> Key<Scenario.Cluster> {
     key.listing(keys(nodes))
   }
@@ -125,6 +130,10 @@ extension ProgramSettings {
 extension OverridableSettings {
   static var nodeProperty: (key: String, value: SchemaValue) { (section, nodeKeys.schema) }
   static var variantProperty: (key: String, value: SchemaValue) {
-    (section, ScenarioSchema.map("The settings.", variantKeys.properties(hasDefaults: false)))
+    (
+      section,
+      ScenarioSchema.map(
+        "The program settings that this variant overrides.", variantKeys.properties(hasDefaults: false))
+    )
   }
 }

@@ -33,7 +33,7 @@ extension Scenario {
       "The faults to inject, and when.")
     Key(
       "choices", ["type": "array", "items": ScenarioSchema.choice],
-      "Random choices that get a fixed value. All others still depend on the seed."
+      "The random choices to pin to fixed values. Unpinned choices still depend on the seed."
     ).page("how-to/debugging.md#pin-a-random-choice")
     Key(
       "measures", ScenarioSchema.map("The definitions of measures.", programs.flatMap { $0.measureProperties }),
@@ -69,27 +69,28 @@ extension Scenario {
 
   @KeyList<Scenario>
   private static var header: [Key<Scenario>] {
-    Key("faultline", ["const": 1], "The version of the format: `1`.").required
+    Key("faultline", ["const": 1], "The version of the scenario format. Must be `1`.").required
     Key(
       "name", \.name, .name,
       "The name of the scenario and of its results directory. At most 64 characters: a to z, 0 to 9 and `-`."
     ).required
     Key(
       "extends", ["type": "string"],
-      "The path of another scenario, relative to this one. It supplies the top-level keys that are missing here, except `name`. A dotted key such as `cluster.nodes: 1` overrides a nested value."
+      "The path of a base scenario, relative to this file. Top-level keys that this file omits are inherited, "
+        + "except `name`. A dotted key such as `cluster.nodes: 1` overrides a nested value."
     )
     Key("compose", ["type": "string"], "The path of a Compose file whose services form the cluster.").page(
       "how-to/compose.md")
     Key(
       "images", Format<[String: String]>.texts.schema,
-      "With `compose`: image overrides, keyed by service name or image name.")
+      "Replacement images for Compose services, keyed by service name or image name. Requires `compose`.")
     Key(
       "privileges", Privileges.schema,
       "Marks the file as untrusted, and lists the host paths that it may read: `{read: [.]}`. Scenarios derived from a Compose file include this key."
     ).page("how-to/compose.md#untrusted-projects")
     Key(
       "variables", Secrets.keys.schema,
-      "The value sources for references such as `${env:TOKEN}`. Faultline stores this key instead of the values."
+      "Where references such as `${env:TOKEN}` get their values. Saved scenarios never contain the values."
     ).page("how-to/compose.md#secrets")
     Key("description", \.description, .text, "What the scenario tests. Reports include this text.").written {
       !$0.description.isEmpty
@@ -100,7 +101,7 @@ extension Scenario {
       "The seed of all random choices. The same seed always gives the same run.")
     Key(
       "duration", \.duration, .positiveDuration,
-      "The length of the run in virtual time. Real programs then settle and are verified."
+      "The length of the run in virtual time. For real programs, the settle and verify phases follow."
     ).required
     Key(
       "heal_at", \.healAt, .moment,
@@ -108,7 +109,8 @@ extension Scenario {
     ).otherwise("80 % of the duration")
     Key(
       "heal", \.heals, .word,
-      "With `all`, every node recovers when its faults end. With `core`, at least a majority recovers at `heal_at`, and the other nodes stay in their failed state."
+      "Which nodes recover from faults. With `all`, every node recovers when its faults end. With `core`, "
+        + "at least a majority recovers at `heal_at`, and the other nodes stay in their failed state."
     ).page("reference/checkers.md#liveness")
     Key(
       "on_violation", \.onViolation, .word,
@@ -119,7 +121,8 @@ extension Scenario {
     )
     Key(
       "schedule", \.schedule, { .schedule($0?.duration ?? Units.maxDuration) },
-      "The order of events: `earliest` first, or with random delays that help to find rare bugs (`pct`, `delays` or `mixed`)."
+      "How events are scheduled: `earliest` runs them in time order; `pct`, `delays` and `mixed` add random "
+        + "delays that help to find rare bugs."
     ).page("reference/search.md#schedules")
   }
 }
@@ -151,11 +154,11 @@ extension Scenario.Cluster {
   ) {
     Key(
       "nodes", ScenarioSchema.nodes,
-      "The number of nodes, up to 10,000, or a list with a name or a map for each node."
+      "The nodes of the cluster: either a count of up to 10,000, or a list of node names or per-node settings."
     ).otherwise("required without `roles`")
     Key(
       "roles", ScenarioSchema.roles,
-      "Groups of real nodes with their own settings: `{db: {count: 3, server: {…}}, proxy: {server: {…}}}`."
+      "Named groups of real nodes that share settings: `{db: {count: 3, server: {…}}, proxy: {server: {…}}}`."
     ).page("how-to/clusters.md#roles")
     program
     Scenario.programs.filter { !$0.replacesName }.map { $0.key(placeholderNodes) }
@@ -168,7 +171,7 @@ extension Scenario.Cluster {
     ).page("reference/raft.md#wire-versions")
     Key(
       "zones", ScenarioSchema.domains(.zone),
-      "The zones, with the nodes in each: `{east: [n1, n2], west: [n3]}`.")
+      "The availability zones and the nodes in each zone: `{east: [n1, n2], west: [n3]}`.")
     Key(
       "racks", ScenarioSchema.domains(.rack),
       "The racks, with the nodes in each. All nodes of a rack must be in the same zone.")
@@ -190,7 +193,8 @@ extension Scenario.Cluster {
     return others.reduce(key) { $1.listed(in: $0, placeholderNodes) }
   }
 
-  /// Placeholder names for the maximum number of nodes, used only to document the keys.
+  /// Placeholder node names for a cluster of the maximum size. Used only to generate the documentation of scenario
+  /// keys.
   private static let placeholderNodes = (1...10_000).map { "n\($0)" }
 }
 
@@ -199,10 +203,11 @@ extension LinkChange {
     keys.keys
     Key(
       "codec", ["enum": ["typed", "wire"], "default": "typed"],
-      "With `wire`, every message is encoded and decoded in transit. This is slower and does not change the result."
+      "How messages are passed: as in-memory values (`typed`), or encoded and decoded in transit (`wire`). "
+        + "`wire` is slower and gives the same result."
     ).otherwise("`typed`")
     Key(
-      "latency_matrix", DataFile.schema("A CSV file."),
+      "latency_matrix", DataFile.schema("The CSV file that contains the latency matrix."),
       "The one-way latencies between all nodes in milliseconds, replacing `latency`: `{file: latencies.csv}`."
     ).page("reference/mesh.md#files")
     Key(
@@ -210,7 +215,7 @@ extension LinkChange {
       [
         "type": "array",
         "items": ScenarioSchema.map(
-          "The links from each host of `from` to each host of `to`.", required: ["from", "to"],
+          "Overrides for the links from each host in `from` to each host in `to`.", required: ["from", "to"],
           [("from", ScenarioSchema.reference("hosts")), ("to", ScenarioSchema.reference("hosts"))]
             + keys.properties(hasDefaults: false)),
       ],
@@ -223,11 +228,13 @@ extension DiskChange {
     keys.keys
     Key(
       "budget", ["enum": .words(DiskBudget.allCases.map(\.rawValue)), "default": "recoverable"],
-      "With `recoverable`, disk faults destroy no more than a correct program can recover from. With `unlimited`, there is no such limit."
+      "How much data disk faults may destroy: only as much as a correct program can recover (`recoverable`), "
+        + "or any amount (`unlimited`)."
     ).otherwise("`recoverable`").page("reference/world.md#the-disk-budget")
     Key(
       "filesystem", ["enum": .words(FileSystemRules.allCases.map(\.rawValue)), "default": "ext4"],
-      "For real programs: the crash semantics that determine which file changes survive a power loss: `ext4`, `xfs`, or the weakest that `posix` allows."
+      "The file system semantics that determine which changes survive a power loss: `ext4`, `xfs`, or `posix` "
+        + "(the weakest guarantees that POSIX allows). Applies only to real programs."
     ).otherwise("`ext4`").page("how-to/crashes.md#choose-a-file-system")
     Key(
       "hosts", ScenarioSchema.hostOverrides(keys),
@@ -237,7 +244,7 @@ extension DiskChange {
 
 extension ClockProfile {
   static let sectionKeys = Section(
-    "The accuracy of all clocks, including those of clients, with per-host overrides.", keys.standard
+    "The accuracy of node and client clocks, with per-host overrides.", keys.standard
   ) {
     keys.keys
     Key(

@@ -69,7 +69,7 @@ private struct ChoiceReader {
   ) throws(ScenarioError) -> (NamedChoice.Subject, number: UInt64) {
     let field = try fields.required(subject)
     if subject == "operation" {
-      guard workload else { throw field.keyError("there are no operations; expected a workload in the scenario") }
+      guard workload else { throw field.keyError("there are no operations; add a workload to the scenario") }
       return (.operation, try field.integer(in: 0...UInt64.max))
     }
     let number = try fields.optional("number")?.integer(in: 0...UInt64.max) ?? 0
@@ -108,7 +108,8 @@ private struct ChoiceReader {
 extension Grammar {
   static let choiceSubjects = ["message", "node", "fault", "operation"]
 
-  /// Returns the choices that can be pinned for a subject, in the order in which they are written.
+  /// Returns the kinds of random choices that a scenario can pin for `subject` (a message, node, fault or
+  /// operation), in serialization order.
   static func choiceWords(_ subject: String, _ program: ProgramTraits) -> [Purpose] {
     switch subject {
     case "message": NamedChoice.Purposes.message

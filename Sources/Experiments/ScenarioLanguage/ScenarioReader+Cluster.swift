@@ -80,7 +80,7 @@ extension ScenarioReader {
         }
         let text = try nodeName(name)
         guard seen.insert(text).inserted else {
-          throw name.error("found the duplicate node name \(quoted(text)); expected another name")
+          throw name.error("found the duplicate node name \(quoted(text)); give each node a unique name")
         }
         nodes.names.append(text)
       }
@@ -124,7 +124,7 @@ extension ScenarioReader {
       throw field.mismatch(expected: "another name: 'c' followed by a number is reserved for clients")
     }
     guard !Grammar.selectorWords.contains(name) else {
-      throw field.mismatch(expected: "another name: this one is a reserved selector")
+      throw field.mismatch(expected: "a name that is not a reserved selector")
     }
     return name
   }

@@ -25,7 +25,7 @@ extension ScenarioReader {
       guard !Grammar.domainWords.contains(entry.key) else {
         throw ScenarioError(
           at: entry.location,
-          "\(field.name): found the name \(quoted(entry.key)); expected another name: this one is a reserved selector"
+          "\(field.name): found the name \(quoted(entry.key)); expected a name that is not a reserved selector"
         )
       }
       let members = Field(name: "\(field.name).\(entry.key)", keyLocation: entry.location, value: entry.value)
@@ -34,7 +34,7 @@ extension ScenarioReader {
         if let other = homes.updateValue(entry.key, forKey: host) {
           throw members.error(
             "\(quoted(nodes[host.index])) is also in the \(domain.rawValue) \(quoted(other)); "
-              + "expected it in only one")
+              + "list it in only one")
         }
       }
       domains.append(HostGroup(name: entry.key, hosts: found.sorted()))

@@ -7,14 +7,16 @@ import FaultlineWorkloads
 import FaultlineWorld
 
 extension ScenarioReader {
-  /// Returns the expectations for real programs without `expect`: safety, and the strongest consistency model that
-  /// the workload can check.
+  /// Returns the default expectations for a scenario that runs real programs and has no `expect` section: safety,
+  /// and the strongest consistency model that the workload can check.
   static func defaultExpectations(for workload: (any Workload)?) -> [Scenario.Expectation] {
     let name =
       workload is RandomTransactions ? "strict_serializable" : workload?.model != nil ? "linearizable" : nil
     return [.safety] + ExpectationParameters.words.filter { $0.name == name }.map(\.expectation)
   }
 
+  /// Parses the `expect` section, and validates each expectation against the program and the workload.
+  ///
   /// - Parameters:
   ///   - workload: whether the run has operations.
   ///   - operations: the client workload; nil if there are no clients.
@@ -30,7 +32,8 @@ extension ScenarioReader {
       _ = try element.inner("eventually")?.inner("node")?.word(of: nodes)
       if !identity, case .measure(let bound) = expectation, Scenario.identityMeasures.contains(bound.measure) {
         throw ScenarioError(
-          at: element.value.location, "'\(bound.measure.name)' needs `identity`, and there is none")
+          at: element.value.location, "'\(bound.measure.name)' needs `identity`, which the scenario does not define"
+        )
       }
       if let type = operations?.name, operations.map(expectation.fits) == false {
         throw ScenarioError(
@@ -51,13 +54,13 @@ extension ScenarioReader {
     guard !checked.isEmpty else {
       throw ScenarioError(
         at: field.value.location,
-        "'sometimes' is only checked across many runs; expected a per-run expectation too, such as safety"
+        "'sometimes' is only checked across many runs; add a per-run expectation, such as safety"
       )
     }
-    guard !(operations is RandomTransactions) || !expectations.compactMap(\.demand).isEmpty else {
+    guard !(operations is RandomTransactions) || !expectations.compactMap(\.isolationCriterion).isEmpty else {
       throw ScenarioError(
         at: field.value.location,
-        "the transactions have no isolation expectation; expected a model such as serializable, snapshot_isolation or read_committed"
+        "the transactions have no isolation expectation; add a model such as serializable, snapshot_isolation or read_committed"
       )
     }
     // The built-in store is idle without clients. For real processes, safety means that they start and keep
@@ -65,7 +68,7 @@ extension ScenarioReader {
     if program.about.client?.defaultWorkload != nil, !workload, checked == [.safety] {
       throw ScenarioError(
         at: field.value.location,
-        "without a workload, safety alone proves little; expected a measured expectation too, "
+        "without a workload, safety alone proves little; add an expectation on a measure, "
           + "such as {measure: leader_changes, at_least: 1}"
       )
     }
@@ -77,7 +80,7 @@ extension ScenarioReader {
   ) throws(ScenarioError) -> Scenario.Expectation {
     guard case .map = element.value.content else {
       // A list of all models would hide the other expectations.
-      let models = ExpectationParameters.words.filter { $0.expectation.demand != nil }.map(\.name)
+      let models = ExpectationParameters.words.filter { $0.expectation.isolationCriterion != nil }.map(\.name)
       let expected = alternatives(
         ExpectationParameters.names.filter { !models.contains($0) } + ["a model such as serializable"])
       let word = try element.text(expected)
@@ -171,7 +174,7 @@ extension ScenarioReader {
   private static func requireWorkload(_ field: Field, _ workload: Bool) throws(ScenarioError) {
     guard !workload else { return }
     throw ScenarioError(
-      at: field.keyLocation, "this expectation checks client operations; expected a workload in the scenario")
+      at: field.keyLocation, "this expectation checks client operations; add a workload to the scenario")
   }
 
   private static func measure(
@@ -182,7 +185,8 @@ extension ScenarioReader {
     guard (possible + Scenario.identityMeasures).contains(measure) else {
       let key = program.kind.measures(operations: true).contains(measure) ? program.about.operationsKey : nil
       let reason =
-        key.map { "needs \($0), and there is none" } ?? "is not measured for the program '\(program.name)'"
+        key.map { "needs \($0), which the scenario does not define" }
+        ?? "is not measured for the program '\(program.name)'"
       throw ScenarioError(
         at: field.value.location, "'\(measure.name)' \(reason); expected \(alternatives(possible.map(\.name)))")
     }
@@ -191,7 +195,7 @@ extension ScenarioReader {
     if let of, !measure.supportsOperationFilter {
       let names = Scenario.measures.filter(\.supportsOperationFilter).map(\.name)
       throw of.keyError(
-        "'\(measure.name)' does not measure client operations; expected this key with \(alternatives(names))"
+        "'\(measure.name)' does not measure client operations; use this key only with \(alternatives(names))"
       )
     }
     return Scenario.MeasureBound(
@@ -209,7 +213,8 @@ extension ScenarioReader {
     return try field.word(Scenario.Operations.self)
   }
 
-  /// Reads `client_latency` or `client_latency.p99`. The default statistic is `max`.
+  /// Parses a measure name with an optional statistic, such as `client_latency.p99`. The default statistic is
+  /// `max`.
   private static func figure(_ field: Field) throws(ScenarioError) -> (Scenario.Measure, Statistic) {
     let names = Scenario.measures.map(\.name)
     let text = try field.text(alternatives(names))
@@ -255,14 +260,14 @@ extension Scenario.Expectation {
   }
 
   fileprivate var subject: String {
-    demand != nil
+    isolationCriterion != nil
       ? "transactions of reads and writes"
       : self == .equalReplicas ? "final reads of the whole state" : "a key-value store"
   }
 }
 
 extension ScenarioReader {
-  /// Rejects `heals` for a kind of fault that the scenario does not have.
+  /// Throws if a `heals` expectation names a kind of fault that the scenario never injects.
   static func rejectAbsentKinds(
     _ expectations: [Scenario.Expectation], _ faults: [PlannedFault], _ expect: Field
   ) throws(ScenarioError) {

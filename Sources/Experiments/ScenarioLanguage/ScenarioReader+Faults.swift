@@ -67,12 +67,13 @@ extension ScenarioReader {
       let keys =
         single.names + Grammar.actions + Grammar.modes.map(\.mode) + ["every", "between", "one_of"]
       _ = try FieldReader(element.value, name: element.name, keys: keys)
-      throw element.error("this fault has no time; expected 'at', 'when', or 'every' with 'between' and 'one_of'")
+      throw element.error(
+        "this fault has no start time; expected 'at', 'when', or 'every' with 'between' and 'one_of'")
     }
     if repeats, let at = entries.first(where: { $0.key == "at" || $0.key == "when" }) {
       throw ScenarioError(
         at: at.location,
-        "\(element.name): '\(at.key)' is for a fault that happens once, 'every' for one that repeats; expected one of them"
+        "\(element.name): '\(at.key)' is for one-time faults and 'every' is for repeating faults; use only one of them"
       )
     }
     let fields = try FieldReader(
@@ -108,7 +109,7 @@ extension ScenarioReader {
       throw ScenarioError(
         at: element.value.location,
         "\(field.name): with 'heal: core' no fault may start after heal_at, \(Units.text(span.healAt - .zero)), but this "
-          + "fault could; expected an earlier start")
+          + "fault could; schedule it earlier")
     }
   }
 
@@ -126,10 +127,10 @@ extension ScenarioReader {
     let (action, field) = try action(fields, context)
     if try isInstant(action, fields) { return .once(at: terms.at, until: terms.at, action) }
     if terms.trigger != nil, terms.length == nil {
-      throw try fields.required("when").keyError("the fault has no duration; expected 'for' with 'when'")
+      throw try fields.required("when").keyError("the fault has no duration; 'when' requires 'for'")
     }
     if terms.trigger == nil, action.fault is HoldThread {
-      throw field.keyError("this fault stops the thread that reaches a trigger; expected a 'when' key")
+      throw field.keyError("this fault stops the thread that reaches a trigger; add a 'when' key")
     }
     guard terms.length != nil || terms.at < span.healAt else {
       throw atField.mismatch(
@@ -147,7 +148,8 @@ extension ScenarioReader {
     return .once(at: terms.at, until: until, action)
   }
 
-  /// Whether the action is instantaneous. Rejects `for` if it is.
+  /// Returns whether the action is instantaneous. Throws if an instantaneous action is given a duration with the
+  /// `for` key.
   private static func isInstant(_ action: FaultAction, _ fields: FieldReader) throws(ScenarioError) -> Bool {
     guard let name = action.fault.instantName else { return false }
     guard let lasting = fields.optional("for") else { return true }
@@ -202,7 +204,8 @@ extension ScenarioReader {
 
   // MARK: Actions
 
-  /// Parses the single action of a fault or branch, and returns it with its field.
+  /// Parses the action of a one-time fault, or of one branch of a repeating fault. Returns the action and the YAML
+  /// field that defines it.
   private static func action(
     _ fields: FieldReader, _ context: FaultContext
   ) throws(ScenarioError) -> (FaultAction, Field) {

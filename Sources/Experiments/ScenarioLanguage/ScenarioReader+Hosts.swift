@@ -32,6 +32,8 @@ extension ScenarioReader {
     return clocks
   }
 
+  /// Parses the `disks` section and applies per-node overrides.
+  ///
   /// - Parameter nodeDisks: the disk settings in the entries of `cluster.nodes`.
   static func disks(
     _ field: Field?, nodeDisks: [NodeDisk], _ hosts: Hosts

@@ -25,8 +25,8 @@ extension ScenarioReader {
     return plan
   }
 
-  /// The link profiles to which a later change may apply, one for each case that `rejectContradiction` distinguishes.
-  /// Every exception is checked against all profiles before it, so duplicates would only cost time.
+  /// The link profiles against which a link override is validated. Profiles that `rejectContradiction` treats as
+  /// equivalent are stored only once, to keep validation fast.
   package struct LinkKinds {
     private struct Traits: Hashable {
       var transport: Transport

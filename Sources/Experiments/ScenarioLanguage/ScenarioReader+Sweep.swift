@@ -26,7 +26,7 @@ extension ScenarioReader {
   }
 
   static func seedRange(_ field: Field) throws(ScenarioError) -> ClosedRange<UInt64> {
-    let expected = "seeds such as 1..1000, both ends included, at most 100,000,000 of them and none above 2⁶³ − 1"
+    let expected = "an inclusive range such as 1..1000, with at most 100,000,000 seeds and none above 2⁶³ − 1"
     let text = try field.text(expected)
     let ends = text.split(separator: ".", omittingEmptySubsequences: false)
     guard ends.count == 3, ends[1].isEmpty, let low = try? Units.integer(String(ends[0])),
@@ -75,15 +75,16 @@ extension ScenarioReader {
       points *= trees.count
       guard points <= SweepPlan.pointLimit else {
         throw ScenarioError(
-          at: entry.location, "\(field.name): found more than 1,000 points; a grid has at most 1,000")
+          at: entry.location, "\(field.name): found more than 1,000 points; expected at most 1,000 in a sweep")
       }
       variations.append(Variation(key: entry.key, location: entry.location, alternatives: trees))
     }
     return variations
   }
 
-  /// Reparses an untrusted alternative with its paths relative to the working directory. A sweep prints
-  /// alternatives as `--set` options, in which paths grant access and are resolved against that directory.
+  /// Reparses an untrusted `sweep.vary` value so that its paths are resolved against the working directory. This is
+  /// needed because a sweep prints the value as a `--set` option. Paths in such options are resolved that way and
+  /// are trusted, so they must be validated in the same form.
   private static func asSetting(_ alternative: Tree) throws(ScenarioError) -> Tree {
     guard !TrustBoundary.current.trusts(alternative.location) else { return alternative }
     return try YAMLTree.read(text: CanonicalYAML.flow(alternative), file: "<sweep.vary>") ?? alternative

@@ -5,12 +5,12 @@ import FaultlineStorage
 import FaultlineSystem
 import FaultlineWorld
 
-/// Parses and validates scenarios, and fills in all defaults. Reports only the first error, and unknown keys before
-/// missing ones. Sections are parsed in the order cluster, measures, workload, network, disks, clocks, faults,
-/// expectations, because later sections refer to hosts that earlier ones define.
+/// Parses and validates scenarios, and fills in all defaults. Only the first error is reported, and an unknown key
+/// takes precedence over a missing key. Sections are parsed in a fixed order (cluster, measures, workload, network,
+/// disks, clocks, faults, expectations), because later sections refer to hosts defined in earlier ones.
 package enum ScenarioReader {
-  /// Reads a scenario from a file. The parameters are those of `read(text:file:settings:onPoint:guest:)`,
-  /// but the settings come from the user, and can grant privileges.
+  /// Reads a scenario from a file. This method always treats `settings` as trusted user input, so they can grant
+  /// privileges. In this respect it differs from `read(text:file:settings:onPoint:guest:)`.
   ///
   /// - Throws: the first read, syntax or validation error.
   package static func read(
@@ -22,9 +22,11 @@ package enum ScenarioReader {
     }
   }
 
+  /// Parses and validates a scenario from YAML text.
+  ///
   /// - Parameters:
   ///   - file: the file name for error messages.
-  ///   - settings: paths and YAML values that replace those of the file, such as `cluster.raft.heartbeat` and `40ms`.
+  ///   - settings: overrides as key paths and YAML values, such as `cluster.raft.heartbeat` and `40ms`.
   ///     List elements are addressed by their index from 0, as in `faults.0.at`.
   ///   - onPoint: called with the scenario of each point of the sweep's grid, in the order of `SweepPlan.points`.
   ///   - guest: a program that is not in `Scenario.programs`.
@@ -84,7 +86,7 @@ package enum ScenarioReader {
       cluster, clients: scenario.workload?.clients ?? 0, scenario.identity,
       otherRoles: Grammar.roleWords(besides: cluster.program))
     if let name = hosts.companions.first(where: cluster.nodes.contains) {
-      throw clusterField.error("`identity` has a host '\(name)'; expected another name for the node")
+      throw clusterField.error("`identity` already has a host named '\(name)'; rename the node")
     }
     scenario.network = try network(fields.optional("network"), hosts)
     (scenario.disks, scenario.diskBudget) = try disks(fields.optional("disks"), nodeDisks: nodeDisks, hosts)

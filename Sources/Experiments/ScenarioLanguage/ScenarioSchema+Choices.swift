@@ -4,10 +4,11 @@ import FaultlineScenarios
 import FaultlineWorld
 
 extension ScenarioSchema {
-  /// The schema for one or more pinned choices with the same subject.
+  /// The schema of an entry that pins the outcome of one or more random choices for the same message, node, fault
+  /// or operation.
   static var choice: SchemaValue {
     let host: SchemaValue = ["type": "string"]
-    let number = integer(0...Int.max, "The number of earlier choices of this kind. The default is 0.")
+    let number = integer(0...Int.max, "Which occurrence of the choice to pin, counted from 0. The default is 0.")
     let kinds: SchemaValue = ["enum": .words(Scenario.programs.flatMap { $0.messageKinds })]
     func about(
       _ what: String, _ keys: [(key: String, value: SchemaValue)], _ purposes: [Purpose]
@@ -24,10 +25,11 @@ extension ScenarioSchema {
           "a process or its disk", [("node", host), ("number", number)],
           Scenario.programs.flatMap { $0.lengths } + NamedChoice.Purposes.node),
         about(
-          "a fault", [("fault", integer(1...4_000_000_000, "The id of the fault.")), ("number", number)],
+          "a fault", [("fault", integer(1...4_000_000_000, "The ID of the fault.")), ("number", number)],
           NamedChoice.Purposes.fault),
         about(
-          "an operation of the workload", [("operation", integer(0...Int.max, "The number of the operation."))],
+          "an operation of the workload",
+          [("operation", integer(0...Int.max, "The sequence number of the operation."))],
           NamedChoice.Purposes.operation),
       ]
     ]

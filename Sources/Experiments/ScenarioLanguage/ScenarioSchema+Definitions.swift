@@ -9,17 +9,18 @@ extension ScenarioSchema {
     [
       "duration": [
         "type": "string", "pattern": .text("^\(durationPattern)$"),
-        "description": "A number with its unit (ns, us, ms, s, m, h, d), such as 10ms or 1m30s; at most 10 years.",
+        "description": "A duration with a unit (ns, us, ms, s, m, h, d), such as 10ms or 1m30s; at most 10 years.",
       ],
       "range": [
-        "description": "Two durations, the first below the second: 150ms..300ms.",
+        "description": "An ascending range of durations, such as 150ms..300ms.",
         "anyOf": [
           ["type": "string", "pattern": .text("^\(durationPattern)\\.\\.\(durationPattern)$")],
           ["type": "array", "minItems": 2, "maxItems": 2, "items": reference("duration")],
         ],
       ],
       "percentage": [
-        "type": "string", "pattern": #"^[0-9]+(\.[0-9]+)?%$"#, "description": "From 0% to 100%, such as 0.1%.",
+        "type": "string", "pattern": #"^[0-9]+(\.[0-9]+)?%$"#,
+        "description": "A percentage from 0% to 100%, such as 0.1%.",
       ],
       "size": [
         "type": "string", "pattern": #"^[0-9]+(\.[0-9]+)?(B|kB|MB|GB|KiB|MiB|GiB)$"#,
@@ -42,12 +43,15 @@ extension ScenarioSchema {
         "anyOf": [reference("hostName"), ["type": "array", "minItems": 1, "items": reference("hostName")]],
       ],
       "selector": [
-        "description": "Host names, or a keyword such as leader, which is resolved when the fault begins.",
+        "description":
+          "The target hosts: host names, or a keyword such as leader that is resolved when the fault begins.",
         "anyOf": [
           ["enum": .words(Grammar.selectorWords)], reference("hosts"), domain(.zone), domain(.rack),
-          map("Random live nodes.", required: ["random"], [("random", integer(1...10_000, "The node count."))]),
           map(
-            "Nodes of a role.", required: ["role"],
+            "Selects live nodes at random.", required: ["random"],
+            [("random", integer(1...10_000, "The number of nodes to select."))]),
+          map(
+            "Selects nodes by role.", required: ["role"],
             [("role", ["type": "string"]), ("select", reference("selector"))]),
         ],
       ],

@@ -17,7 +17,7 @@ extension ScenarioSchema {
           [
             "type": "object", "minProperties": 1,
             "description":
-              "Lists of alternative values by dotted path, as in --set, or by several paths joined by +. Every combination is run.",
+              "The values to try for each dotted key path, in all combinations. Paths joined by + vary together.",
             "additionalProperties": ["type": "array", "minItems": 1],
           ]
         ),

@@ -55,7 +55,8 @@ extension ScenarioSchema {
     )
     return [
       "type": "object", "minProperties": 1,
-      "additionalProperties": map("A role.", [count] + Scenario.variedPrograms.map { $0.nodeProperty }),
+      "additionalProperties": map(
+        "A group of nodes that share settings.", [count] + Scenario.variedPrograms.map { $0.nodeProperty }),
     ]
   }
 
@@ -65,7 +66,7 @@ extension ScenarioSchema {
       "type": "object", "minProperties": 1,
       "propertyNames": ["pattern": "^[a-z0-9][a-z0-9-]{0,31}$", "not": ["const": .text(Scenario.baseVariant)]],
       "additionalProperties": map(
-        "The settings that differ from those of the cluster.", properties),
+        "The cluster settings that this variant overrides.", properties),
     ]
   }
 
@@ -85,7 +86,7 @@ extension ScenarioSchema {
           domain.rawValue,
           [
             "type": "string",
-            "description": "A zone or rack name, random, or leader for the one that contains the leader.",
+            "description": "The zone or rack to select: its name, `random`, or `leader` for the leader's location.",
           ]
         )
       ])

@@ -53,7 +53,7 @@ extension ScenarioWriter {
     return text + "expect: [{measure: messages_sent, at_least: 0}]\n"
   }
 
-  /// A line of canonical YAML, with the lines of the keys that contain it.
+  /// A line of canonical YAML, together with the lines of its parent keys.
   private struct Leaf {
     let path: String
     /// The lines that open the enclosing maps and lists, the outermost first.

@@ -4,12 +4,14 @@ import FaultlineScenarios
 import FaultlineSystem
 import FaultlineWorld
 
-/// Writes scenarios as canonical YAML, with all defaults, a fixed order of keys, and one format for each quantity.
-/// Reading it gives an equal scenario, and writing that gives the same text.
+/// Writes scenarios as canonical YAML, with explicit default values, a fixed key order, and one format for each
+/// quantity. Parsing the output yields an equal scenario, and writing that scenario again yields the same text.
 package enum ScenarioWriter {
   package static func yaml(_ scenario: Scenario) -> String { yaml(scenario, isBrief: false) }
 
-  /// - Parameter isBrief: whether to omit default values of faults that happen once.
+  /// Serializes a scenario as canonical YAML.
+  ///
+  /// - Parameter isBrief: whether one-time faults omit the settings that have their default values.
   static func yaml(_ scenario: Scenario, isBrief: Bool) -> String {
     var lines = Lines(hosts: scenario.hosts, isBrief: isBrief)
     lines.add("faultline", "1")
@@ -119,7 +121,7 @@ private struct Lines {
     }
   }
 
-  /// Writes a section with the settings of all hosts, followed by the exceptions.
+  /// Writes a section with the default settings for all hosts, followed by the per-host overrides.
   mutating func perHost<Profile>(
     _ section: String, _ settings: Scenario.PerHost<Profile>, more: CanonicalYAML.Pairs = [],
     _ spell: (Profile) -> CanonicalYAML.Pairs

@@ -62,11 +62,12 @@ private struct PrioritySchedule {
     ) {
       Key(
         "depth", \.depth, .integer(1...100),
-        "The number of events whose order a bug can depend on. Priorities change `depth` − 1 times in a run.")
+        "The bug depth to search for, in ordering constraints. Priorities change `depth` − 1 times per run.")
       Key("window", \.window, .duration(within: duration), "The maximum delay of an event.")
       Key(
         "priorities", \.holder, .word,
-        "The priority granularity: each link and each process (`links`), or each process together with the links to it (`processes`)."
+        "How scheduling priorities are assigned: `links` gives each link and each process a separate priority; "
+          + "`processes` gives a process and its incoming links a shared priority."
       )
     }
   }
@@ -80,7 +81,8 @@ private struct DelaySchedule {
 
   static func keys(_ duration: Nanoseconds) -> Section<DelaySchedule> {
     Section("Delay-bounded scheduling.", DelaySchedule(time: min(.milliseconds(10), duration))) {
-      Key("bound", \.bound, .integer(1...1_000), "The maximum number of delays in a run.")
+      Key(
+        "bound", \.bound, .integer(1...1_000), "The maximum number of delays that the scheduler injects in a run.")
       Key("by", \.time, .duration(within: duration), "How long a link or process is delayed each time.")
     }
   }
@@ -92,7 +94,7 @@ extension Format<Nanoseconds> {
       read: { field throws(ScenarioError) in
         let length = try field.positiveDuration()
         guard length <= duration else {
-          throw field.mismatch(expected: "a length of time within the duration of \(Units.text(duration))")
+          throw field.mismatch(expected: "a time no longer than the run's duration of \(Units.text(duration))")
         }
         return length
       },

@@ -4,7 +4,7 @@ import FaultlineScenarios
 
 extension SettlePlan {
   static let keys = Section(
-    "For real programs: how long the run waits for them after the faults. See [verdicts.md](../reference/verdicts.md).",
+    "How long real programs may take to recover after the faults. See [verdicts.md](../reference/verdicts.md).",
     SettlePlan()
   ) {
     Key("within", \.limit, .positiveDuration, "The recovery timeout, in virtual time.")
@@ -27,10 +27,13 @@ extension SettlePlan {
 
 extension EventualCheck {
   static let keys: [Key<EventualCheck>] = [
-    Key("command", \.command, commandFormat, "A shell command or an argument list. It must exit with code 0.")
-      .required,
+    Key(
+      "command", \.command, commandFormat,
+      "The command to run, as a shell string or an argument list. It must exit with code 0."
+    )
+    .required,
     Key("within", \.within, .positiveDuration, "How long the command is retried.").required,
-    Key("node", \.node, Format<String>.text, "The node that runs the command. The default is the first one."),
+    Key("node", \.node, Format<String>.text, "The node that runs the command. The default is the first node."),
   ]
 
   private static var commandFormat: Format<Command> {

@@ -8,13 +8,15 @@ import Musl
 import Darwin
 #endif
 
-/// Reads and checks the text of a file. It must be UTF-8 of at most 1 MiB, without YAML directives and characters that
-/// YAML forbids. A byte order mark at the start is removed.
+/// Reads and validates the text of a file. The text must be UTF-8, must not exceed 1 MiB, and must not contain YAML
+/// directives or characters that YAML forbids. A leading byte order mark is removed.
 package enum SourceText {
   /// The maximum size of a file in bytes.
   static let limit = 1 << 20
 
-  /// - Throws: an error at 1:1 if the file cannot be read, or an error of `checked(bytes:file:)`.
+  /// Reads a file and validates its text.
+  ///
+  /// - Throws: `ScenarioError` if the file cannot be read or `checked(bytes:file:)` rejects it.
   package static func read(path: String) throws(ScenarioError) -> String {
     let start = FileLocation(file: path)
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
@@ -54,6 +56,8 @@ package enum SourceText {
 
   private static func lastError() -> String { String(cString: strerror(errno)) }
 
+  /// Decodes UTF-8 input and validates it for YAML parsing.
+  ///
   /// - Throws: an error if the input is too large or contains an invalid byte.
   package static func checked(bytes: some Collection<UInt8>, file: String) throws(ScenarioError) -> String {
     guard bytes.count <= limit else {
@@ -71,7 +75,7 @@ package enum SourceText {
       let location = FileLocation(file: file, line: line, column: column)
       switch decoder.decode(&iterator) {
       case .emptyInput: return String(text)
-      case .error: throw ScenarioError(at: location, "this byte is not UTF-8; expected a text file in UTF-8")
+      case .error: throw ScenarioError(at: location, "found an invalid UTF-8 byte; expected a UTF-8 text file")
       case .scalarValue(let scalar):
         defer { first = false }
         if first, scalar == "\u{FEFF}" { continue }

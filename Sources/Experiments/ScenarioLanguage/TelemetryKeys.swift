@@ -4,7 +4,8 @@ import FaultlineTelemetry
 import FaultlineWorld
 
 extension TelemetrySettings {
-  /// Returns the maximum number of metric samples in a run. More samples would take gigabytes.
+  /// Returns the maximum number of times that metrics are sampled in a run. Without this limit, the samples could
+  /// take up gigabytes.
   package static func maxSamples(nodes: Int) -> Int64 { Int64(max(20, 15_000 / max(5, nodes))) }
 
   static let keys = Section("Settings for spans and metrics. They do not affect the run.", TelemetrySettings()) {
@@ -16,7 +17,8 @@ extension TelemetrySettings {
       "propagation", \.propagation, .propagation,
       "The trace header formats, globally or per host: `{n1: b3, n2: none, others: tracecontext}`."
     ).page("reference/telemetry.md#propagation")
-    Key("header_loss", \.headerLoss, .percentage, "The percentage of spans whose headers do not reach a receiver.")
+    Key(
+      "header_loss", \.headerLoss, .percentage, "The percentage of spans whose trace headers are lost in transit.")
     Key(
       "trace_state", \.traceState, .traceState,
       "The initial `tracestate` header of operations: `vendor=value`."
@@ -24,7 +26,7 @@ extension TelemetrySettings {
     .written { !$0.traceState.header.isEmpty }.otherwise("none")
     Key(
       "baggage", \.baggage, .baggage,
-      "The initial baggage of operations. It is added as attributes to every span that it reaches.")
+      "The W3C baggage attached to each operation. Its entries become attributes of every span that it reaches.")
     Key(
       "interval", \.interval, .positiveDuration,
       "The metrics sampling interval, in whole milliseconds."
@@ -36,7 +38,7 @@ extension TelemetrySettings {
     )
     Key(
       "histograms", \.histogramsAreExponential, .word(["explicit": false, "exponential": true]),
-      "The buckets of histograms in OTLP: `explicit` or `exponential`.")
+      "The bucket layout of histograms in OTLP output: `explicit` or `exponential`.")
   }
 
   /// Validates the settings that depend on other sections.
@@ -49,7 +51,7 @@ extension TelemetrySettings {
     let limit = Self.maxSamples(nodes: hosts.nodes.count)
     guard interval.count % 1_000_000 == 0, duration.count / interval.count <= limit else {
       throw field.mismatch(
-        expected: "whole milliseconds that divide the run into at most \(limit) samples")
+        expected: "a whole number of milliseconds, large enough that the run has at most \(limit) samples")
     }
   }
 }
@@ -59,11 +61,11 @@ extension TailSampler {
     "Which of the recorded traces are kept after the run.", TailSampler()
   ) {
     Key("errors", \.keepsErrors, .flag, "Whether traces with an error are kept.")
-    Key("violations", \.keepsViolations, .flag, "Whether violations are kept, with the traces that they link to.")
+    Key("violations", \.keepsViolations, .flag, "Whether violation spans and their linked traces are kept.")
     Key(
       "slowest", \.slowest, .percentage,
       "The percentage of the slowest traces to keep, per root span type.")
-    Key("ratio", \.ratio, .percentage, "The percentage of all other traces to keep.")
+    Key("ratio", \.ratio, .percentage, "The percentage of traces to keep when no other tail sampling rule matches.")
   }
 }
 
@@ -74,12 +76,12 @@ extension Sampler {
   private static let inner = Format(
     read: Sampler.init, write: \.text, schema: ["anyOf": [["enum": .words(words)], ["type": "object"]]])
 
-  private static let branches = Section("A sampler for each kind of parent.", Branches()) {
+  private static let branches = Section("Selects a sampler based on the parent span.", Branches()) {
     Key("root", \.root, inner, "The sampler for spans without a parent.")
-    Key("remote_sampled", \.remoteSampled, inner, "The sampler for a sampled remote parent.")
-    Key("remote_not_sampled", \.remoteNotSampled, inner, "The sampler for an unsampled remote parent.")
-    Key("local_sampled", \.localSampled, inner, "The sampler for a sampled local parent.")
-    Key("local_not_sampled", \.localNotSampled, inner, "The sampler for an unsampled local parent.")
+    Key("remote_sampled", \.remoteSampled, inner, "The sampler for spans with a sampled remote parent.")
+    Key("remote_not_sampled", \.remoteNotSampled, inner, "The sampler for spans with an unsampled remote parent.")
+    Key("local_sampled", \.localSampled, inner, "The sampler for spans with a sampled local parent.")
+    Key("local_not_sampled", \.localNotSampled, inner, "The sampler for spans with an unsampled local parent.")
   }
 
   fileprivate static var schema: SchemaValue {
@@ -88,7 +90,11 @@ extension Sampler {
       ["type": "object", "additionalProperties": inner.schema],
     ]
     return [
-      "anyOf": [["enum": .words(words)], ScenarioSchema.map("A sampler.", zip(kinds, values).map { ($0, $1) })]
+      "anyOf": [
+        ["enum": .words(words)],
+        ScenarioSchema.map(
+          "The sampler that decides which spans are recorded.", zip(kinds, values).map { ($0, $1) }),
+      ]
     ]
   }
 
@@ -114,7 +120,7 @@ extension Sampler {
       var rules: [Rule] = []
       for (name, entry) in entries where name != "others" {
         guard name != "operation" else {
-          throw entry.keyError("expected the name of the operation itself, such as put")
+          throw entry.keyError("'operation' is not a span name; use the name of a specific operation, such as put")
         }
         // The names of operations have no dot, and each program has its own.
         guard !name.contains(".") || known.contains(name) else {

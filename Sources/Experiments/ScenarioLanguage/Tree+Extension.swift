@@ -4,8 +4,8 @@ import FaultlineSystem
 extension Tree {
   private static let maxExtendsDepth = 8
 
-  /// Resolves `extends` by inheriting the base file's top-level keys that this scenario does not define. Dotted
-  /// keys then override nested values.
+  /// Resolves `extends`. The scenario inherits each top-level key of the base file unless it defines that key
+  /// itself. Keys written as dotted paths then override individual nested values.
   mutating func extend(depth: Int = 0) throws(ScenarioError) {
     guard case .map(let own) = content, let entry = own.first(where: { $0.key == "extends" }) else { return }
     let field = Field(name: entry.key, keyLocation: entry.location, value: entry.value)

@@ -10,10 +10,11 @@ extension Privileges {
 }
 
 extension Tree {
-  /// Decides whether a file that was just parsed is trusted, before any of its other keys is used.
+  /// Determines the privileges of a newly parsed file. Must be called before the file's contents are used.
   ///
-  /// A Compose file may read its directory. A scenario with a `privileges` key may read the listed paths, and the
-  /// key is removed. Neither gets more privileges than the file that references it.
+  /// A Compose file may read its own directory. A scenario with a `privileges` key may read the paths listed there,
+  /// and this method removes that key from the tree. A file never gets more privileges than the file that
+  /// references it.
   ///
   /// - Parameter isNamedByUser: whether the file's path comes from the command line or from a trusted file.
   mutating func admit(isNamedByUser: Bool) throws(ScenarioError) {
@@ -31,7 +32,8 @@ extension Tree {
     }
   }
 
-  /// Applies the user's explicit grants, which must precede the paths that need them.
+  /// Grants access to the host paths that the user explicitly allowed. Must be called before those paths are
+  /// parsed.
   func applyGrants(_ settings: [(key: String, value: String)]) throws(ScenarioError) {
     var given = Tree([:], at: location)
     for (key, value) in settings where key == Privileges.grantKey { try given.set(key, to: value) }

@@ -20,6 +20,8 @@ extension Tree {
     try set(entry.key, at: entry.location, to: entry.value)
   }
 
+  /// Replaces or adds the values at one or more dotted key paths.
+  ///
   /// - Parameters:
   ///   - paths: one key path, or several joined by `+`, in which case `tree` must be a list of their values.
   ///   - start: the source location of the paths, for error messages.
@@ -78,7 +80,7 @@ extension Tree {
       guard let index = Int(step.key), elements.indices.contains(index) else {
         throw ScenarioError(
           at: step.location,
-          "\(quoted(step.key)) is not an index into this list of \(elements.count); expected a number from 0")
+          "\(quoted(step.key)) is not an index into this list of \(elements.count); expected a zero-based index")
       }
       try elements[index].replace(rest, with: value)
       content = .list(elements)

@@ -27,7 +27,7 @@ extension Scenario.WorkloadPlan {
     let keys = Self.keys(workload, duration, ownKeys: workload.erasedKeys)
     for key in Self.allKeys.names where !keys.names.contains(key) || !Self.has(key, workload, client) {
       guard let field = fields.optional(key) else { continue }
-      throw field.keyError("the workload '\(type)' has no such key with the program '\(program.name)'; remove it")
+      throw field.keyError("'\(program.name)' does not support this key in the workload '\(type)'; remove it")
     }
     self = try keys.read(fields)
     guard let missing = operations.base.functions.first(where: { !client.functions.contains($0) }) else { return }
@@ -49,6 +49,8 @@ extension Scenario.WorkloadPlan {
     clientKeys.contains(key) ? client.keys.contains(key) : workload.isGenerated || !generatorKeys.contains(key)
   }
 
+  /// Returns the keys of the `workload` section for a workload type.
+  ///
   /// - Parameter ownKeys: the workload-specific keys. For duplicate names, the first key wins.
   private static func keys(_ workload: any Workload, _ duration: Nanoseconds, ownKeys: [Key<AnyWorkload>])
     -> Section<Self>
@@ -78,7 +80,7 @@ extension Scenario.WorkloadPlan {
       ).otherwise("required without `rate`")
       Key(
         "in_flight", \.inFlight, .integer(1...10_000),
-        "The number of operations that each client has in flight at the same time. Only with `think`."
+        "The number of operations that each client has in flight at the same time. Requires `think`."
       ).otherwise("1")
       ownKeys.map { $0.within(\Self.operations) }
       Key(
@@ -106,14 +108,15 @@ extension Scenario.WorkloadPlan {
       ).otherwise("`duration`; for simulated programs, early enough for final reads")
       Key(
         "final_reads", \Self.finalReads, { _ in Format<Instant>.moment.orNil("none") },
-        "The time at which clients start to read back all data, or `none`. It must not be before `stop`. Real programs ignore the time, and read when they have settled."
+        "The time at which clients start to read back all data, or `none` to disable final reads. Must not be "
+          + "before `stop`. With real programs, the time is ignored and the reads start once the cluster settles."
       ).written { $0.finalReads != nil || ![.never, .afterSettling].contains($0.finalReadPolicy) }.otherwise(
         "depends on the workload"
       )
       .page("reference/workloads.md#final-reads")
       Key(
         "only", \.only, .numbers,
-        "The numbers of the operations that clients send, in ascending order. All others are skipped."
+        "Restricts the workload to the operations with these sequence numbers, listed in ascending order."
       ).otherwise("all")
     } check: { workload, fields throws(ScenarioError) in
       try workload.check(fields, duration)
@@ -132,7 +135,7 @@ extension Scenario.WorkloadPlan {
       }
       guard finalReads >= stop, finalReads < .zero + duration else {
         throw field.mismatch(
-          expected: "a time from `stop`, \(CanonicalYAML.moment(stop)), to before the end of the run")
+          expected: "a time at or after `stop` (\(CanonicalYAML.moment(stop))) and before the end of the run")
       }
     }
     if fields.optional("timeout") == nil, operations.base is TestRuns { timeout = .seconds(600) }
@@ -210,7 +213,7 @@ extension Scenario.WorkloadPlan {
 // MARK: - Shares
 
 extension Format<[UInt64]> {
-  /// The numbers of operations, in ascending order.
+  /// The format of an ascending list of operation sequence numbers.
   fileprivate static let numbers = Format(
     read: { field throws(ScenarioError) in
       var numbers: [UInt64] = []

@@ -19,7 +19,7 @@ package struct YAMLTree {
   private static let keyLetters: [Unicode.Scalar] = ["\u{10FFF0}", "\u{10FFF1}", "\u{10FFF2}", "\u{10FFF3}"]
 
   private let file: String
-  /// The number of columns before the text.
+  /// The number of columns that precede the YAML text in the user's input. It is added to error locations.
   private let indent: Int
   /// The column just past the end of single-line input; nil for multiline input.
   private let end: Int?
@@ -56,7 +56,8 @@ package struct YAMLTree {
 
   // MARK: Masks
 
-  /// Replaces each character that may begin an alias or a complex key by a placeholder. Positions do not change.
+  /// Replaces each character that may begin a YAML alias or complex key with a one-character placeholder, so that
+  /// line and column numbers stay the same.
   private static func masked(_ text: String) -> String {
     var result = String.UnicodeScalarView()
     let scalars = Array(text.unicodeScalars)
@@ -115,7 +116,7 @@ package struct YAMLTree {
       tree.height = 1 + (entries.map(\.value.height).max() ?? 0)
       tree.aliases = entries.reduce(0) { $0 + $1.value.aliases }
     case .alias:
-      throw ScenarioError(at: location, "this alias cannot be read; expected a value")
+      throw ScenarioError(at: location, "this alias cannot be read; replace it with its value")
     }
     // The anchor is only defined after its value is complete, so a value cannot contain itself.
     if let anchor = node.anchor { anchors[anchor.rawValue] = tree }
@@ -218,10 +219,9 @@ package struct YAMLTree {
     }
   }
 
-  /// Finds the second position of a duplicate key, because Yams reports only the first one. The first key is
-  /// overwritten, and the text is parsed again. Either the second key is now unique in the map that contains the
-  /// overwritten one, or Yams reports it as the first of several. If Yams reports another duplicate key, that is
-  /// overwritten as well. This is tried a few times only, because it merely improves the position in the error.
+  /// Finds the second occurrence of a duplicate key, because Yams reports only the first. Overwrites the reported
+  /// key with a placeholder and parses the text again. Gives up after a few attempts, because the result only
+  /// improves the error location.
   private func secondOccurrence(of key: String, after first: Mark, in masked: String) -> Mark? {
     var text = masked
     var mark = first
@@ -242,7 +242,8 @@ package struct YAMLTree {
     return nil
   }
 
-  /// Replaces the first letter of the key at `mark`. Columns do not change.
+  /// Returns `text` with the first letter of the key at `mark` replaced by `letter`. All column numbers stay the
+  /// same.
   private static func overwritten(_ text: String, at mark: Mark, with letter: Unicode.Scalar) -> String {
     var line = 1
     var column = 1

@@ -13,7 +13,7 @@ import FaultlineWorld
 package struct CrashTrials: Sendable {
   package struct Trial: Sendable {
     package let at: Instant
-    /// The scenario with the crash as its last fault.
+    /// The scenario that this trial runs. Its last fault is the crash under test.
     package let scenario: Scenario
     /// A name that is unique among the trials of the run.
     package let name: String
@@ -28,6 +28,8 @@ package struct CrashTrials: Sendable {
   /// The trials in chronological order.
   package let trials: [Trial]
 
+  /// Creates one trial for each distinct file system state that the crash points can leave.
+  ///
   /// - Parameters:
   ///   - points: a subset of the run's crash points.
   ///   - parts: the number of partial-loss states to test per crash point.

@@ -5,12 +5,12 @@ import FaultlineWorld
 /// Upper bounds on the delays that faults add to messages and syncs. The delays of overlapping faults add up, so a
 /// request can stay in flight after the faults end.
 struct DelayBounds {
-  /// The longest combined delay.
+  /// The longest total delay that overlapping faults can add.
   private(set) var longest = Nanoseconds.zero
   /// The latest time at which a delay can end, relative to the start of the run.
   private(set) var end = Nanoseconds.zero
 
-  /// - Parameter faults: the faults, each with its active interval.
+  /// Computes the delay bounds for the given faults and their active intervals.
   init(_ faults: [(times: Range<Nanoseconds>, planned: PlannedFault)]) {
     let slow = faults.filter { $0.planned.longestWait > .zero }
     for (times, _) in slow {

@@ -17,7 +17,8 @@ extension Scenario {
     return kept.isEmpty ? [.safety] : kept
   }
 
-  /// Returns a notice that lists the expectations missing from a derived scenario; nil if there are none.
+  /// Returns a notice that lists which of this scenario's expectations were dropped from `derived`, or nil if none
+  /// were dropped.
   package func notice(ofExpectationsMissingIn derived: Scenario) -> String? {
     let names = expectations.filter { !derived.expectations.contains($0) }.map { "`\($0.name)`" }
     return names.isEmpty ? nil : "Not checked, because added faults change the result: \(names.listed)."
@@ -25,8 +26,9 @@ extension Scenario {
 }
 
 extension RunResult {
-  /// A coarser failure classification than the fingerprint; nil if the run did not fail. It ignores which operation
-  /// revealed a bad history, but keeps the reason that a program gave for exiting.
+  /// A classification of the failure that is coarser than its fingerprint, or nil if the run did not fail. It
+  /// ignores which operation exposed a consistency violation, but includes the reason that a program gave for
+  /// exiting.
   package var symptom: String? {
     guard let check = violations.first?.invariant.description else {
       return findings.first { $0.outcome == .violated }?.name ?? fingerprint?.description

@@ -16,12 +16,12 @@ package struct RunTally: Hashable, Sendable {
   /// The outcome for each seed, in ascending seed order.
   package let endings: [Outcome]
 
-  /// The sum of a measure over all runs.
+  /// The sum of the requested measure over all runs.
   package let total: Double
 
   package var passed: Int { endings.count { $0 == .passed } }
 
-  /// Runs the scenario with each seed, on up to `jobs` threads. Returns nil if it was stopped.
+  /// Runs the scenario with each seed, on up to `jobs` threads. Returns nil if `finished` cancels the runs.
   ///
   /// - Parameters:
   ///   - measure: the name of the measure whose sum is `total`.

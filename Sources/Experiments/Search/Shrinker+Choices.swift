@@ -40,12 +40,11 @@ extension RunResult {
     return scenario.changed { $0.choices = choices.all }
   }
 
-  /// Like `withFixedChoices`, but also pins the choices for every message and sync, and disables other link and
-  /// disk randomness. If faults or overrides changed links or disks, the original choices are unknown and the run
-  /// may differ.
+  /// Like `withFixedChoices`, but also pins the random choices for every message and sync, and disables all other
+  /// link and disk randomness. If faults or overrides changed link or disk settings, the original choices cannot be
+  /// reconstructed, so the new run may differ from the original.
   ///
-  /// - Parameter isPlain: whether unnamed choices, which cannot be pinned, take a constant 1 ms instead of a random
-  ///   time.
+  /// - Parameter isPlain: whether to replace the random durations that cannot be pinned with a constant 1 ms.
   func withFixedEnvironment(isPlain: Bool) -> Scenario {
     let drawn = Choices(seed: seed, fixed: scenario.choices.map(\.fixed))
     var choices = ChoiceList(withFixedChoices.choices)
@@ -120,7 +119,8 @@ private struct ChoiceList {
 }
 
 extension Scenario {
-  /// The scenario without random jitter in the clients' retries. The clients wait longer then, so the run is extended.
+  /// A copy of the scenario with jitter disabled for client retries. Without jitter, clients always wait for the
+  /// full backoff, so the copy also has a longer duration.
   var withoutRetryJitter: Scenario {
     changed {
       guard let backoff = $0.workload?.calls.backoff, !backoff.jitter.isZero else { return }
@@ -131,8 +131,8 @@ extension Scenario {
     }
   }
 
-  /// The scenario with operations that are numbered from 0 and arrive at the same times as in `run`. Their contents may
-  /// differ.
+  /// Returns the scenario with its operations renumbered from 0 and pinned to their arrival times in `run`.
+  /// Renumbering may change what each operation does.
   func renumbered(_ run: RunResult) -> Scenario {
     guard var workload, case .rate = workload.pacing else { return self }
     let made = run.recording.history.filter { $0.kind == .invoke }.sorted {

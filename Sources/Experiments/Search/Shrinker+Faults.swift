@@ -4,19 +4,19 @@ import FaultlineScenarios
 import FaultlineWorld
 
 extension Shrinker {
-  /// Replaces the scenario's faults by their individual occurrences, with the times and hosts of the run. After that,
-  /// one occurrence can be removed without moving the others.
+  /// Replaces the scenario's faults with their individual occurrences, using the times and hosts recorded in the
+  /// failing run. Each occurrence can then be removed without moving the others.
   ///
-  /// The run can differ if a fault waited for its target, because it then started within the event that produced
-  /// the target. In that case this step is retried when fewer faults remain.
+  /// The new scenario may behave differently if a fault had to wait for its target, such as a leader, because the
+  /// fault then started in the middle of an event. In that case, this step is retried when fewer faults remain.
   mutating func resolveFaults() {
     guard !hasResolvedFaults else { return }
     let resolved = best.withResolvedFaults
     hasResolvedFaults = resolved == best.scenario || acceptFirst([resolved], "faults resolved") != nil
   }
 
-  /// Tries to start the run shortly before its last faults. This changes the random choices, so other seeds are
-  /// tried too.
+  /// Tries to shorten the scenario by cutting off its beginning and keeping only the last few faults. Doing so
+  /// changes the run's random choices, so each candidate is also tried with other seeds.
   mutating func trimStart() {
     let failure = Instant.zero + best.scenario.duration
     for kept in [1, 2, 3, 4, 6, 8] where kept < best.scenario.faults.count && shouldContinue {
@@ -40,7 +40,7 @@ extension Shrinker {
     minimizeBranches()
   }
 
-  /// Removes unnecessary branches of repeating faults that could not be resolved.
+  /// Removes unnecessary actions from repeating faults that could not be split into individual faults.
   private mutating func minimizeBranches() {
     for index in best.scenario.faults.indices {
       guard case .repeating(let nemesis) = best.scenario.faults[index].schedule, nemesis.branches.count > 1 else {
@@ -57,7 +57,7 @@ extension Shrinker {
     }
   }
 
-  /// Tries fewer hosts, shorter faults and round times.
+  /// Tries to simplify each fault by targeting fewer hosts, shortening its duration and rounding its times.
   mutating func simplifyFaults() {
     for index in best.scenario.faults.indices where shouldContinue {
       guard case .once(let at, let until, let action) = best.scenario.faults[index].schedule else { continue }
@@ -94,10 +94,12 @@ extension Shrinker {
 }
 
 extension RunResult {
-  /// The scenario with each occurrence of a fault as a separate fault.
+  /// A copy of the scenario that lists the faults actually injected in this run, with a separate one-time fault for
+  /// each occurrence.
   package var withResolvedFaults: Scenario { scenario.with(faults: injections).withFaultsNumbered }
 
-  /// Each occurrence of a fault in the run as a separate fault, ordered by time.
+  /// The faults that were injected in this run, ordered by time. Each occurrence of a repeating fault becomes a
+  /// separate one-time fault.
   fileprivate var injections: [PlannedFault] {
     let end = recording.readyAt + scenario.duration
     let delay = recording.readyAt - Instant.zero
@@ -132,7 +134,8 @@ extension PlannedFault {
 }
 
 extension Scenario {
-  /// The scenario with these faults. They keep their ids, on which their random choices depend.
+  /// Returns the scenario with its faults replaced by `faults`. Fault IDs are preserved, because random choices
+  /// depend on them.
   package func with(faults: [PlannedFault]) -> Scenario {
     changed {
       $0.faults = faults
@@ -140,7 +143,8 @@ extension Scenario {
     }
   }
 
-  /// The scenario with fault IDs set to their list positions, so that they can be omitted from YAML.
+  /// A copy of the scenario in which each fault's ID is its position in the list. These are the default IDs, so the
+  /// YAML can omit them.
   var withFaultsNumbered: Scenario {
     changed {
       for index in faults.indices { $0.faults[index].id = UInt32(index + 1) }
@@ -148,7 +152,7 @@ extension Scenario {
     }
   }
 
-  /// The scenario from `start` on, without anything that came before.
+  /// Returns the scenario with all times shifted so that `start` becomes time zero.
   fileprivate func beginning(at start: Instant) -> Scenario {
     let gone: Nanoseconds = start - Instant.zero
     func moved(_ time: Instant) -> Instant { max(Instant.zero, time - gone) }
@@ -168,7 +172,7 @@ extension Scenario {
     }
   }
 
-  /// The scenario with its duration rounded up to a multiple of `unit`, in nanoseconds.
+  /// Returns a copy of the scenario with its duration rounded up to a multiple of `unit` nanoseconds.
   fileprivate func ending(onMultipleOf unit: Int64) -> Scenario {
     let end = Nanoseconds((duration.count + unit - 1) / unit * unit)
     return changed {

@@ -10,7 +10,7 @@ import FaultlineWorld
 extension Shrinker {
   // MARK: Expectations
 
-  /// Keeps only the expectation that failed.
+  /// Removes all expectations from the scenario except the one that failed.
   mutating func keepFailedExpectation() {
     let broken = best.findings.firstIndex { $0.outcome == .violated }
     var scenario = best.scenario
@@ -69,8 +69,8 @@ extension Shrinker {
     if left.isEmpty { _ = acceptFirst([best.scenario.changed { $0.workload = nil }], "clients") }
   }
 
-  /// Tries only the operations in the anomaly proof, then adds the final reads, then nearby operations. Bisection
-  /// would need hundreds of runs for the same result.
+  /// Tries to reduce the workload to the operations in the anomaly proof. If the failure disappears, adds back the
+  /// final reads and then nearby operations. Bisection would need hundreds of runs for the same result.
   private mutating func keepProof() {
     guard let proof = best.proof, let end = proof.end, let start = proof.operations.map(\.call).min() else {
       return
@@ -88,7 +88,8 @@ extension Shrinker {
 
   // MARK: Parameters
 
-  /// Replaces settings that the seed chose for the whole run by their values, so that other seeds use the same ones.
+  /// Replaces seed-dependent settings with their concrete values, so that the settings stay fixed when other seeds
+  /// are tried.
   mutating func pinRandomizedSettings() {
     let seed = best.scenario.seed
     let drifts = best.recording.clockDrifts
@@ -180,7 +181,8 @@ extension Shrinker {
 }
 
 extension RunResult {
-  /// The invocations that `workload.only` can exclude. Operations of the settle and verify phases always run.
+  /// The operation invocations that the shrinker can remove by setting `workload.only`. Operations of the settle
+  /// and verify phases are not included, because they always run.
   var plannedInvocations: [HistoryEvent] {
     let end = recovery == nil ? .never : recording.readyAt + scenario.duration
     return recording.history.filter { $0.kind == .invoke && $0.at < end }
@@ -195,8 +197,8 @@ extension Scenario {
     workload?.spreadFinalReads(until: .zero + duration)
   }
 
-  /// Returns the scenario extended by the recovery time and final reads of `original`; nil if final reads are
-  /// unnecessary or already present.
+  /// Returns a longer version of this scenario that ends with the same recovery period and final reads as
+  /// `original`. Returns nil if final reads are unnecessary or already present.
   func withFinalReads(of original: Scenario) -> Scenario? {
     guard let workload, workload.needsFinalReads, workload.finalReads == nil,
       let stop = original.workload?.stop, let first = original.workload?.finalReads
@@ -211,7 +213,8 @@ extension Scenario {
     }
   }
 
-  /// The delays caused by one-time faults. A delayed message or slow sync blocks all later ones.
+  /// Bounds on the delays that the scenario's one-time faults can cause. A delayed message or slow sync also holds
+  /// up the messages or syncs queued behind it.
   private var delays: DelayBounds {
     DelayBounds(
       faults.compactMap { fault in
@@ -220,7 +223,7 @@ extension Scenario {
       })
   }
 
-  /// The scenario with an earlier end. Everything before the new end stays the same.
+  /// Returns the scenario truncated at `end`, leaving earlier events unchanged.
   fileprivate func cut(to end: Nanoseconds) -> Scenario {
     let last = Instant.zero + end
     let faults = self.faults.compactMap { fault -> PlannedFault? in
@@ -260,8 +263,8 @@ extension Scenario {
     }
   }
 
-  /// The scenario without the node at this index. The nodes after it move up, and settings that concern only this node
-  /// are removed.
+  /// Returns the scenario without the node at the given index. Later nodes are renumbered, and settings that apply
+  /// only to the removed node are dropped.
   fileprivate func without(node: Int) -> Scenario {
     // A latency matrix has a row for each node.
     guard network.matrix == nil, let settings = cluster.program.settings.without(node: node) else { return self }

@@ -11,7 +11,7 @@ import FaultlineWorld
 /// Candidates run in order, several at a time, and the first one that fails is taken. The number of parallel runs
 /// affects only the duration, and not the result.
 package struct Shrinker {
-  /// The size of a scenario, for comparison before and after.
+  /// The size of a scenario, for comparison before and after shrinking.
   package struct Size: Hashable, Sendable {
     package let faults: Int
     package let operations: Int
@@ -38,13 +38,13 @@ package struct Shrinker {
   /// The failure that must be preserved.
   package let target: FailureFingerprint
   package let before: Size
-  /// The smallest run so far with this failure. Its scenario contains its seed.
+  /// The smallest run so far that reproduces the target failure. The run's seed is stored in its scenario.
   package internal(set) var best: RunResult
   package private(set) var runs = 1
   /// Whether the result is 1-minimal: no single fault, operation or pinned choice can be removed.
   package private(set) var isMinimal = false
 
-  /// The maximum number of events in the run of a candidate.
+  /// The maximum number of events to simulate for each candidate scenario.
   private let budget: UInt64
   private let jobs: Int
   private let hasBudget: () -> Bool
@@ -52,13 +52,15 @@ package struct Shrinker {
   private let onProgress: (Progress) -> Void
   /// Whether the failure no longer depends on the seed.
   package private(set) var isPinned = false
-  /// Other seeds with which a candidate must fail too.
+  /// Additional seeds with which a candidate scenario must also reproduce the failure.
   private var witnesses: [UInt64] = []
   private var triesOtherSeeds = true
   var hasResolvedFaults = false
   /// The fingerprints of candidates that did not reproduce the failure.
   private var refuted: Set<String> = []
 
+  /// Creates a shrinker, and runs the scenario once to identify the failure to preserve.
+  ///
   /// - Parameters:
   ///   - jobs: the number of parallel runs.
   ///   - shouldContinue: called before each round; returns false to end the search with the best result so far.
@@ -92,8 +94,9 @@ package struct Shrinker {
   package var scenario: Scenario { best.scenario }
   package var size: Size { Size(best) }
 
-  /// Shrinks the scenario until it is minimal or `shouldContinue` returns false. Keeps required final reads, so
-  /// that the result passes instead of being inconclusive once the bug is fixed.
+  /// Shrinks the scenario until it is minimal or `shouldContinue` returns false. Required final reads are never
+  /// removed, because without them the shrunk scenario would be inconclusive rather than pass once the bug is
+  /// fixed.
   package mutating func shrink() {
     let original = best.scenario
     minimizeAll()
@@ -101,7 +104,7 @@ package struct Shrinker {
     if let longer = best.scenario.withFinalReads(of: original) { finish(with: longer) }
   }
 
-  /// Tries a final cleanup candidate, even if the time budget is exhausted.
+  /// Tries one last simplified version of the scenario, even if the time budget is exhausted.
   private mutating func finish(with candidate: Scenario) {
     guard !isInterrupted(), candidate != best.scenario else { return }
     runs += 1
@@ -140,8 +143,8 @@ package struct Shrinker {
     }
   }
 
-  /// If no other seed reproduces the failure, first minimizes the faults with the original seed only, because extra
-  /// seeds multiply the runs per candidate.
+  /// Minimizes a long list of faults using only the original seed, if a sample of other seeds does not reproduce
+  /// the failure. For such a rare failure, trying extra seeds would only multiply the number of runs per candidate.
   private mutating func minimizeFaultsIfRare() {
     guard best.scenario.faults.count > 8 else { return }
     let own = best
@@ -151,9 +154,9 @@ package struct Shrinker {
     if !triesOtherSeeds { minimizeFaults() }
   }
 
-  /// Pins only the random choices that the failure needs, so that it reproduces with any seed: election timeouts,
-  /// writes that survive crashes, and operation arrival times. If these do not suffice, also pins message and sync
-  /// outcomes. The failure must not depend on the remaining random choices.
+  /// Pins the random choices that the failure depends on, so that it reproduces with any seed. The first candidates
+  /// are election timeouts, which writes survive crashes, and operation arrival times. If pinning these is not
+  /// enough, message and sync outcomes are pinned too. Choices that the failure does not need stay random.
   package mutating func pin() {
     let unpinned = best
     let basic = unpinned.withFixedChoices
@@ -184,8 +187,8 @@ package struct Shrinker {
     }
   }
 
-  /// The first of fifty seeds with which the best scenario does not fail in the same way; nil if it fails with all of
-  /// them.
+  /// Reruns the smallest scenario found so far with seeds 1 to 50, and returns the first seed that does not
+  /// reproduce the failure. Returns nil if every seed reproduces it.
   private mutating func counterexample() -> UInt64? {
     let scenario = best.scenario
     let target = target
@@ -224,7 +227,8 @@ package struct Shrinker {
     return nil
   }
 
-  /// Runs a batch of candidates. The result is nil for a candidate that passes, fails in another way, or is invalid.
+  /// Runs a batch of candidate scenarios and returns one result for each. A result is nil if the candidate is
+  /// invalid or does not reproduce the original failure.
   private mutating func attempt(_ batch: [Scenario]) -> [RunResult?] {
     var fresh: [(index: Int, scenario: Scenario, key: String)] = []
     for (index, candidate) in batch.enumerated() {
@@ -253,20 +257,23 @@ package struct Shrinker {
     return results
   }
 
-  /// The number of other seeds that are tried for a candidate that does not fail with its own seed, because a removal
-  /// changes later random choices. Shorter runs allow more seeds.
+  /// The number of alternative seeds to try when a candidate scenario does not fail with its original seed.
+  /// Removing an item changes later random choices, so the candidate may still fail with another seed. The shorter
+  /// the run, the more seeds are tried.
   private var otherSeeds: UInt64 {
     guard triesOtherSeeds, !usesRealProcesses, witnesses.isEmpty else { return 0 }
     return min(32, max(2, budget / max(1, best.events) * 2))
   }
 
-  /// The number of candidates that run with their own seeds before other seeds are tried for them.
+  /// The number of candidate scenarios in a batch. The whole batch is tried with the original seed before any
+  /// candidate is retried with other seeds.
   private static let window = 4
 
-  /// The event budget for one run per item, up to which other seeds are also tried for small chunks.
-  private static let cheapRound: UInt64 = 500_000
+  /// The maximum cost at which a minimization round counts as cheap, measured as the number of items times the
+  /// events per run. In a cheap round, alternative seeds are tried even when removing only a small chunk of items.
+  private static let maxCheapRoundEvents: UInt64 = 500_000
 
-  /// Returns a copy of the scenario for each seed from 1 to `count`, except its own.
+  /// Returns a copy of the scenario for each seed from 1 to `count`, skipping the scenario's current seed.
   func reseeded(_ scenario: Scenario, _ count: UInt64) -> [Scenario] {
     (1..<(count + 1)).filter { $0 != scenario.seed }.map { seed in scenario.changed { $0.seed = seed } }
   }
@@ -294,7 +301,7 @@ package struct Shrinker {
           // The chunks before this one were already tried without success.
           start += taken * chunk
           removed = true
-        } else if items.count <= 8 * chunk || UInt64(items.count) * best.events <= Self.cheapRound,
+        } else if items.count <= 8 * chunk || UInt64(items.count) * best.events <= Self.maxCheapRoundEvents,
           let taken = rests.firstIndex(where: {
             acceptFirst(reseeded(scenario(best.scenario, $0), otherSeeds), stage) != nil
           })

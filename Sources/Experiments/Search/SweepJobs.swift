@@ -1,4 +1,4 @@
-/// One seed at one point of a sweep's grid.
+/// A unit of work in a sweep: one seed to run with one parameter combination.
 package struct SweepJob: Hashable, Sendable {
   /// The index of the point, counted over all scenarios of the sweep.
   package let point: Int
@@ -10,7 +10,7 @@ package struct SweepJob: Hashable, Sendable {
   }
 }
 
-/// A part of a sweep: `3/16` is the third of sixteen.
+/// A subset of a sweep's jobs. For example, `3/16` is the third of 16 shards.
 package struct Shard: Hashable, Sendable {
   /// The 1-based shard number.
   package let number: Int

@@ -3,8 +3,8 @@ import FaultlinePrimitives
 import FaultlineSystem
 import Foundation
 
-/// Runs a sweep's seeds in separate processes. If a process crashes or hangs, this is the result of its seed, and a new
-/// process continues with the next one.
+/// Runs a sweep's seeds in worker processes. If a worker crashes or hangs, the pool records that outcome for the
+/// current seed and starts a new worker for the remaining seeds.
 package struct WorkerPool {
   /// The outcome of a job.
   package enum Outcome: Sendable {
@@ -29,6 +29,8 @@ package struct WorkerPool {
   private let timeout: Duration
   private let scenario: (Int) -> String
 
+  /// Creates a pool of up to `workers` processes, which are started on demand.
+  ///
   /// - Parameters:
   ///   - arguments: the command-line arguments that make the executable a worker.
   ///   - timeout: the real time that one seed may take.
@@ -58,6 +60,8 @@ package struct WorkerPool {
   /// enough that little is lost in a crash.
   private static let queuedSeconds = 0.25
 
+  /// Distributes jobs to the workers until no jobs remain or a callback stops the pool.
+  ///
   /// - Parameters:
   ///   - next: returns the next job; nil if there is none left.
   ///   - take: called once for each job, with its outcome; returns false to stop the pool.
@@ -156,7 +160,7 @@ package struct WorkerPool {
   }
 
   private func readResponses(_ worker: inout Worker, _ take: (SweepJob, Outcome) throws -> Bool) throws -> Bool {
-    worker.process.writeOut()
+    worker.process.flushInput()
     let lines = worker.process.readLines()
     guard !lines.isEmpty else { return true }
     let now = ContinuousClock().now
@@ -174,8 +178,8 @@ package struct WorkerPool {
 
   // MARK: Termination
 
-  /// Returns the current job, if any, and the outcome of a worker that terminated or timed out; nil if it is still
-  /// running.
+  /// Checks whether a worker terminated or timed out. If so, returns the job that it was running, if any, and the
+  /// outcome. Returns nil if the worker is still running.
   private func ended(_ worker: inout Worker) -> (SweepJob?, Outcome)? {
     if ContinuousClock().now - worker.since > timeout, !worker.jobs.isEmpty {
       worker.process.end()

@@ -36,9 +36,10 @@ extension RunStore {
     return try write(stored + report, scenario: summary.scenario, seed: summary.seed, digest: summary.digest)
   }
 
-  /// The run size above which files are compressed, and the file size below which compression is not worthwhile, in
-  /// bytes.
-  private static let compressionThreshold = 10_000_000, minCompressedFileSize = 500_000
+  /// The total size of a run's files, in bytes, above which they are compressed.
+  private static let compressionThreshold = 10_000_000
+  /// The minimum size in bytes of a file that is worth compressing.
+  private static let minCompressedFileSize = 500_000
 }
 
 extension RunResult {
@@ -77,7 +78,7 @@ extension RunStore.File {
       RunStore.File(
         "ledger.json",
         JSONText.document(
-          Ledger(recording, hosts: scenario.hosts.names, words: scenario.words), .indented)),
+          Ledger(recording, hosts: scenario.hosts.names, words: scenario.faultDescription), .indented)),
       RunStore.File(
         TapeFile.name,
         TapeFile.lines(result.tape(version: Version.current), choices: ScenarioWriter.choices(scenario))),

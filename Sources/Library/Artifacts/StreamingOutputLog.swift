@@ -12,6 +12,8 @@ package final class StreamingOutputLog {
   private let file: FileHandle
   private let processes: [String]
 
+  /// Creates and locks the temporary log file for a run.
+  ///
   /// - Parameter processes: the names of all processes, by index.
   package init(in store: RunStore, scenario: String, seed: UInt64, processes: [String]) throws(RunStore.WriteError)
   {

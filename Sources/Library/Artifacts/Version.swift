@@ -22,7 +22,8 @@ package enum Version {
   package static let text =
     commit.isEmpty ? "\(number) (the commit is unknown: built without git or ./faultline)" : current
 
-  /// The first eight digits of the digest of the executable. Two builds of the same version may behave differently.
+  /// Identifies this build by the first eight digits of the executable's digest. The version number is not enough,
+  /// because two builds of the same version may behave differently.
   package static let build: String = {
     guard let bytes = try? Data(contentsOf: URL(fileURLWithPath: "/proc/self/exe"), options: .mappedIfSafe) else {
       return "unknown"

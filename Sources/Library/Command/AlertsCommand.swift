@@ -15,7 +15,7 @@ import FaultlineWorld
 /// `faultline alerts`: tests alerting rules against simulated incidents.
 struct AlertsCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "alerts", abstract: "Test Prometheus alerting rules on the faults of scenarios.",
+    commandName: "alerts", abstract: "Test Prometheus alerting rules against injected faults.",
     discussion: """
       Runs each seed with and without its faults, and evaluates the rules on the metrics with promtool. Prints \
       which alert each fault fires and how soon, which incidents fire none, and which alerts fire without a fault. \
@@ -32,7 +32,7 @@ struct AlertsCommand: AsyncParsableCommand {
   var paths: [String]
 
   @Option(
-    help: ArgumentHelp("Run each scenario with every seed from A to B, instead of its own.", valueName: "A..B"))
+    help: ArgumentHelp("Run each scenario with every seed from A to B, overriding `seed`.", valueName: "A..B"))
   var seeds: SeedRange?
 
   @Option(
@@ -43,7 +43,7 @@ struct AlertsCommand: AsyncParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Store the first run of each scenario in this directory, with alerts in its report.", valueName: "dir"))
+      "Store each scenario's first run in this directory. Its report shows the alerts.", valueName: "dir"))
   var out: String?
 
   @OptionGroup var settings: Settings

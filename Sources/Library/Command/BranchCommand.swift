@@ -41,12 +41,12 @@ struct BranchCommand: ParsableCommand {
       valueName: "A..B"))
   var seeds: SeedRange?
 
-  @Option(help: "Run this seed instead of the scenario's own.")
+  @Option(help: "Override the scenario's random seed.")
   var seed: UInt64?
 
   @OptionGroup var jobs: Jobs
 
-  @Option(help: "Print text, or one JSON object per line for each branch point.")
+  @Option(help: "The output format: text, or one line of JSON per branch point.")
   var format: RunCommand.Format = .text
 
   @Option(

@@ -9,7 +9,7 @@ import FaultlineReports
 import FaultlineSystem
 import FaultlineWorkloads
 
-/// `faultline check`: checks client histories, both from other tools and from runs.
+/// `faultline check`: checks the consistency of client histories recorded by Faultline or by other tools.
 struct CheckCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "check",
@@ -34,7 +34,7 @@ struct CheckCommand: ParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Value of each key before the first operation, such as 0, '[1 2]' or a string; by default none.",
+      "Value of each key before the first operation, such as 0, '[1 2]' or a string (default: unset).",
       valueName: "value"))
   var initial: String?
 
@@ -46,22 +46,22 @@ struct CheckCommand: ParsableCommand {
       valueName: "guarantee"))
   var guarantee: [String] = []
 
-  @Option(help: "The expected total balance of a bank. The default is the total of the first read.")
+  @Option(help: "The expected sum of all balances in the bank workload (default: the sum in the first read).")
   var total: Int64?
 
-  @Flag(help: "Allow the accounts of a bank to be overdrawn.")
+  @Flag(help: "Allow negative account balances in the bank workload.")
   var allowNegativeBalances = false
 
-  @Option(help: "Maximum number of search steps; beyond it, the result is inconclusive.")
+  @Option(help: "The maximum number of search steps. A check that needs more is inconclusive.")
   var maxSteps = Linearizability.defaultBudget
 
   @Option(help: ArgumentHelp("Write an HTML report of the violations.", valueName: "file"))
   var report: String?
 
-  @Option(help: "Print text, or one JSON object per line for each history and guarantee.")
+  @Option(help: "The output format: text, or one line of JSON per history and guarantee.")
   var format: RunCommand.Format = .text
 
-  @Flag(help: "Print nothing about correct histories.")
+  @Flag(help: "Print only histories that do not pass.")
   var quiet = false
 
   private var guarantees: [String] {
@@ -76,7 +76,7 @@ struct CheckCommand: ParsableCommand {
     let known = HistorySubject.store(.kv).guarantees + HistorySubject.transactions.guarantees
     if let name = guarantees.first(where: { !known.contains($0) && IsolationModel(named: $0) == nil }) {
       throw ValidationError(
-        "--guarantee: found '\(name)'; expected one that --help lists" + suggestion(for: name, among: known))
+        "--guarantee: found '\(name)'; expected a guarantee listed by --help" + suggestion(for: name, among: known))
     }
     if let initial, Value(typed: initial) == nil {
       throw ValidationError("--initial must be EDN, JSON or a string; found '\(initial)', which is incomplete")
@@ -132,7 +132,7 @@ struct CheckCommand: ParsableCommand {
     }
     if total != nil || allowNegativeBalances, !subject.isBank {
       let option = total != nil ? "--total" : "--allow-negative-balances"
-      throw ValidationError("\(option) applies to a bank, not to \(subject.description)")
+      throw ValidationError("\(option) applies to the bank workload, not to \(subject.description)")
     }
     subject.adjust(total: total, allowsNegativeBalances: allowNegativeBalances, isLinearizable: !guarantees.isEmpty)
     let check = HistoryCheck(reader: reader, budget: maxSteps) { line.show("checking \(name): \($0) %") }

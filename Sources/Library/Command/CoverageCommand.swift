@@ -10,15 +10,16 @@ import FaultlineSearch
 import FaultlineSystem
 import Foundation
 
-/// `faultline coverage`: counts the states that many seeds reach, and estimates whether more seeds would reach more.
+/// `faultline coverage`: counts the abstract cluster states reached by a range of seeds, and estimates whether
+/// additional seeds would reach new states.
 struct CoverageCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "coverage",
-    abstract: "Count the states and rare events that many seeds reach.",
+    abstract: "Run many seeds, and count the states and rare events reached.",
     discussion: """
       An abstract state describes the cluster without names, terms and indices. For each doubling of the number of \
       seeds, the output shows how many states were new. It also estimates how many remain unseen. The exit code \
-      is that of the worst single run. Unlike 'faultline run', this command applies no checks across seeds.
+      reflects the worst single run. Unlike 'faultline run', this command applies no checks across seeds.
       """)
 
   @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))
@@ -29,7 +30,7 @@ struct CoverageCommand: AsyncParsableCommand {
 
   @OptionGroup var settings: Settings
 
-  @Option(help: "Print text, or one JSON object for each scenario, on standard output.")
+  @Option(help: "The output format: text, or one JSON object per scenario.")
   var format: RunCommand.Format = .text
 
   @Flag(help: "Print only the result and errors, no progress.")
@@ -55,7 +56,8 @@ struct CoverageCommand: AsyncParsableCommand {
       if let first {
         let command = PlannedRun(file: file, seed: first).replay(settings: settings.texts)
         Terminal.log(
-          "\(file.path): \(HumanFormat.count(coverage.failures, "run")) did not pass, the first: \(command)\n")
+          "\(file.path): \(HumanFormat.count(coverage.failures, "run")) did not pass; "
+            + "to reproduce the first: \(command)\n")
       }
       if format == .json {
         try Terminal.write(coverage.line())
@@ -67,8 +69,7 @@ struct CoverageCommand: AsyncParsableCommand {
     if worst != .pass { throw ExitCode(worst.exitCode) }
   }
 
-  /// Runs every seed of one scenario. The results are merged in the order of the seeds, so that the curve is
-  /// reproducible.
+  /// Runs every seed of one scenario. Results are merged in seed order, so that the coverage curve is reproducible.
   ///
   /// - Returns: the coverage, the worst verdict, and the first seed that did not pass.
   private func cover(

@@ -27,15 +27,15 @@ struct CrashesCommand: AsyncParsableCommand {
   @Argument(help: "A scenario file with real programs.", completion: .file(extensions: ["yaml", "yml"]))
   var path: String
 
-  @Option(help: "Run this seed instead of the scenario's own.")
+  @Option(help: "Override the scenario's random seed.")
   var seed: UInt64?
 
   @OptionGroup var settings: Settings
 
   @Option(
     help: """
-      Number of random disk states per crash point, in addition to losing all and no unsynced changes. The default \
-      is 4, or 1 for more than 1,000 points.
+      The number of random disk states to test per crash point. Losing all unsynced changes and losing none are \
+      always tested too. The default is 4, or 1 if there are more than 1,000 crash points.
       """)
   var states: Int?
 
@@ -51,7 +51,7 @@ struct CrashesCommand: AsyncParsableCommand {
       valueName: "time"))
   var until: VirtualTime?
 
-  @Option(help: ArgumentHelp("How long the node stays down.", valueName: "time"))
+  @Option(help: ArgumentHelp("How long a crashed node stays down before it restarts.", valueName: "time"))
   var down = VirtualTime(time: .milliseconds(10))
 
   @Option(help: ArgumentHelp("Run only this shard of the trials, such as 3/16.", valueName: "i/n"))
@@ -65,7 +65,7 @@ struct CrashesCommand: AsyncParsableCommand {
 
   @OptionGroup var jobs: Jobs
 
-  @Flag(help: "Only count the points and the states.")
+  @Flag(help: "Count the crash points and disk states without running the trials.")
   var count = false
 
   @Flag(help: "Rerun trials that already have a result in the output directory.")
@@ -165,7 +165,7 @@ struct CrashesCommand: AsyncParsableCommand {
   private func report(_ trials: [CrashTrials.Trial], _ log: TrialLog, in directory: String) throws {
     let done = trials.compactMap { trial in log.rows[trial.name].map { (trial: trial, row: $0) } }
     guard !done.isEmpty else {
-      throw CommandError(ExitCode(Verdict.inconclusive.exitCode), "this shard has no trials; expected fewer shards")
+      throw CommandError(ExitCode(Verdict.inconclusive.exitCode), "this shard has no trials; use fewer shards")
     }
     let verdicts = Dictionary(done.map { ($0.row.verdict, 1) }, uniquingKeysWith: +)
     let rest = done.count < trials.count ? "; the other shards have \(trials.count - done.count) more" : ""

@@ -41,13 +41,13 @@ struct DoctorCommand: ParsableCommand {
     let above = "Fix the problem above first."
     let overlay = VirtualMachine.overlayUnavailableReason
     return [
-      ("Linux \(release)", "servers", isOld ? "it is older than 5.12" : nil, "Install a newer kernel."),
+      ("Linux \(release)", "servers", isOld ? "the kernel is older than 5.12" : nil, "Install a newer kernel."),
       ("ptrace on x86-64", "virtual time", traced, tracing),
       ("user namespaces", "servers", isolated, traced == nil ? namespaces : above),
       ("overlayfs", "images", overlay, isolated == nil ? "Run: sudo modprobe overlay" : above),
       (
         "two runs of a small scenario", "deterministic results",
-        overlay == nil ? SelfTest.problem() : "it cannot start",
+        overlay == nil ? SelfTest.problem() : "the self-test cannot start",
         overlay == nil ? inContainer : above
       ),
     ]
@@ -69,7 +69,8 @@ struct DoctorCommand: ParsableCommand {
     let free = (try? FileManager.default.attributesOfFileSystem(forPath: existing))?[.systemFreeSize] as? NSNumber
     let problem =
       !FileManager.default.isWritableFile(atPath: existing)
-      ? "it is not writable" : free?.intValue ?? .max < 1 << 30 ? "it has less than 1 GiB of free space" : nil
+      ? "the directory is not writable"
+      : free?.intValue ?? .max < 1 << 30 ? "it has less than 1 GiB of free space" : nil
     return ["skopeo", "umoci"].map {
       check($0, "images", isInstalled: CommandResolver.resolve([$0], in: "/dev") != nil)
     }

@@ -41,22 +41,22 @@ package struct ExportCommand: ParsableCommand, Sendable {
   @Flag(help: "Shift all timestamps so that the longest run ends now. Virtual time begins in the year 2000.")
   var shiftToNow = false
 
-  @Option(help: "Send only this signal.")
+  @Option(help: "Send only this type of telemetry.")
   var only: OTLPFile.Signal?
 
   @Option(help: ArgumentHelp("Add a header to each request; may be repeated.", valueName: "name=value"))
   var header: [String] = []
 
-  @Option(help: "The encoding of requests. VictoriaMetrics accepts only protobuf.")
+  @Option(help: "The encoding of OTLP requests. VictoriaMetrics accepts only protobuf.")
   var encoding = Encoding.json
 
-  @Option(help: "The compression of requests.")
+  @Option(help: "The compression method for OTLP requests.")
   var compression = Compression.gzip
 
   @Option(help: ArgumentHelp("The maximum number of spans or data points in a request.", valueName: "count"))
   var batch = 2_048
 
-  @Option(help: ArgumentHelp("The request timeout.", valueName: "time"))
+  @Option(help: ArgumentHelp("The timeout for each OTLP request.", valueName: "time"))
   var timeout = TimeSpan(argument: "10s")!
 
   @Option(
@@ -120,7 +120,7 @@ package struct ExportCommand: ParsableCommand, Sendable {
       try send(files.filter { $0.signal == signal }, exporter, shift: shift)
     }
     guard !accepted.contains(false) else {
-      throw CommandError(.inputOutput, "\(endpoint): the receiver rejected a part of the data")
+      throw CommandError(.inputOutput, "\(endpoint): the receiver rejected some of the data")
     }
     guard !quiet, only != .traces else { return }
     let from = (Instant.zero.unixNanoseconds + shift) / 1_000_000
@@ -131,8 +131,8 @@ package struct ExportCommand: ParsableCommand, Sendable {
     )
   }
 
-  /// Grafana query parameters that select the first run and a rate window of several samples. Empty if the run's
-  /// files cannot be read.
+  /// The query parameters for a Grafana dashboard URL. They select the first exported run and set the rate window
+  /// to three sampling intervals. Empty if the run's files cannot be read.
   private var variables: String {
     guard let summary = try? RunSummary(json: StoredRun.file("summary.json", of: directories[0]).bytes),
       let scenario = try? StoredRun(path: directories[0]).scenario
@@ -143,7 +143,7 @@ package struct ExportCommand: ParsableCommand, Sendable {
       "&var-scenario=\(summary.scenario)&var-run=\(summary.seed)-\(summary.digest.prefix(8))&var-window=\(window)s"
   }
 
-  /// Sends the files of one signal, and returns whether all of it was accepted.
+  /// Sends the files of one OTLP signal (traces or metrics). Returns true if the receiver accepted all the data.
   private func send(_ files: [OTLPFile], _ exporter: OTLPExporter, shift: Int64) throws -> Bool {
     let signal = files[0].signal
     let total = files.reduce(0) { $0 + $1.items }

@@ -22,7 +22,7 @@ public enum FaultlineTool {
   public static func main(_ programs: [any ScenarioNode.Type] = [], fast: [any FastProgram.Type] = []) async {
     let rejected: [Any] = programs.filter { !$0.addToPrograms() } + fast.filter { !$0.addToPrograms() }
     if let program = rejected.first {
-      Terminal.logError("\(program) has the name of another program; expected a unique type name")
+      Terminal.logError("\(program) has the same name as another program; rename the type")
       exit(ExitCode.validationFailure.rawValue)
     }
     await RootCommand.main()

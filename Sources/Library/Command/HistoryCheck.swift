@@ -37,7 +37,7 @@ enum HistorySubject {
     }
   }
 
-  /// Infers the subject from the first operations of the history. Returns nil if they are ambiguous.
+  /// Infers the model or workload from the first operations of the history. Returns nil if they are ambiguous.
   init?(guessedFrom reader: HistoryReader) throws(HistoryError) {
     let sample = try reader.sample()
     let signs: KeyValuePairs = [
@@ -52,7 +52,8 @@ enum HistorySubject {
     self.init(named: name)
   }
 
-  /// The guarantees that can be checked. The first is the default, except for a workload.
+  /// The names of the consistency guarantees that can be checked. For stores and transactions, the first is the
+  /// default.
   var guarantees: [String] {
     switch self {
     case .store: ["linearizable"] + SessionGuarantee.allCases.map(\.rawValue)
@@ -86,7 +87,7 @@ enum HistorySubject {
   }
 }
 
-/// Reads one history, and checks it.
+/// Parses a client history and checks it against a consistency model or a workload's invariants.
 struct HistoryCheck {
   struct Result {
     /// The outcome of the check. Its `detail` holds the complete message.
@@ -94,7 +95,7 @@ struct HistoryCheck {
     let operations: Int
     var proofs: [Proof] = []
     var explanation: LinearizabilityExplanation?
-    /// The weakest models that transactions violate.
+    /// The names of the weakest isolation models that the history violates.
     var ruledOut: [String] = []
 
     init(_ name: String, _ outcome: Finding.Outcome, _ detail: String, operations: Int) {
@@ -105,7 +106,7 @@ struct HistoryCheck {
 
   let reader: HistoryReader
   let budget: Int
-  /// Called with the percentage of the operations that a search has checked.
+  /// A progress callback that receives the percentage of operations checked for linearizability so far.
   let progress: (Int) -> Void
 
   func results(_ subject: HistorySubject, _ guarantees: [String], initial: Value) throws(HistoryError) -> [Result] {
@@ -130,8 +131,8 @@ struct HistoryCheck {
     let found = isolation.summary.map { "; the check \($0)" } ?? ""
     var result: Result
     switch isolation.verdict(on: .model(model)) {
-    case .passed(let words):
-      result = Result(model.name, .passed, "\(model.name) holds: \(words)\(found)", operations: count)
+    case .passed(let passDetail):
+      result = Result(model.name, .passed, "\(model.name) holds: \(passDetail)\(found)", operations: count)
     case .inconclusive(let inconclusiveReason):
       result = Result(model.name, .inconclusive, "\(model.name): \(inconclusiveReason)\(found)", operations: count)
     case .violated(let proofs):
@@ -146,8 +147,8 @@ struct HistoryCheck {
   private static func result(of workload: any Workload, _ history: History) -> Result {
     let count = history.operations.count
     switch workload.check(history) {
-    case .passed(let words):
-      return Result(workload.name, .passed, "no invariant was violated: \(words)", operations: count)
+    case .passed(let passDetail):
+      return Result(workload.name, .passed, "no invariant was violated: \(passDetail)", operations: count)
     case .inconclusive(let inconclusiveReason):
       return Result(workload.name, .inconclusive, inconclusiveReason, operations: count)
     case .violated(let anomaly):
@@ -210,15 +211,15 @@ struct HistoryCheck {
     }
   }
 
-  /// Explains why no response in this history can be wrong, which leaves nothing to check.
+  /// Explains why the linearizability check is skipped for a history that is trivially linearizable.
   private static func reasonToSkip(_ history: History) -> String {
-    let answers = history.operations.filter { $0.function == .read || $0.function == .cas }
+    let readsAndSwaps = history.operations.filter { $0.function == .read || $0.function == .cas }
     guard !history.operations.isEmpty else { return "the history has no client operations" }
-    guard !answers.isEmpty else { return "the history has no read, so no response can be wrong" }
+    guard !readsAndSwaps.isEmpty else { return "the history has no read, so no response can be wrong" }
     guard Linearizability.isWritten(history) else {
       return "nothing was written, so every read returns the same value"
     }
-    return answers.contains { $0.outcome == .ok }
+    return readsAndSwaps.contains { $0.outcome == .ok }
       ? "every read has a guarantee weaker than linearizability" : "no read succeeded, so no response can be wrong"
   }
 }
@@ -241,7 +242,7 @@ final class HistoryFile {
     guard descriptor >= 0 || errno != ENOENT else {
       throw Unreadable(code: .badInput, reason: "there is no such file")
     }
-    let unreadable = Unreadable(code: .inputOutput, reason: "cannot read it")
+    let unreadable = Unreadable(code: .inputOutput, reason: "cannot read the history file")
     guard descriptor >= 0 else { throw unreadable }
     let handle = FileHandle(fileDescriptor: descriptor, closeOnDealloc: !isInput)
     var status = stat()
@@ -256,7 +257,7 @@ final class HistoryFile {
     withExtendedLifetime(handle) {}
     if bytes.starts(with: Gzip.magic) {
       guard let plain = Gzip.decompressed(Array(bytes)) else {
-        throw Unreadable(code: .badInput, reason: "the file is damaged; expected gzip")
+        throw Unreadable(code: .badInput, reason: "the file is damaged; expected gzip data")
       }
       keep(plain)
     }

@@ -24,7 +24,8 @@ struct HuntCommand: AsyncParsableCommand {
       130 interrupted.
       """)
 
-  @Argument(help: "A scenario file. Its own faults are ignored.", completion: .file(extensions: ["yaml", "yml"]))
+  @Argument(
+    help: "A scenario file. The faults it lists are ignored.", completion: .file(extensions: ["yaml", "yml"]))
   var path: String
 
   @Option(
@@ -34,18 +35,18 @@ struct HuntCommand: AsyncParsableCommand {
       valueName: "time"))
   var time: VirtualTime?
 
-  @Option(help: "The number of additional runs. With 0, only report the existing results.")
+  @Option(help: "The number of runs to add to the hunt. Pass 0 to only report the existing results.")
   var runs: Int?
 
   @Flag(help: "Stop the search at the first failure.")
   var failFast = false
 
-  @Option(help: "The seed of the hunt, instead of the scenario's own.")
+  @Option(help: "The random seed for the search. The default is the scenario's seed.")
   var seed: UInt64?
 
   @OptionGroup var settings: Settings
 
-  @Option(help: ArgumentHelp("Run only this shard of the runs, such as 3/16.", valueName: "i/n"))
+  @Option(help: ArgumentHelp("Run only this shard of the hunt, such as 3/16.", valueName: "i/n"))
   var shard: ShardName?
 
   @Option(help: ArgumentHelp("Output directory. The default is results/hunts/<name>.", valueName: "dir"))
@@ -63,7 +64,7 @@ struct HuntCommand: AsyncParsableCommand {
 
   @OptionGroup var engine: EngineOptions
 
-  @Flag(help: "Only search. Report the findings later with --runs 0.")
+  @Flag(help: "Search without shrinking or reporting failures. Report them later with --runs 0.")
   var noReport = false
 
   @Flag(help: "Generate every run independently, without coverage guidance.")
@@ -121,7 +122,7 @@ struct HuntCommand: AsyncParsableCommand {
     }
     guard !points.contains(where: \.lacksWorkload) else {
       throw CommandError(
-        .badInput, "\(path): a hunt ignores measures, and safety alone proves little; expected a workload")
+        .badInput, "\(path): the scenario has no client operations for a hunt to check; add a workload")
     }
     let first = points[0]
     let hasActions = points.contains { !$0.plan.actions.isEmpty }
@@ -132,7 +133,7 @@ struct HuntCommand: AsyncParsableCommand {
     }
     let times = [first.window.lowerBound, first.window.upperBound].map { HumanFormat.moment($0.count) }
     var own = run.scenario.faults.isEmpty ? "" : " The scenario's own faults are ignored."
-    if points.count > 1 { own += " The \(points.count) points of its sweep share the time." }
+    if points.count > 1 { own += " The search time is split across \(points.count) sweep points." }
     if points.contains(where: \.changesWorkload) {
       own += " Some runs change the workload to expose stale reads."
     }
@@ -157,7 +158,7 @@ struct HuntCommand: AsyncParsableCommand {
     return zip(points, scenario.sweep?.points ?? []).map { ($0, $1.map(\.text).joined(separator: ", ")) }
   }
 
-  /// Executes the baseline run. A cluster that fails without faults would fail in every run.
+  /// Executes the fault-free baseline run, which detects a cluster that is broken regardless of faults.
   private func runWithoutFaults(_ corpus: inout Corpus) throws -> RunResult {
     func perform() throws -> RunResult {
       let result = try? corpus.baseline.run(budget: Run.defaultBudget).perform(progress: { _ in
@@ -174,7 +175,7 @@ struct HuntCommand: AsyncParsableCommand {
       corpus.isGuided = plain.digest == result.digest
       if !corpus.isGuided {
         Terminal.log(
-          "warning: coverage probes change the program's behavior, so the hunt continues as with --independent\n"
+          "warning: coverage probes change the program's behavior, so the hunt falls back to --independent\n"
         )
         result = plain
       }
@@ -266,6 +267,6 @@ struct HuntCommand: AsyncParsableCommand {
     line.clear()
     let wall = HumanFormat.duration(start.elapsed.count)
     let cpu = HumanFormat.duration(ProcessorTime.used.count)
-    Terminal.log("The search took \(wall), and \(cpu) of CPU time. Rerun the command to continue.\n")
+    Terminal.log("The search took \(wall) and used \(cpu) of CPU time. Rerun the command to continue.\n")
   }
 }

@@ -12,7 +12,7 @@ import FaultlineSystem
 import FaultlineWorld
 import Foundation
 
-/// Turns the failures of a hunt into findings, and reports the hunt's coverage.
+/// Shrinks, deduplicates and reports the failures that a hunt found, and summarizes the hunt's coverage.
 struct HuntReport {
   private struct ShrunkFailure {
     var runs: Int
@@ -20,7 +20,7 @@ struct HuntReport {
     let result: RunResult
     let isMinimal: Bool
 
-    /// The deduplication key: the symptom and the kinds of faults required.
+    /// The deduplication key: the failure's symptom and the fault kinds needed to reproduce it.
     var cause: [String] {
       [result.symptom ?? ""] + Set(result.scenario.faults.flatMap(\.actions).map(\.kind)).sorted()
     }
@@ -125,14 +125,15 @@ struct HuntReport {
     }
     guard !counts.isEmpty else {
       return hunt.baseline.startedFiles == nil || !hunt.corpus.isGuided
-        ? "" : "No function coverage: it requires machine code with symbols.\n"
+        ? "" : "Function coverage is unavailable, because it requires native executables with symbols.\n"
     }
     try OutputFile.write(lines.utf8, to: "\(directory)/unreached.txt")
     return
       "Functions called: \(counts.listed).\(lines.isEmpty ? "" : " \(directory)/unreached.txt lists the others.")\n"
   }
 
-  /// Writes an example scenario for the most frequent inconclusive reason, and returns a description of it.
+  /// Finds the most common cause of inconclusive runs and writes a scenario that reproduces it. Returns the text
+  /// for the report, which is empty if there is no such scenario.
   private func mostFrequentInconclusiveReason() throws -> String {
     let groups = rows.map(\.row).filter { $0.verdict == .inconclusive }.grouped(by: \.fingerprint).map(\.elements)
     guard let row = groups.max(by: { $0.count < $1.count })?.first, let trial = row.inconclusiveTrial else {
@@ -150,11 +151,12 @@ struct HuntReport {
     let inconclusiveSettings = hunt.corpus.points.enumerated().filter { !conclusivePoints.contains($0.offset) }.map(
       \.element.settings)
     var inconclusiveReasons = missed.map { "No run reached “\($0)”." }
-    if hunt.openFailures > 0 {
-      inconclusiveReasons.append("Failures of an earlier version have not been rerun yet: \(hunt.openFailures).")
+    if hunt.pendingRerunCount > 0 {
+      inconclusiveReasons.append(
+        "Some failures found in an earlier version have not been rerun yet (\(hunt.pendingRerunCount) remaining).")
     }
     if verdicts[.violation] != nil, shrinkCandidates.isEmpty {
-      inconclusiveReasons.append("The faults of the failed runs are missing; use --fresh.")
+      inconclusiveReasons.append("The fault schedules of the failed runs were not saved; start over with --fresh.")
     }
     let unsettled = rows.filter { $0.row.feedback?.mayHideFailure == true }
     if let (number, row) = unsettled.first {
@@ -177,7 +179,8 @@ struct HuntReport {
 
   // MARK: Findings
 
-  /// The runs to shrink: for each fingerprint, the one with the fewest faults. Ordered round-robin by symptom.
+  /// The runs to shrink: for each failure fingerprint, the run with the fewest faults. The runs are interleaved by
+  /// symptom, so that each symptom is shrunk once before any is shrunk twice.
   private var shrinkCandidates: [(number: Int, runs: Int, scenario: Scenario)] {
     let groups = rows.filter { $0.row.verdict == .violation }.grouped(by: \.row.fingerprint).map(\.elements)
     let ranked = groups.grouped(by: \.[0].row.cause).flatMap { $0.elements.enumerated() }.sorted {
@@ -253,7 +256,7 @@ struct HuntReport {
   private func keep(_ finding: ShrunkFailure, as name: String) throws -> JUnitXML.Case {
     let scenario = finding.result.scenario
     if finding.result.recording.faults.flatMap(\.occurrences).contains(where: { !$0.losses.isEmpty }) {
-      Terminal.log("Rerunning \(name) to find out which data loss causes it.\n")
+      Terminal.log("Rerunning \(name) to find out which data loss causes the failure.\n")
     }
     let result = try Run(scenario).perform(rendersReport: true).diagnosed()
     let sentence = "\(scenario.name) \(result.sentence)"
@@ -273,7 +276,8 @@ struct HuntReport {
     return JUnitXML.Case(summary, attachment: HTMLReportFile.attachment(in: files))
   }
 
-  /// Describes the last 12 faults, which are closest to the failure. If shrinking timed out, there can be 200.
+  /// Describes the last 12 faults, one per line. Earlier faults are only counted, because a scenario that was not
+  /// fully shrunk can have hundreds.
   private static func lines(about faults: [PlannedFault]) -> [String] {
     let last = faults.suffix(12).map(line)
     let hidden = UInt64(faults.count - last.count)

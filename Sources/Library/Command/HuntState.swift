@@ -39,7 +39,7 @@ final class HuntState {
   private static let maxRunsInFlight = 512
 
   let baseline: RunResult
-  /// The behaviors observed in the baseline run.
+  /// The IDs of the behaviors (coverage features) observed in the fault-free baseline run.
   let baselineBehaviors: [UInt64]
   private(set) var corpus: Corpus
   private var novelty = NoveltyFilter()
@@ -50,12 +50,12 @@ final class HuntState {
   /// The smallest fault count that produced each failure fingerprint in this shard.
   private var failures: [String: Int] = [:]
   private var inconclusiveReasons: Set<String?> = []
-  /// A stack of runs from an earlier version of the system that must be rerun.
+  /// A stack of runs that were recorded for an earlier version of the system under test and must be rerun.
   private var outdated: [(number: Int, trial: HuntTrial, hasFailed: Bool)]
   private var nextNumber: Int
-  /// The number of runs started in this shard. `learned` counts those already added to the corpus.
+  /// The number of runs started in this shard.
   private var startedCount = 0
-  private var learned = 0
+  private var learnedCount = 0
 
   init(_ corpus: Corpus, baseline: RunResult, log: TrialLog, shard: Shard) {
     self.corpus = corpus
@@ -92,8 +92,10 @@ final class HuntState {
     log.rows.values.compactMap { row in Int(row.trial).map { ($0, row) } }.sorted { $0.number < $1.number }
   }
 
-  /// The number of failures from an earlier version that have not been rerun yet.
-  var openFailures: Int { log.outdated.count { log.rows[$0.trial] == nil && $0.failed.map(corpus.allows) == true } }
+  /// The number of failures that were found in an earlier version of the system under test and not yet rerun.
+  var pendingRerunCount: Int {
+    log.outdated.count { log.rows[$0.trial] == nil && $0.failed.map(corpus.allows) == true }
+  }
 
   var failsBeforeFaults: Bool { corpus.failsBeforeFaults(after: baseline) }
 
@@ -110,15 +112,15 @@ final class HuntState {
     return counts.map { HumanFormat.count(UInt64($0), $1) }.joined(separator: ", ")
   }
 
-  /// Returns the next run to start, or nil if it must wait for an earlier result.
+  /// Returns the next run to start, or nil if the result of an earlier run is needed first.
   ///
-  /// Each run ignores the most recent eighth of the preceding runs, even if they have finished. This makes the hunt
-  /// deterministic on any number of cores.
+  /// When a run is generated, the most recent eighth of the earlier runs is ignored, even if those runs have
+  /// finished. This makes the hunt deterministic on any number of cores.
   func next() -> (number: Int, job: Corpus.HuntJob)? {
     let known = max(0, startedCount - min(3 + startedCount / 8, Self.maxRunsInFlight))
     guard known <= log.own.count else { return nil }
-    for row in log.own[learned..<known] { learn(row) }
-    learned = known
+    for row in log.own[learnedCount..<known] { learn(row) }
+    learnedCount = known
     startedCount += 1
     // A large corpus must leave time for new runs.
     if let (number, trial, hasFailed) = outdated.last, hasFailed || startedCount.isMultiple(of: 2) {
@@ -166,7 +168,8 @@ final class HuntState {
 }
 
 extension Corpus {
-  /// Returns true if the hunt has one sweep point and a process exited in the baseline run before the fault window.
+  /// Returns true if a process exited in the baseline run before fault injection would have started. Always false
+  /// if the hunt covers several grid points.
   func failsBeforeFaults(after baseline: RunResult) -> Bool {
     guard points.count == 1, let first = baseline.violations.first else { return false }
     return first.invariant.description == "process-runs" && first.at < .zero + points[0].window.lowerBound

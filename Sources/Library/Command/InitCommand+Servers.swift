@@ -67,9 +67,9 @@ extension InitCommand {
     }
     var arguments = command
     var mounts = [String]()
-    for (index, word) in command.enumerated() where !word.isEmpty && (index > 0 || word.contains("/")) {
+    for (index, argument) in command.enumerated() where !argument.isEmpty && (index > 0 || argument.contains("/")) {
       // A directory argument is probably the data directory, which must be on the node's disk.
-      guard case let path = absolutePath(word, in: ""), CommandResolver.exists(path),
+      guard case let path = absolutePath(argument, in: ""), CommandResolver.exists(path),
         !CommandResolver.exists(path + "/.")
       else { continue }
       arguments[index] = path.isWithin(directory) ? "/scenario/" + relativePath(path, from: directory) : path

@@ -33,15 +33,15 @@ struct InitCommand: ParsableCommand {
       "The client workload for a Maelstrom node: \(workloads.joined(separator: ", ")).", valueName: "type"))
   var workload: String?
 
-  @Option(help: "A container image: a reference or a path.")
+  @Option(help: "The container image to run, as a registry reference or a local path.")
   var image: String?
 
-  @Option(help: ArgumentHelp("A Compose file.", valueName: "file"))
+  @Option(help: ArgumentHelp("The Compose file that defines the services to run.", valueName: "file"))
   var compose: String?
 
   @Option(
     name: .customLong("nodes"),
-    help: ArgumentHelp("Node count. The default is 1, or 3 with --workload.", valueName: "number"))
+    help: ArgumentHelp("The number of nodes. The default is 1, or 3 with --workload.", valueName: "number"))
   var count: Int?
 
   var nodes: Int { count ?? (workload == nil ? 1 : 3) }
@@ -52,10 +52,10 @@ struct InitCommand: ParsableCommand {
 
   mutating func validate() throws {
     guard [workload, image, compose].count(where: { $0 != nil }) <= 1 else {
-      throw ValidationError("expected at most one of --workload, --image and --compose")
+      throw ValidationError("use only one of --workload, --image and --compose")
     }
     guard compose == nil || command.isEmpty && count == nil else {
-      throw ValidationError("a Compose file has its own nodes and commands; expected neither with --compose")
+      throw ValidationError("--compose cannot be combined with --nodes or a command")
     }
     workload = Self.clients.compactMap { $0.aliases[workload ?? ""] }.first ?? workload
     if let workload, !Self.workloads.contains(workload) {
@@ -64,10 +64,10 @@ struct InitCommand: ParsableCommand {
           + suggestion(for: workload, among: Self.workloads))
     }
     guard !command.isEmpty || image != nil || compose != nil else {
-      throw ValidationError("no program; expected one after --, such as -- python3 node.py")
+      throw ValidationError("no program given; add a command after --, such as -- python3 node.py")
     }
     guard (1...100).contains(nodes) else {
-      throw ValidationError("--nodes is a number from 1 to 100; found \(nodes)")
+      throw ValidationError("--nodes must be from 1 to 100; found \(nodes)")
     }
   }
 
@@ -146,9 +146,12 @@ struct InitCommand: ParsableCommand {
     }
   }
 
-  /// Returns `word` relative to `directory` if it is the relative path of an existing file; otherwise unchanged.
-  private static func relative(_ word: String, to directory: String) -> String {
-    guard !word.isEmpty, !word.hasPrefix("/"), FileManager.default.fileExists(atPath: word) else { return word }
-    return relativePath(word, from: directory)
+  /// Rewrites a command argument to be relative to `directory` if it is the relative path of an existing file.
+  /// Returns other arguments unchanged.
+  private static func relative(_ argument: String, to directory: String) -> String {
+    guard !argument.isEmpty, !argument.hasPrefix("/"), FileManager.default.fileExists(atPath: argument) else {
+      return argument
+    }
+    return relativePath(argument, from: directory)
   }
 }

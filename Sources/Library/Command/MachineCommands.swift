@@ -13,19 +13,19 @@ struct MachineSelection: ParsableArguments {
   @Argument(help: "A run directory or a scenario file.", completion: .directory)
   var path: String
 
-  @Option(help: ArgumentHelp("The node or client.", valueName: "name"))
+  @Option(help: ArgumentHelp("The node or client whose machine to access.", valueName: "name"))
   var node: String
 
   @Option(
     help: ArgumentHelp(
-      "A time as in output.log, such as 12.5s, or an event number. The default is the end of the run.",
+      "Where to pause the replay: a time from output.log, such as 12.5s, or an event number (default: the end).",
       valueName: "moment"))
   var at: String?
 
-  @Option(help: "Run this seed instead of the scenario's own.")
+  @Option(help: "Override the scenario's random seed.")
   var seed: UInt64?
 
-  /// Replays the run up to the selected time, then calls `body` with the halted run and the host index.
+  /// Replays the run up to the selected time, then calls `body` with the paused run and the selected host's index.
   func visit(
     prepare: @escaping (any MachineAccess, Int) -> Void = { _, _ in },
     _ body: @escaping (Run.PausedRun, Int) throws -> Void
@@ -123,7 +123,7 @@ struct ShellCommand: ParsableCommand {
   }
 }
 
-/// `faultline dump`: saves the stacks, memory and disk of a machine.
+/// `faultline dump`: saves the stack traces, core dumps and disk contents of a simulated machine.
 struct DumpCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "dump",
@@ -163,7 +163,7 @@ struct DumpCommand: ParsableCommand {
 /// `faultline packets`: writes the packets of a run to a pcap file.
 struct PacketsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "packets", abstract: "Replay a run of servers, and write its packets as a pcap file.",
+    commandName: "packets", abstract: "Replay a run of real servers and write its packets to a pcap file.",
     discussion: """
       Records every packet between two hosts at its send time, including lost packets. Use Wireshark or tshark.
       """)
@@ -171,10 +171,10 @@ struct PacketsCommand: ParsableCommand {
   @Argument(help: "A run directory or a scenario file.", completion: .directory)
   var path: String
 
-  @Option(help: ArgumentHelp("The file to write.", valueName: "file"))
+  @Option(help: ArgumentHelp("The pcap file to write.", valueName: "file"))
   var out: String
 
-  @Option(help: "Run this seed instead of the scenario's own.")
+  @Option(help: "Override the scenario's random seed.")
   var seed: UInt64?
 
   func run() throws {

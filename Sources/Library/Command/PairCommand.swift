@@ -5,7 +5,7 @@ import FaultlineScenarios
 import FaultlineSystem
 import Foundation
 
-/// `faultline pair`: measures the effect of a setting.
+/// `faultline pair`: measures the effect of a setting by running the same seeds with and without it.
 struct PairCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "pair",
@@ -14,7 +14,7 @@ struct PairCommand: ParsableCommand {
       Sweeps every scenario twice with the same seeds: once as it is, and once with the setting given by \
       --without. The results are stored continuously in DIR/with and DIR/without, and the same command resumes \
       an interrupted sweep. A seed makes the same random choices in both sweeps, so the differences are calculated \
-      for each seed, with 95 % intervals. The p-values of each measure are adjusted for the number of its rows \
+      for each seed, with 95 % intervals. The p-values of each measure are adjusted for multiple comparisons \
       (Holm).
 
       Exit codes: 0 both sweeps are done, whatever the verdicts · 65 no scenario · 70 a seed crashed, hung or ran \
@@ -26,7 +26,8 @@ struct PairCommand: ParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Add this setting in one of the two sweeps, such as cluster.mesh.healing=off.", valueName: "key=value"))
+      "The setting that disables the feature under test, such as cluster.mesh.healing=off.", valueName: "key=value")
+  )
   var without: String
 
   @Option(help: ArgumentHelp("Run the seeds from A to B.", valueName: "A..B"))
@@ -36,23 +37,23 @@ struct PairCommand: ParsableCommand {
   var out: String
 
   @Option(
-    help: ArgumentHelp("Measures in the table, such as availability,client_latency.p99.", valueName: "names"))
+    help: ArgumentHelp("The measures to compare, such as availability,client_latency.p99.", valueName: "names"))
   var measures = "availability"
 
   @Option(
     help: ArgumentHelp(
-      "Update the table in this Markdown file. A file without a marked table is replaced.", valueName: "file"))
+      "Update the table in this Markdown file. If it has no table markers, it is overwritten.", valueName: "file"))
   var report: String?
 
   @OptionGroup var settings: Settings
 
-  @Option(help: ArgumentHelp("Wall-clock timeout for one seed.", valueName: "duration"))
+  @Option(help: ArgumentHelp("Wall-clock timeout for each run.", valueName: "duration"))
   var timeout = TimeSpan(argument: "60s")!
 
   @Option(help: "Number of worker processes; by default one for each core.")
   var jobs: Int?
 
-  @Flag(help: "Print no progress and no table, only errors.")
+  @Flag(help: "Print only errors, without progress or the results table.")
   var quiet = false
 
   func validate() throws {
@@ -94,7 +95,7 @@ struct PairCommand: ParsableCommand {
     }
   }
 
-  /// The command that regenerates the table.
+  /// The command line that regenerates the comparison table.
   private var command: String {
     var arguments =
       ["./faultline", "pair"] + paths + ["--without", without, "--seeds", seeds.defaultValueDescription]

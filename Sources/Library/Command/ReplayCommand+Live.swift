@@ -9,10 +9,13 @@ import FaultlineWorld
 import Foundation
 
 extension ReplayCommand {
-  /// Replays a live run or node recordings. Returns nil if the path is neither.
+  /// Replays the recorded inputs of a live run or of individual nodes. Returns nil if `path` has no such
+  /// recordings.
   func replayLive() throws -> RunSummary? {
     func rejectOptions() throws {
-      guard choose.isEmpty, !logging.log else { throw ValidationError("--choose and --log are for simulated runs") }
+      guard choose.isEmpty, !logging.log else {
+        throw ValidationError("--choose and --log require a simulated run")
+      }
     }
     if let run = try RecordedRun(directory: path) {
       try rejectOptions()
@@ -39,7 +42,7 @@ extension RecordedRun {
       summary.digest == simulation.digest.hexadecimal
     else {
       throw CommandError(
-        .badInput, "\(directory): the recordings do not match summary.json; expected both to be unmodified")
+        .badInput, "\(directory): the recordings do not match summary.json; a file may have been modified")
     }
     return (summary, simulation.eventTrace())
   }

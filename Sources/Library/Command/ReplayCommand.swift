@@ -12,7 +12,7 @@ import FaultlineSystem
 import FaultlineWorld
 import Foundation
 
-/// `faultline replay`: reproduces a run exactly, or with modified choices.
+/// `faultline replay`: reproduces a stored run, optionally overriding some of its random choices.
 struct ReplayCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "replay", abstract: "Replay a run from its directory, and stop if it diverges.",
@@ -31,16 +31,16 @@ struct ReplayCommand: AsyncParsableCommand {
   @Option(
     help: ArgumentHelp(
       """
-      Pin a random choice, as under a scenario's choices: \
+      Override a random choice, in the syntax of the scenario key 'choices', such as \
       '{message: VoteReply, from: n2, to: n1, number: 0, drop: true}'; may be repeated.
       """,
       valueName: "choice"))
   var choose: [String] = []
 
-  @Option(help: ArgumentHelp("Store the files of a changed run below this directory.", valueName: "dir"))
+  @Option(help: ArgumentHelp("The output directory for a replay with modified choices.", valueName: "dir"))
   var out: String = "results/runs"
 
-  @Option(help: "Print text, or one JSON summary object, on standard output.")
+  @Option(help: "The output format: text, or a JSON summary.")
   var format: RunCommand.Format = .text
 
   @Flag(help: "Print no summary, only errors.")
@@ -61,15 +61,15 @@ struct ReplayCommand: AsyncParsableCommand {
     telemetry.logsCalls = logging.logsCalls
     let run = Run(directory.scenario, seed: directory.seed, telemetry: telemetry)
     // The tape does not apply to a run with modified choices.
-    var follower = directory.hasOtherChoices ? nil : TapeVerifier(directory.tape)
+    var verifier = directory.hasOtherChoices ? nil : TapeVerifier(directory.tape)
     let result = try? run.perform(
       rendersReport: directory.hasOtherChoices,
-      progress: { follower?.follows($0) != false && !Interruption.isRequested },
+      progress: { verifier?.follows($0) != false && !Interruption.isRequested },
       log: log)
-    if let result { _ = follower?.ends(result) }
+    if let result { _ = verifier?.ends(result) }
     // An interruption changes what real processes do.
     if Interruption.isRequested { throw ExitCode.interrupted }
-    if let drift = follower?.drift { throw Self.error(drift, directory) }
+    if let drift = verifier?.drift { throw Self.error(drift, directory) }
     guard let result else { throw ExitCode.interrupted }
     try finish(result.diagnosed(), directory, start.elapsed)
   }
@@ -152,13 +152,13 @@ struct InspectCommand: ParsableCommand {
   var path: String
 
   @Option(
-    help: ArgumentHelp("A time, such as 12.5s, or an event number.", valueName: "moment"))
+    help: ArgumentHelp("The point to inspect: a time, such as 12.5s, or an event number.", valueName: "moment"))
   var at: String
 
-  @Option(help: "Run this seed instead of the scenario's own.")
+  @Option(help: "Override the scenario's random seed.")
   var seed: UInt64?
 
-  @Option(help: "Print text or JSON.")
+  @Option(help: "The output format.")
   var format: RunCommand.Format = .text
 
   func run() throws {

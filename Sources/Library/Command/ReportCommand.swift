@@ -40,7 +40,7 @@ struct ReportCommand: ParsableCommand {
   )
   var out: String?
 
-  @Flag(help: "Print a text summary of at most 40 lines on standard output instead.")
+  @Flag(help: "Print a text summary of at most 40 lines instead of writing the HTML report.")
   var text = false
 
   @Option(
@@ -90,7 +90,7 @@ struct ReportCommand: ParsableCommand {
   private func drawSweep() throws {
     guard !text, svg == nil else {
       throw ValidationError(
-        "--text and --svg are for a run; \(path) is a sweep; use 'faultline results' for text")
+        "--text and --svg require a run, but \(path) is a sweep; use 'faultline results' for text")
     }
     let results = try ResultSet.open(path)
     try write(
@@ -136,7 +136,7 @@ struct ReportCommand: ParsableCommand {
           || record.trace != nil && directory.tape.end.digest.hexadecimal != record.summary.digest
       {
         throw RunRecord.Unreadable(
-          "summary.json and \(TapeFile.name) belong to different runs; expected files from one run")
+          "summary.json and \(TapeFile.name) belong to different runs; use files from the same run")
       }
       return record
     } catch {
@@ -147,13 +147,13 @@ struct ReportCommand: ParsableCommand {
   /// Replays the run and returns its event trace.
   private func trace(of directory: StoredRun) throws(RunRecord.Unreadable) -> EventTrace {
     guard !directory.hasOtherChoices else {
-      throw RunRecord.Unreadable("its choices were edited, so it is a different run")
+      throw RunRecord.Unreadable("the recorded random choices were edited, so a replay would differ")
     }
     let display = ProgressDisplay(isOn: !quiet, runs: 1)
     defer { display.clear() }
     let run = Run(directory.scenario, seed: directory.seed, telemetry: .off)
     guard let (trace, end) = run.trace(progress: display.follow(directory.scenario)) else {
-      throw RunRecord.Unreadable("it was interrupted")
+      throw RunRecord.Unreadable("the replay was interrupted")
     }
     guard end.digest == directory.tape.end.digest else {
       let maker =

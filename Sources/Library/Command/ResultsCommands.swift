@@ -10,19 +10,19 @@ import Foundation
 
 /// Output options shared by the commands that show sweep results.
 struct ResultsOutput: ParsableArguments {
-  @Option(help: "Print a table, or one JSON object, on standard output.")
+  @Option(help: "The output format: a text table, or one JSON object.")
   var format: RunCommand.Format = .text
 
   @Option(
     help: ArgumentHelp(
       """
-      Print one Markdown table of these measures instead, such as availability,client_latency.p99, with a row for \
+      Print only these measures as a Markdown table, such as availability,client_latency.p99, with a row for \
       each combination of settings.
       """,
       valueName: "names"))
   var measures: MeasureNames?
 
-  @Option(help: ArgumentHelp("Also write the table as CSV to this file.", valueName: "file"))
+  @Option(help: ArgumentHelp("Also write the results as CSV to this file.", valueName: "file"))
   var csv: String?
 
   @Option(
@@ -67,8 +67,8 @@ struct ResultsOutput: ParsableArguments {
 /// `faultline results`: shows the results of a sweep.
 struct ResultsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "results", abstract: "Show the results of a sweep, with 95 % intervals.",
-    discussion: "The exit code is that of the sweep's worst seed.")
+    commandName: "results", abstract: "Show the results of a sweep, with 95 % confidence intervals.",
+    discussion: "The exit code reflects the worst verdict in the sweep.")
 
   @Argument(help: "The directory of a sweep.", completion: .directory)
   var directory: String
@@ -89,7 +89,7 @@ struct MergeCommand: ParsableCommand {
     commandName: "merge", abstract: "Merge the shards of a sweep.",
     discussion: """
       The shards must have no seed in common, and must come from the same scenarios and the same version. The exit \
-      code is that of the sweep. It is also 2 if all runs passed, but some runs of the sweep are missing.
+      code reflects the worst verdict. It is 2 if no run failed but some runs of the sweep are missing.
       """)
 
   @Argument(help: "The directories of the shards.", completion: .directory)
@@ -97,7 +97,7 @@ struct MergeCommand: ParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Write the merged results to this directory, which must have no results yet.", valueName: "dir")
+      "Write the merged results to this directory, which must not already contain results.", valueName: "dir")
   )
   var out: String
 
@@ -139,7 +139,7 @@ struct CompareCommand: ParsableCommand {
     help: ArgumentHelp("Limit how much worse a measure may get; may be repeated.", valueName: "measure=+amount"))
   var threshold: [String] = []
 
-  @Option(help: "Print a table, or one JSON object, on standard output.")
+  @Option(help: "The output format: a text table, or one JSON object.")
   var format: RunCommand.Format = .text
 
   @Option(help: ArgumentHelp("Also write the comparison as an HTML report to this file.", valueName: "file"))

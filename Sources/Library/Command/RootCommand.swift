@@ -3,8 +3,8 @@ import FaultlineArtifacts
 import FaultlineCommandCore
 import FaultlineLanguage
 
-/// The root of the command line. Besides parsing arguments, this module orchestrates runs, sweeps, hunts and crash
-/// trials, and decides whether their stored results are still valid.
+/// The top-level `faultline` command. Besides parsing arguments, this module orchestrates runs, sweeps, hunts and
+/// crash trials, and decides whether their stored results are still valid.
 struct RootCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: Invocation.executable.lastPathComponent,
@@ -14,7 +14,7 @@ struct RootCommand: AsyncParsableCommand {
       65 bad input · 69 toolchain missing · 70 internal error · 74 input or output failed · 130 interrupted.
       """,
     version: Version.text,
-    subcommands: [TwinCommand.self, SweepWorkerCommand.self],
+    subcommands: [SecondProcessCommand.self, SweepWorkerCommand.self],
     groupedSubcommands: [
       CommandGroup(
         name: "Main",
@@ -56,7 +56,7 @@ struct RootCommand: AsyncParsableCommand {
       exit(withError: error)
     }
     // The parent of a twin process has already printed the warnings.
-    if !(command is TwinCommand) { Deprecations.warnAboutKeys() }
+    if !(command is SecondProcessCommand) { Deprecations.warnAboutKeys() }
     do {
       if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
     } catch {
@@ -64,8 +64,8 @@ struct RootCommand: AsyncParsableCommand {
     }
   }
 
-  /// A better error message for an unknown command, or for an option that belongs to another command; nil if the
-  /// message of the argument parser is sufficient.
+  /// Returns a more helpful error message for an unknown command or for an option that belongs to another command.
+  /// Returns nil if the argument parser's message is sufficient.
   private static func advice(on message: String, arguments: [String]) -> String? {
     let commands = configuration.subcommands.filter { $0.configuration.shouldDisplay }
     let names = commands.compactMap { $0.configuration.commandName } + ["help"]

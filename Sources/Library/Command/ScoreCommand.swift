@@ -34,12 +34,14 @@ struct ScoreCommand: ParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Score this program, such as 'python3 planner.py'; may be repeated. Arguments are split on spaces.",
+      "Score this external policy, such as 'python3 planner.py'; may be repeated. Arguments are split on spaces.",
       valueName: "command"))
   var command: [String] = []
 
   @Option(
-    help: ArgumentHelp("What the programs replace: plan, analysis, analysis,plan or loop.", valueName: "phases"))
+    help: ArgumentHelp(
+      "The control loop phases that --command replaces: plan, analysis, analysis,plan or loop.", valueName: "phases"
+    ))
   var replaces = "plan"
 
   @Option(help: ArgumentHelp("Run the seeds from A to B.", valueName: "A..B"))
@@ -48,7 +50,7 @@ struct ScoreCommand: ParsableCommand {
   @Option(help: ArgumentHelp("Store the results in this directory.", valueName: "dir"))
   var out = "results/runs/score"
 
-  @Option(help: ArgumentHelp("Update the marked table in this Markdown file.", valueName: "file"))
+  @Option(help: ArgumentHelp("Update the score table in this Markdown file.", valueName: "file"))
   var report: String?
 
   @OptionGroup var settings: Settings
@@ -59,7 +61,7 @@ struct ScoreCommand: ParsableCommand {
   @Option(help: "Number of worker processes; by default one for each core.")
   var jobs: Int?
 
-  @Flag(help: "Print no progress and no table, only errors.")
+  @Flag(help: "Print only errors, without progress or the results table.")
   var quiet = false
 
   private static let key = "cluster.mesh.healing.policy"
@@ -76,14 +78,14 @@ struct ScoreCommand: ParsableCommand {
     }
   }
 
-  /// The name of each policy in the tables, and its value in a scenario.
+  /// The policies to score, each with its display name and the YAML value that selects it in a scenario.
   private var policies: [(name: String, value: String)] {
     let defaults = command.isEmpty ? Self.included : [Scores.defaultPolicy]
     let named = policy.isEmpty ? defaults : policy.filter { $0 != "none" && $0 != "oracle" }
     let programs = command.distinct.map { line in
-      let words = CanonicalYAML.list(
+      let arguments = CanonicalYAML.list(
         line.split(whereSeparator: \.isWhitespace).map { CanonicalYAML.word(String($0)) })
-      return (line, "{command: \(words), replaces: [\(replaces)]}")
+      return (line, "{command: \(arguments), replaces: [\(replaces)]}")
     }
     return (["none"] + named.distinct).map { ($0, CanonicalYAML.word($0)) } + programs + [("oracle", "oracle")]
   }
@@ -108,7 +110,7 @@ struct ScoreCommand: ParsableCommand {
     guard !quiet else { return }
     try Terminal.print(scores.markdown)
     Terminal.log(
-      "Means over the seeds, with 95 % intervals. The report is \(out)/score.html, and the runs are in \(out)/runs.csv.\n"
+      "Values are means with 95 % intervals. The report is \(out)/score.html; the runs are in \(out)/runs.csv.\n"
     )
   }
 
@@ -124,7 +126,7 @@ struct ScoreCommand: ParsableCommand {
     }
   }
 
-  /// Runs a fresh sweep. Stops at the first failure, because a run that ends early has no comparable utility.
+  /// Runs the sweep from scratch. Stops at the first failure, because a run that ends early cannot be scored.
   private func sweep(_ grid: SweepGrid) throws -> ResultSet {
     let directory = out + "/sweep"
     do {
@@ -148,7 +150,7 @@ struct ScoreCommand: ParsableCommand {
     let summary = try results.summary()
     if let count = summary.verdicts[.inconclusive], count > 0, !quiet {
       Terminal.log(
-        "Inconclusive runs count too, such as those in which a fault had no effect: \(count), see 'faultline results \(directory)'.\n"
+        "Inconclusive runs included in the scores: \(count). For details, see 'faultline results \(directory)'.\n"
       )
     }
     guard let failure = summary.groups.first(where: \.verdict.isFailure) else { return results }
@@ -158,7 +160,8 @@ struct ScoreCommand: ParsableCommand {
     )
   }
 
-  /// The path of the default suite: in the working directory, the installation, or this executable's checkout.
+  /// The path of the default scenario suite. The lookup tries the working directory, then the installation, then
+  /// the source checkout that contains this executable.
   private static var includedSuite: String {
     let directories = sequence(first: Invocation.executable.resolvingSymlinksInPath()) {
       $0.pathComponents.count > 1 ? $0.deletingLastPathComponent() : nil

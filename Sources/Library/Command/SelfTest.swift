@@ -16,7 +16,8 @@ enum SelfTest {
     x-faultline: {duration: 10s}
     """
 
-  /// The containers' entry point. Prints its memory map, so that address randomization makes the runs differ.
+  /// The script that the self-test's containers run. It prints its own memory map, so that any address
+  /// randomization shows up as a difference between runs.
   private static let script = """
     #!/bin/sh
     set -e
@@ -27,7 +28,7 @@ enum SelfTest {
     exec /bin/sleep 999
     """
 
-  /// Runs the self-test and describes the failure. Returns nil if both runs pass with the same digest.
+  /// Runs the self-test scenario twice. Returns an error message, or nil if both runs pass with the same digest.
   static func problem() -> String? {
     let temporary = FaultlineProcesses.ScratchDirectory()
     defer { extendLifetime(temporary) }
@@ -39,9 +40,9 @@ enum SelfTest {
         ["/bin/sh", "-c", command, Invocation.executable.path, directory], errors: .output,
         environment: ["FAULTLINE_CACHE": "\(directory)/cache", "NO_COLOR": "1"])
       let output = run.rest().split(separator: "\n").map { "\n      \($0)" }.joined()
-      return run.wait().status == 0 ? nil : "it failed with this output:\(output)"
+      return run.wait().status == 0 ? nil : "the self-test failed with this output:\(output)"
     } catch {
-      return "it cannot be prepared in \(directory): \(error)"
+      return "cannot set up the self-test in \(directory): \(error)"
     }
   }
 

@@ -25,7 +25,7 @@ struct ShrinkCommand: ParsableCommand {
   @Argument(help: "A scenario file or a run directory.", completion: .file(extensions: ["yaml", "yml"]))
   var path: String
 
-  @Option(help: "Run this seed instead of the scenario's own.")
+  @Option(help: "Override the scenario's random seed.")
   var seed: UInt64?
 
   @OptionGroup var settings: Settings
@@ -36,8 +36,8 @@ struct ShrinkCommand: ParsableCommand {
   @Option(
     help: ArgumentHelp(
       """
-      Write the small scenario to this file. The default is smallest.yaml in the directory of the run, whose report \
-      then shows it, or results/shrunk/<name>-<seed>.yaml for a scenario file.
+      Write the shrunk scenario to this file. For a run directory, the default is smallest.yaml in that \
+      directory, where the report picks it up. For a scenario file, it is results/shrunk/<name>-<seed>.yaml.
       """,
       valueName: "file"))
   var out: String?
@@ -47,7 +47,7 @@ struct ShrinkCommand: ParsableCommand {
   @Flag(help: "Pin the random choices that the failure needs, so that the scenario fails with any seed.")
   var pin = false
 
-  @Flag(help: "Print no progress and no summary, only errors.")
+  @Flag(help: "Print only errors; omit progress and the summary.")
   var quiet = false
 
   func run() throws {
@@ -71,7 +71,7 @@ struct ShrinkCommand: ParsableCommand {
       if Interruption.isRequested { throw ExitCode.interrupted }
       throw CommandError(
         ExitCode(Verdict.inconclusive.exitCode),
-        "\(scenario.name), seed \(seed): the run does not fail; expected one that does")
+        "\(scenario.name), seed \(seed): the run does not fail; only a failing run can be shrunk")
     }
     shrinker.shrink()
     searchEnd = end
@@ -94,7 +94,8 @@ struct ShrinkCommand: ParsableCommand {
 
   private var isRun: Bool { !ScenarioFiles.isScenario(path) }
 
-  /// Returns the default output path. It is inside the run directory only if the run's own seed is used.
+  /// Returns the default path for the shrunk scenario. The path is in the run directory when a stored run is shrunk
+  /// without `--seed`, and in `results/shrunk` otherwise.
   private func defaultFile(_ scenario: Scenario, _ seed: UInt64) -> String {
     isRun && self.seed == nil
       ? "\(path)/\(RunRecord.smallestName)" : "results/shrunk/\(scenario.name)-\(seed).yaml"
@@ -119,7 +120,7 @@ struct ShrinkCommand: ParsableCommand {
       case (false, true): "No single fault or operation can be removed. Removing nodes was not tried."
       case (true, _):
         "No single fault can be removed. Removing operations\(keepsNodes ? " or nodes" : "") was not tried, "
-          + "because the clients choose their own."
+          + "because the clients choose their own operations."
       }
     let end =
       shrinker.isMinimal
@@ -128,7 +129,7 @@ struct ShrinkCommand: ParsableCommand {
     let seeds =
       shrinker.isPinned
       ? ["It fails with any seed."]
-      : pin ? ["It fails with this seed: its random choices could not be pinned."] : []
+      : pin ? ["The scenario needs this seed to fail, because its random choices could not be pinned."] : []
     let lines = [
       "From \(describe(before)) of \(name) with seed \(seed)", "to \(describe(after)), in \(shrinker.runs) runs.",
       end,
@@ -145,7 +146,7 @@ struct ShrinkCommand: ParsableCommand {
 }
 
 extension Scenario {
-  /// The scenario under a new name, so that the small scenario is not mistaken for the original.
+  /// Returns a copy whose name ends in `-small`, so that the shrunk scenario is not mistaken for the original.
   fileprivate func named(_ name: String) -> Scenario {
     var scenario = self
     scenario.name = String(name.prefix(58)) + "-small"

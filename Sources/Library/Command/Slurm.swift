@@ -7,7 +7,7 @@ import Foundation
 struct EngineOptions: ParsableArguments {
   enum Engine: String, ExpressibleByArgument, CaseIterable { case local, slurm }
 
-  @Option(help: "Run on this machine, or as a Slurm job array.")
+  @Option(help: "Where to execute the runs: on this machine, or as a Slurm job array.")
   private var engine = Engine.local
 
   @Option(help: ArgumentHelp("With Slurm: the number of shards, each of which uses one core.", valueName: "n"))
@@ -79,7 +79,7 @@ struct Slurm {
     let text = tool.rest()
     switch tool.wait().status {
     case 0: return text
-    case 127: throw CommandError(.missingTool, "\(name) was not found; expected Slurm's commands on the PATH")
+    case 127: throw CommandError(.missingTool, "\(name) was not found; add Slurm's commands to the PATH")
     default:
       throw CommandError(
         .internalError, "\(name): \(tool.errorOutput.trimmingCharacters(in: .whitespacesAndNewlines))")

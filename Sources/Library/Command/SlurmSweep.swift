@@ -35,7 +35,7 @@ struct SlurmSweep {
     let everything = SweepJobs(grid.points.map { .init(seeds: $0.seeds, finished: []) })
     let runs = everything.reduce(0) { count, _ in count + 1 }
     let count = command.engine.shards ?? min(max(runs / Self.minRunsPerShard, 1), Slurm.maxShards)
-    try keepPlan(count)
+    try savePlan(count)
     for number in 1...count where isFinished(number, of: count, runs) {
       _ = try versions.resume(ResultSet.open(part(number), readOnly: false))
     }
@@ -83,9 +83,10 @@ struct SlurmSweep {
     return (try ResultSet.open(directory), .done)
   }
 
-  /// The results of a sweep that is already merged. Throws if the directory holds another sweep.
+  /// Returns the results of a sweep that was already merged. Throws if the directory holds a different sweep.
   ///
-  /// Returns nil and deletes the results if the sweep must run again, because shards merge only into a new file.
+  /// If the sweep must run again, returns nil and deletes the old results, because shards can only be merged into a
+  /// new file.
   private func finished(_ versions: SweepVersions) throws -> ResultSet? {
     let results = try ResultSet.open(directory, readOnly: false)
     let (sets, hasDiscarded) = try versions.resume(results)
@@ -111,8 +112,9 @@ struct SlurmSweep {
 
   // MARK: Files
 
-  /// Saves the sharding plan. Throws if the directory has a different plan, because seeds would run twice.
-  private func keepPlan(_ count: Int) throws {
+  /// Saves the sharding plan. Throws if the directory already has a different plan, because mixing two plans would
+  /// run some seeds twice.
+  private func savePlan(_ count: Int) throws {
     try ConfinedPath(directory).rejectSymlinksRecursively()
     let path = "\(jobDirectory)/plan"
     let plan = ([Version.build, "\(count)"] + command.taskArguments).joined(separator: "\n") + "\n"
@@ -131,8 +133,9 @@ struct SlurmSweep {
   /// Returns true if a shard exited and each of its seeds has a result. A crash counts as a result.
   private func isFinished(_ number: Int, of count: Int, _ runs: Int) -> Bool {
     // Runs are assigned round-robin, so the first shards may have one extra.
-    let mine = runs / count + (number <= runs % count ? 1 : 0)
-    return FileManager.default.fileExists(atPath: exitCodePath(number)) && ResultSet.count(in: part(number)) == mine
+    let expectedRuns = runs / count + (number <= runs % count ? 1 : 0)
+    return FileManager.default.fileExists(atPath: exitCodePath(number))
+      && ResultSet.count(in: part(number)) == expectedRuns
   }
 
   private func script(_ count: Int) -> String {

@@ -17,7 +17,7 @@ struct ValidateCommand: ParsableCommand {
 
   @OptionGroup var settings: Settings
 
-  @Flag(help: "Print each scenario with all default values.")
+  @Flag(help: "Print each scenario with its default values filled in.")
   var show = false
 
   @Flag(help: "Print nothing if all scenarios are valid.")
@@ -41,11 +41,11 @@ struct ListCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "list", abstract: "List scenarios with their descriptions.")
 
-  @Argument(help: "Scenario files and directories; by default the directories in scenarios.")
+  @Argument(help: "Scenario files and directories. Defaults to the subdirectories of scenarios/.")
   var paths: [String] = []
 
   func run() throws {
-    let files = try ScenarioFiles.validate(paths.isEmpty ? try Self.subjects() : paths)
+    let files = try ScenarioFiles.validate(paths.isEmpty ? try Self.scenarioDirectories() : paths)
     ScenarioFiles.warnAboutSkippedEntries(in: paths)
     for file in files {
       let scenario = file.scenario
@@ -57,8 +57,8 @@ struct ListCommand: ParsableCommand {
     }
   }
 
-  /// Every directory directly in `scenarios` that holds scenarios.
-  private static func subjects() throws -> [String] {
+  /// Returns the immediate subdirectories of `scenarios` that contain scenario files.
+  private static func scenarioDirectories() throws -> [String] {
     let home = ScenarioFiles.included("scenarios")
     let names = (try? FileManager.default.contentsOfDirectory(atPath: home)) ?? []
     let directories = names.sorted().map { "\(home)/\($0)" }.filter {
@@ -77,7 +77,8 @@ struct SchemaCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "schema", abstract: "Print the JSON Schema of scenario files.")
 
-  /// A Markdown document whose key tables to regenerate. Used to maintain the documentation.
+  /// The path of a Markdown document in which to regenerate the tables of scenario keys. Used to maintain the
+  /// documentation.
   @Option(
     help: ArgumentHelp("Print this document with updated tables of keys instead.", visibility: .hidden),
     completion: .file(extensions: ["md"]))

@@ -47,7 +47,8 @@ struct Sweep {
     return (results, stop)
   }
 
-  /// The number of runs in this shard, and the jobs among them that have no result yet.
+  /// Returns the total number of runs in this shard (`requested`), together with the jobs that have no result yet
+  /// (`left`).
   private func jobs(_ results: ResultSet, _ sets: [Int64]) throws -> (requested: Int, left: SweepJobs) {
     var finished: [[Set<Int64>]] = []
     for (index, set) in grid.sets.enumerated() {
@@ -95,7 +96,7 @@ struct Sweep {
 
   private func response(_ job: SweepJob, _ outcome: WorkerPool.Outcome) throws -> WorkerResponse {
     func ended(_ verdict: Verdict, _ shape: String, _ sentence: String) -> WorkerResponse {
-      let fingerprint = FailureFingerprint(check: verdict.words, role: "", detail: shape).description
+      let fingerprint = FailureFingerprint(check: verdict.displayName, role: "", detail: shape).description
       return WorkerResponse(
         row: RunRow(seed: job.seed, endedAs: verdict, fingerprint: fingerprint, sentence: sentence))
     }
@@ -107,8 +108,8 @@ struct Sweep {
         let text = String(decoding: line.prefix(80), as: UTF8.self)
         throw WorkerPool.WorkerError(description: "a worker process returned '\(text)'; expected a run result")
       }
-    case .crashed(let reason, let said):
-      let cause = Self.cause(said)
+    case .crashed(let reason, let errorOutput):
+      let cause = Self.cause(errorOutput)
       return ended(.crashed, cause ?? reason, "crashed: its process was \(reason)\(cause.map { ": \($0)" } ?? "")")
     case .outOfMemory:
       let limit = HumanFormat.figure(Double(memory) / Double(1 << 30), unit: "GiB")
@@ -119,9 +120,9 @@ struct Sweep {
     }
   }
 
-  /// The line of a process's error output that names the cause.
-  private static func cause(_ said: String) -> String? {
-    let lines = said.split(whereSeparator: \.isNewline).map { $0.trimmingCharacters(in: .whitespaces) }
+  /// Returns the line of a crashed worker's error output that most likely explains the crash.
+  private static func cause(_ errorOutput: String) -> String? {
+    let lines = errorOutput.split(whereSeparator: \.isNewline).map { $0.trimmingCharacters(in: .whitespaces) }
     let line = lines.first { $0.contains("atal error") } ?? lines.first { $0.contains("error") } ?? lines.first
     return line.map { String($0.prefix(300)) }
   }
@@ -147,18 +148,19 @@ struct Sweep {
     case .interrupted:
       Terminal.log("Interrupted; finished runs are kept. Rerun the command to resume.\n")
     case .outOfBudget:
-      if !isQuiet { Terminal.log("The budget is exhausted. Rerun the command to resume.\n") }
+      if !isQuiet { Terminal.log("The time budget is exhausted. Rerun the command to resume.\n") }
     case .failed:
       if !isQuiet { Terminal.log("Stopped at the first failure. Rerun the command to resume.\n") }
     }
   }
 }
 
-/// Collects rows and writes them in batches. If a row is lost before it is written, the next sweep runs its seed again.
+/// Buffers run results and writes them to the database in batches. If buffered results are lost, their seeds run
+/// again when the sweep resumes.
 private struct BatchWriter {
   private let results: ResultSet
   private let versions: SweepVersions
-  /// The file accesses of the buffered runs, keyed by set index.
+  /// The file accesses of the buffered runs, keyed by the scenario's index in `SweepGrid.sets`.
   var accesses: [Int: [FileAccess]] = [:]
   private var rows: [ResultSet.Finished] = []
   private var last = ContinuousClock.now

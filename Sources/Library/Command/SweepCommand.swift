@@ -6,7 +6,7 @@ import FaultlineSearch
 import FaultlineSystem
 import Foundation
 
-/// `faultline sweep`: runs many seeds at every point of a grid, and stores the results in one file.
+/// `faultline sweep`: runs many seeds for every combination of settings, and stores the results in an SQLite file.
 struct SweepCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "sweep",
@@ -18,14 +18,14 @@ struct SweepCommand: ParsableCommand {
       DIR/failures. If a seed crashes, or exceeds --timeout or --memory, this is stored as its result, and the \
       sweep continues.
 
-      The exit code is that of the worst seed: 0 all passed · 1 a violation · 2 inconclusive · 70 a seed crashed, \
+      The exit code reflects the worst run: 0 all passed · 1 a violation · 2 inconclusive · 70 a seed crashed, \
       hung or ran out of memory. docs/reference/sweep-results.md explains the tables.
       """)
 
   @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))
   var paths: [String]
 
-  @Option(help: ArgumentHelp("Run the seeds from A to B instead of the scenarios' own.", valueName: "A..B"))
+  @Option(help: ArgumentHelp("Run the seeds from A to B, overriding the scenarios' seeds.", valueName: "A..B"))
   var seeds: SeedRange?
 
   @Option(help: ArgumentHelp("Store the results in this directory.", valueName: "dir"))
@@ -33,7 +33,7 @@ struct SweepCommand: ParsableCommand {
 
   @OptionGroup var settings: Settings
 
-  @Option(help: ArgumentHelp("Wall-clock timeout for one seed.", valueName: "duration"))
+  @Option(help: ArgumentHelp("Wall-clock timeout for each run.", valueName: "duration"))
   var timeout = TimeSpan(argument: "60s")!
 
   @Option(help: ArgumentHelp("Maximum memory of a worker process, at least 256MiB.", valueName: "size"))

@@ -12,7 +12,8 @@ import Foundation
 /// Stores the artifacts and HTML report of one run per distinct failure in `DIR/failures`. A sweep collects no
 /// spans and renders no reports, so these runs are replayed after it finishes.
 struct SweepFailureStore {
-  /// The maximum number of distinct failures to store, worst first. Matches the limit of the results table.
+  /// The maximum number of distinct failures to store; the most severe ones are kept. The results table lists the
+  /// same number of failures.
   private static let maxStoredFailures = 12
 
   private let store: RunStore
@@ -20,7 +21,7 @@ struct SweepFailureStore {
   /// Creates a store inside the sweep directory `results`.
   init(in results: String) { store = RunStore(root: "\(results)/failures") }
 
-  /// The directory with the files of a seed; nil if it has none.
+  /// Returns the artifact directory of a run, or nil if no artifacts were stored for it.
   func directory(scenario: String, seed: Int64, digest: String) -> String? {
     guard !digest.isEmpty else { return nil }
     let directory = store.directory(scenario: scenario, seed: UInt64(clamping: seed), digest: digest)

@@ -8,10 +8,11 @@ import FaultlineScenarioLanguage
 import FaultlineScenarios
 import Foundation
 
-/// The runs of a sweep: every scenario at every point of its grid. All scenarios are read before any of them runs.
+/// The parameter grid of a sweep, with one point per scenario and combination of settings. All scenarios are loaded
+/// before any of them runs.
 struct SweepGrid {
   struct Point {
-    /// The index in `sets`; `number` is the index of the point in that set.
+    /// The index of this point's scenario in `SweepGrid.sets`.
     let set: Int
     let number: Int
     /// The scenario at this point in canonical form, as it is sent to workers.
@@ -21,36 +22,36 @@ struct SweepGrid {
 
   private(set) var sets: [PlannedSet] = []
   private(set) var points: [Point] = []
-  /// For each set, the scenarios of the grid points that start processes.
+  /// For each element of `sets`, the scenarios of the grid points that start real processes.
   private(set) var pointsWithProcesses: [[Scenario]] = []
 
   /// Reads the scenarios and expands their grids.
   ///
   /// - Parameter seeds: overrides `sweep.seeds` and the scenario's own seed.
-  /// - Throws: an error with exit code 65, and a usage error if a seed is too large for a sweep.
+  /// - Throws: an error with exit code 65 if a scenario is invalid, or a usage error if a seed is too large.
   static func read(_ paths: [String], settings: [String], seeds: ClosedRange<UInt64>?) throws -> SweepGrid {
     if let seeds, seeds.upperBound > SweepPlan.maxSeed {
-      throw ValidationError("--seeds of a sweep must not exceed \(SweepPlan.maxSeed)")
+      throw ValidationError("in a sweep, the values of --seeds must not exceed \(SweepPlan.maxSeed)")
     }
     let given = try ScenarioFiles.settings(settings)
     let files = try ScenarioFiles.each(paths) { path throws(ScenarioError) in
       var points: [String] = []
-      var impossible: Scenario?
+      var unsupported: Scenario?
       var withProcesses: [Scenario] = []
       let scenario = try ScenarioReader.read(path: path, settings: given) {
         points.append(ScenarioWriter.yaml($0))
         if $0.cluster.program.startsProcesses { withProcesses.append($0) }
-        if $0.identity?.settings.obstacle != nil { impossible = $0 }
+        if $0.identity?.settings.unmetRequirement != nil { unsupported = $0 }
       }
       if points.isEmpty, scenario.cluster.program.startsProcesses { withProcesses = [scenario] }
       return (
-        file: ScenarioFile(path: path, scenario: scenario), points: points, impossible: impossible, withProcesses
+        file: ScenarioFile(path: path, scenario: scenario), points: points, unsupported: unsupported, withProcesses
       )
     }
     var grid = SweepGrid()
     var pathsByName: [String: String] = [:]
-    for (file, points, impossible, withProcesses) in files {
-      try (impossible ?? file.scenario).requireHostSupport(file.path)
+    for (file, points, unsupported, withProcesses) in files {
+      try (unsupported ?? file.scenario).requireHostSupport(file.path)
       if let reason = file.scenario.cluster.program.processes?.realTimeReason {
         Terminal.log("warning: \(file.path) runs in real time and is not reproducible, because \(reason)\n")
       }
@@ -58,7 +59,7 @@ struct SweepGrid {
       if let other = pathsByName[name] {
         throw CommandError(
           .badInput,
-          "\(file.path): the name '\(name)' is also used by \(other); expected unique scenario names")
+          "\(file.path): the name '\(name)' is also used by \(other); give each scenario a unique name")
       }
       pathsByName[name] = file.path
       let seeds = seeds ?? file.scenario.sweep?.seeds ?? file.scenario.seed...file.scenario.seed
@@ -73,14 +74,15 @@ struct SweepGrid {
     return grid
   }
 
-  /// The scenario at a point, as it is sent to workers; nil if there is no such point.
+  /// Returns the canonical scenario YAML of a grid point, or nil if there is no such point.
   func text(scenario: String, settings: String) -> String? {
     points.first {
       sets[$0.set].scenario == scenario && sets[$0.set].points[$0.number].settings == settings
     }?.text
   }
 
-  /// Adds a scenario's grid. `texts` holds the canonical YAML of each point, or is empty if nothing varies.
+  /// Adds a scenario's grid points to the sweep. `texts` holds the canonical YAML of each point, or is empty if the
+  /// scenario varies no settings.
   private mutating func add(
     _ file: ScenarioFile, _ texts: [String], _ settings: [String], _ seeds: ClosedRange<UInt64>
   ) {

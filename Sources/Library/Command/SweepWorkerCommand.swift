@@ -24,7 +24,7 @@ struct SweepWorkerCommand: ParsableCommand {
     // Ctrl-C sends a signal to the whole process group, but only the sweep decides when its workers end.
     signal(SIGINT, SIG_IGN)
     signal(SIGTERM, SIG_IGN)
-    Self.endWithSweep()
+    Self.exitWhenParentExits()
     // Leave the hard limit unchanged, so that hosted processes can raise the soft limit.
     var limit = rlimit()
     _ = getrlimit(__rlimit_resource_t(RLIMIT_AS.rawValue), &limit)
@@ -34,13 +34,15 @@ struct SweepWorkerCommand: ParsableCommand {
     var scenarios: [Int: Scenario] = [:]
     let decoder = JSONDecoder()
     while let line = readLine() {
-      let order = try decoder.decode(WorkerRequest.self, from: Data(line.utf8))
-      if let text = order.scenario { scenarios[order.point] = try ScenarioReader.read(text: text, file: "<order>") }
-      guard let scenario = scenarios[order.point] else {
-        throw ValidationError("point \(order.point) has no scenario; expected one with its first seeds")
+      let request = try decoder.decode(WorkerRequest.self, from: Data(line.utf8))
+      if let text = request.scenario {
+        scenarios[request.point] = try ScenarioReader.read(text: text, file: "<order>")
+      }
+      guard let scenario = scenarios[request.point] else {
+        throw ValidationError("grid point \(request.point) has no scenario; its first request must include one")
       }
       FileAccessLog.enable(scope: scenario.name)
-      for seed in order.seeds { try Terminal.write(Self.encodedResponse(scenario, seed)) }
+      for seed in request.seeds { try Terminal.write(Self.encodedResponse(scenario, seed)) }
     }
   }
 
@@ -59,16 +61,17 @@ struct SweepWorkerCommand: ParsableCommand {
     return Array(try JSONEncoder().encode(response)) + [UInt8(ascii: "\n")]
   }
 
-  /// The fingerprint by which equal outcomes are grouped; nil if the run passed. Inconclusive runs are grouped by their
-  /// reason.
+  /// Returns the fingerprint used to group runs with the same outcome, or nil if the run passed. Inconclusive runs
+  /// are grouped by the reason they are inconclusive.
   private static func fingerprint(_ result: RunResult, _ summary: RunSummary) -> String? {
     if let fingerprint = result.fingerprint { return fingerprint.description }
     guard summary.verdict != .pass else { return nil }
     return FailureFingerprint(check: "", role: "", detail: summary.sentence).description
   }
 
-  /// Exits as soon as the pipe from the sweep closes, so that workers are never orphaned.
-  private static func endWithSweep() {
+  /// Starts a thread that exits the process when the pipe from the parent closes, so that workers are never
+  /// orphaned.
+  private static func exitWhenParentExits() {
     Thread.detachNewThread {
       var watched = pollfd(fd: STDIN_FILENO, events: 0, revents: 0)
       while watched.revents & Int16(POLLHUP | POLLERR | POLLNVAL) == 0 {

@@ -6,12 +6,12 @@ import FaultlineReports
 import FaultlineTelemetry
 import Foundation
 
-/// `faultline dashboards`: writes the files for Grafana, Prometheus and Alertmanager.
+/// `faultline dashboards`: writes Grafana dashboards, Prometheus rules and an example Alertmanager configuration.
 struct DashboardsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "dashboards", abstract: "Write Grafana dashboards, Prometheus rules and an Alertmanager example.",
     discussion:
-      "Files with the same names in the directory are replaced. docs/how-to/dashboards.md says how to use them.")
+      "Files with the same names in the directory are replaced. See docs/how-to/dashboards.md for usage.")
 
   @Option(help: ArgumentHelp("Write the files to this directory.", valueName: "dir"))
   var out: String
@@ -36,7 +36,7 @@ struct TracesCommand: ParsableCommand {
   @Argument(help: "A run directory.", completion: .directory)
   var directory: String
 
-  @Option(help: "Filter by the trace ID, or its first digits.")
+  @Option(help: "Filter by trace ID or trace ID prefix.")
   var id: String?
 
   @Option(help: ArgumentHelp("Filter by the number of a client's operation.", valueName: "number"))
@@ -49,7 +49,7 @@ struct TracesCommand: ParsableCommand {
     help: ArgumentHelp("Filter by an attribute, such as raft.index=965; may be repeated.", valueName: "name=value"))
   var attribute: [String] = []
 
-  @Flag(help: "Filter by spans that ended with an error.")
+  @Flag(help: "Match only spans that ended with an error.")
   var errors = false
 
   @Option(help: "Print at most this many traces.")
@@ -72,7 +72,7 @@ struct TracesCommand: ParsableCommand {
   }
 }
 
-/// `faultline headers`: passes trace headers through propagators.
+/// `faultline headers`: converts trace context headers between propagation formats.
 struct HeadersCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "headers", abstract: "Convert trace headers from one format to another.",
@@ -81,10 +81,10 @@ struct HeadersCommand: ParsableCommand {
       would be propagated. Malformed headers are dropped, as their specifications require.
       """)
 
-  @Option(parsing: .upToNextOption, help: "The propagators that extract the context.")
+  @Option(parsing: .upToNextOption, help: "The header formats from which to read the trace context.")
   var from: [Propagator] = [.b3, .traceContext, .baggage]
 
-  @Option(parsing: .upToNextOption, help: "The propagators that inject the context.")
+  @Option(parsing: .upToNextOption, help: "The header formats in which to write the trace context.")
   var to: [Propagator] = [.traceContext, .baggage]
 
   func run() throws {

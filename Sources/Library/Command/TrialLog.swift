@@ -19,16 +19,18 @@ final class TrialLog {
     let verdict: Verdict
     let fingerprint, cause: String?
     let sentence: String
-    /// The number of automatic restarts in a `crashes` trial.
+    /// The number of automatic server restarts during the trial. Set only by `faultline crashes`.
     var restarts: Int?
 
     // The remaining fields are used only by hunts.
     var feedback: RunFeedback?
-    /// The assertions and rare events that this run was the first to declare or reach; true means reached.
+    /// The assertions and rare events that were declared or reached for the first time in this run, keyed by name.
+    /// The value is true if the run reached the item, and false if it only declared it.
     var marks: [String: Bool]?
-    /// The trial, stored only if it failed with fewer faults than any earlier run with the same fingerprint.
+    /// The trial that reproduces this run's failure. It is stored only if it has fewer faults than every earlier
+    /// trial with the same failure fingerprint, and is nil otherwise.
     var failed: HuntTrial?
-    /// The trial, stored only if it is the first to be inconclusive for this reason.
+    /// The trial needed to reproduce an inconclusive run. Stored only for the first run with each fingerprint.
     var inconclusiveTrial: HuntTrial?
 
     private enum CodingKeys: String, CodingKey {
@@ -39,21 +41,23 @@ final class TrialLog {
     }
   }
 
-  /// A log line that lists the inputs of subsequent rows. Written only for scenarios that start processes.
+  /// A log line that lists the input files and settings on which the subsequent rows depend. Written only for
+  /// scenarios that start real processes.
   private struct Inputs: Codable {
     let inputs: SystemVersion
   }
 
-  /// The identity assigned to rows from a different version of the system under test.
+  /// The placeholder `identity` for log rows that were recorded with a different version of the system under test.
   private static let outdatedIdentity = ""
 
   /// The rows of all shards, keyed by `Row.trial`.
   private(set) var rows: [String: Row] = [:]
   /// The rows of this shard, in log order.
   private(set) var own: [Row]
-  /// The runs that a hunt kept for an earlier version of the scenario or program and has not rerun yet.
+  /// The runs that a hunt still needs to repeat because they were recorded with an earlier version of the scenario
+  /// or program.
   private(set) var outdated: [Row] = []
-  /// The highest run number in this shard, across all versions.
+  /// The highest run number in this shard, including runs of earlier versions of the system under test.
   private(set) var lastNumber = 0
   let identity: String
   private let path: String
@@ -74,7 +78,7 @@ final class TrialLog {
       change = change ?? part.change
       if part.damaged > 0 {
         let count = HumanFormat.count(UInt64(part.damaged), "damaged row")
-        Terminal.log("warning: \(path): dropping \(count), which may have had failures; --fresh starts over\n")
+        Terminal.log("warning: \(path): dropping \(count), which may have recorded failures; --fresh starts over\n")
       }
       return part.rows
     }
@@ -99,8 +103,8 @@ final class TrialLog {
     try OutputFile.write(inputs + lines, to: path)
   }
 
-  /// Hashes the scenario, its baseline run and the Faultline version. `SystemUnderTest` tracks real programs'
-  /// files.
+  /// Returns a hash of the scenario, its baseline run and the Faultline version. The files of real programs are
+  /// tracked separately by `SystemUnderTest`.
   ///
   /// - Parameters:
   ///   - path: the path of the scenario file.
@@ -127,8 +131,8 @@ final class TrialLog {
     "\(directory)/trials-\(part)-of-\(parts).jsonl"
   }
 
-  /// Parses a log file. Returns its rows, the number of corrupt lines, and the change that invalidated the rows, if
-  /// any.
+  /// Parses a log file. Returns its rows and the number of corrupt lines. If the rows are stale, `change` describes
+  /// which input changed.
   private static func read(_ path: String, identity: String, of system: SystemUnderTest?) -> (
     rows: [Row], damaged: Int, change: String?
   ) {
@@ -161,8 +165,8 @@ final class TrialLog {
     return (rows, damaged, change)
   }
 
-  /// Returns the checksum member that ends a JSON line. The checksum makes validating individual fields
-  /// unnecessary.
+  /// Returns the end of a JSON log line: a `sum` field with the checksum of `members`, and the closing brace. A
+  /// reader that verifies the checksum does not need to validate each field.
   private static func checksumSuffix(of members: Data) -> Data {
     var digest = Digest()
     digest.fold(bytes: Array(members))
@@ -176,7 +180,7 @@ final class TrialLog {
     return members + checksumSuffix(of: members) + [UInt8(ascii: "\n")]
   }
 
-  /// Stores the inputs that runs have used so far.
+  /// Appends any newly accessed input files to the log.
   ///
   /// - Throws: `CommandError` if the system under test has changed since the command began.
   func recordInputs() throws {
@@ -203,7 +207,7 @@ final class TrialLog {
 }
 
 extension RunResult {
-  /// A description of the outcome, including any data loss. A violated expectation's message already includes it.
+  /// A description of the run's outcome, including any data loss caused by faults.
   var sentence: String {
     summary().sentence + (violations.isEmpty ? "" : losses.map { " (\($0))" } ?? "")
   }

@@ -4,7 +4,7 @@ import FaultlineLanguage
 import FaultlineScenarioLanguage
 import FaultlineSystem
 
-/// An error that determines the exit code of the command that it ends.
+/// An error that specifies the exit code with which the command terminates.
 package protocol ErrorWithExitCode: Error {
   var code: ExitCode { get }
 }

@@ -1,8 +1,8 @@
 import FaultlineScenarioLanguage
 
-/// Handles deprecated names for the command-line tools.
+/// Translates deprecated command and option names, and warns about deprecated scenario keys.
 package enum Deprecations {
-  /// The new name for each old command or option, by command.
+  /// For each subcommand, a map from deprecated command and option names to their replacements.
   private static let renamedArguments = [
     "hunt": ["--again": "--fresh", "--parts": "--shards"],
     "crashes": ["--again": "--fresh"],
@@ -25,6 +25,6 @@ package enum Deprecations {
     return arguments
   }
 
-  /// Prints a warning for each deprecated key that is read from now on.
+  /// Installs a handler that prints a warning for each deprecated scenario key that is parsed.
   package static func warnAboutKeys() { RenamedKeys.warningHandler.withLock { $0 = { Terminal.warnOnce($0) } } }
 }

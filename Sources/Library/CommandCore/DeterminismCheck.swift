@@ -8,7 +8,7 @@ import Foundation
 /// Implements `--twice`: executes the same runs in an independent second process. Each process has its own hash
 /// seeds, which exposes results that depend on hash table iteration order.
 enum DeterminismCheck {
-  /// Identifies the hash seeds of this process.
+  /// The hash of a fixed string, used to tell whether two processes have the same hash seeds.
   static var probe: String {
     var hasher = Hasher()
     hasher.combine("probe")
@@ -20,7 +20,7 @@ enum DeterminismCheck {
   /// A run's final digest and its checkpoint digests.
   struct RunDigests: Sendable {
     let digest: String
-    /// The checkpoints as `events:digest`, such as `5000:1f2e…`.
+    /// The run's checkpoints, each formatted as an event count and the digest at that point, such as `5000:1f2e…`.
     private let checkpoints: [String]
 
     init(_ result: RunResult) {
@@ -37,7 +37,7 @@ enum DeterminismCheck {
 
     var line: String { ([digest] + checkpoints).joined(separator: " ") + "\n" }
 
-    /// The last event up to which the checkpoints of two runs are equal; 0 if there is none.
+    /// Returns the event number of the last checkpoint before two runs diverge, or 0 if no checkpoint matches.
     func lastCommonEvent(with other: RunDigests) -> UInt64 {
       let common = zip(checkpoints, other.checkpoints).prefix { $0 == $1 }.last
       return common.flatMap { UInt64($0.0.prefix { $0 != ":" }) } ?? 0
@@ -54,19 +54,19 @@ enum DeterminismCheck {
     if let jobs = command.jobs.jobs { arguments += ["--jobs", "\(jobs)"] }
     arguments += command.settings.texts.flatMap { ["--set", $0] } + ["--"] + command.paths
     for _ in 0..<attempts {
-      let twin = try ChildProcess.twin(arguments)
+      let secondProcess = try ChildProcess.secondProcess(arguments)
       // A process with the same hash seeds would prove nothing.
-      guard twin.nextLine() != probe else {
-        twin.end()
+      guard secondProcess.nextLine() != probe else {
+        secondProcess.end()
         continue
       }
       var runDigests: [RunDigests] = []
-      while let line = twin.nextLine() { runDigests.append(RunDigests(line)) }
+      while let line = secondProcess.nextLine() { runDigests.append(RunDigests(line)) }
       if Interruption.isRequested {
-        twin.end()
+        secondProcess.end()
         throw ExitCode.interrupted
       }
-      guard twin.wait().status == 0 else {
+      guard secondProcess.wait().status == 0 else {
         throw CommandError(.internalError, "--twice: the second process failed")
       }
       return runDigests
@@ -85,9 +85,9 @@ enum DeterminismCheck {
     Terminal.log("\(run.file.scenario.name), seed \(run.seed): \(found)")
   }
 
-  /// Performs a run in pairs of processes until two of them differ; nil if none do.
+  /// Repeats a run in pairs of processes until a pair diverges. Returns nil if no pair diverges.
   ///
-  /// - Parameter event: an event up to which earlier repetitions were equal.
+  /// - Parameter event: the number of the last event at which earlier repetitions were known to match.
   /// - Returns: the last common lines of the two processes, and the lines that differ.
   private static func divergence(of run: PlannedRun, settings: [String], after event: UInt64) throws -> String? {
     var start = event
@@ -95,7 +95,7 @@ enum DeterminismCheck {
       let arguments =
         ["--seed", "\(run.seed)", "--events-after", "\(start)"] + settings.flatMap { ["--set", $0] }
         + ["--", run.file.path]
-      let pair = (try ChildProcess.twin(arguments), try ChildProcess.twin(arguments))
+      let pair = (try ChildProcess.secondProcess(arguments), try ChildProcess.secondProcess(arguments))
       defer {
         pair.0.end()
         pair.1.end()
@@ -125,9 +125,9 @@ enum DeterminismCheck {
 
   private static let maxLineLength = 200
 
-  /// Returns the event's first pair of lines that differ in more than their digests, such as a packet or an output
-  /// line. Falls back to `start`. Every line of an event carries its digests, so the first line is not always the
-  /// cause.
+  /// Searches the log of the diverging event for the first line whose text differs between the two processes,
+  /// ignoring digests. Returns both versions of that line, or `start` if there is none. Digests are ignored because
+  /// they end every line of the event, so even lines unrelated to the cause differ in them.
   private static func differingText(from start: (String?, String?), of pair: (ChildProcess, ChildProcess))
     -> (String?, String?)
   {
@@ -141,7 +141,8 @@ enum DeterminismCheck {
     return start
   }
 
-  /// Formats two differing lines. Long lines are truncated to their start and the first difference.
+  /// Formats two differing lines. For a long line, shows only the beginning and the part around the first
+  /// difference.
   private static func text(of lines: (String?, String?)) -> String {
     let first = lines.0 ?? "the run is over"
     let second = lines.1 ?? "the run is over"
@@ -156,7 +157,7 @@ enum DeterminismCheck {
 
 extension ChildProcess {
   /// Starts `faultline twin` with the given arguments.
-  fileprivate static func twin(_ arguments: [String]) throws -> ChildProcess {
+  fileprivate static func secondProcess(_ arguments: [String]) throws -> ChildProcess {
     do {
       return try ChildProcess(
         [Invocation.executable.path, "twin"] + arguments, environment: ["SWIFT_DETERMINISTIC_HASHING": nil])
@@ -165,17 +166,18 @@ extension ChildProcess {
     }
   }
 
-  /// The next line; nil at the end, or if the user interrupts.
+  /// Reads the next line of the child's output. Returns nil at end of file or after Ctrl-C.
   fileprivate func nextLine() -> String? {
     if case .text(let line) = line(isInterrupted: { Interruption.isRequested }) { line } else { nil }
   }
 }
 
-/// `faultline twin`: the process that `--twice` starts. It prints its probe, and then the digests of each run or the
-/// events of one run.
-package struct TwinCommand: AsyncParsableCommand {
+/// The hidden `faultline twin` command, which `--twice` runs as its second process. Prints a line that identifies
+/// its hash seeds, followed by each run's digests. With `--events-after`, prints one run's event log instead of the
+/// digests.
+package struct SecondProcessCommand: AsyncParsableCommand {
   package static let configuration = CommandConfiguration(
-    commandName: "twin", abstract: "Repeat runs for a process that compares digests.", shouldDisplay: false)
+    commandName: "twin", abstract: "Repeat runs as the second process of 'run --twice'.", shouldDisplay: false)
 
   @Argument var paths: [String]
   @Option var seed: UInt64?

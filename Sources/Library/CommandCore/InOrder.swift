@@ -14,8 +14,8 @@ package func inOrder<Output: Sendable>(
 /// Runs `work` concurrently on inputs that may depend on earlier results, and passes the results to `take` in
 /// order.
 ///
-/// - Parameter next: returns the next input, or nil to wait for another result. If none is pending, nil ends the
-///   loop.
+/// - Parameter next: returns the next input, or nil to wait for another result. Returning nil while no work is
+///   pending ends the loop.
 package func inOrder<Input: Sendable, Output: Sendable>(
   jobs: Int, next: () -> Input?, _ work: @Sendable @escaping (Input) -> Output, take: (Output) throws -> Void
 ) async throws {

@@ -18,12 +18,12 @@ package enum Invocation {
 
   /// Joins arguments into a command line, shell-quoting them where necessary.
   package static func shell(_ arguments: [String]) -> String {
-    arguments.map { word in
-      let isPlain = word.utf8.allSatisfy { byte in
+    arguments.map { argument in
+      let isPlain = argument.utf8.allSatisfy { byte in
         (97...122).contains(byte) || (65...90).contains(byte) || (48...57).contains(byte)
           || "-_./=:,@%+".utf8.contains(byte)
       }
-      return isPlain && !word.isEmpty ? word : "'\(word.replacingBytes(of: "'", with: "'\\''"))'"
+      return isPlain && !argument.isEmpty ? argument : "'\(argument.replacingBytes(of: "'", with: "'\\''"))'"
     }.joined(separator: " ")
   }
 }

@@ -7,7 +7,7 @@ import FaultlineSystem
 import Foundation
 import Synchronization
 
-/// A line on standard error that is replaced as a command advances, at most ten times per second.
+/// A progress line on standard error that is updated in place, at most ten times per second.
 package final class StatusLine: Sendable {
   private struct State {
     var last = ContinuousClock.now

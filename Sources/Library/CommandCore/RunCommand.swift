@@ -25,18 +25,18 @@ package struct RunCommand: AsyncParsableCommand {
   @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))
   var paths: [String]
 
-  @Option(help: "Run this seed instead of the scenario's own.")
+  @Option(help: "Override the scenario's random seed.")
   var seed: UInt64?
 
   @Option(help: ArgumentHelp("Run each scenario with every seed from A to B, on all cores.", valueName: "A..B"))
   var seeds: SeedRange?
 
-  @Option(help: ArgumentHelp("Store the files of the runs below this directory.", valueName: "dir"))
+  @Option(help: ArgumentHelp("The directory in which to store run artifacts.", valueName: "dir"))
   var out: String = "results/runs"
 
   @OptionGroup var settings: Settings
 
-  @Option(help: "Print text, or one JSON summary object for each run, on standard output.")
+  @Option(help: "The output format: text, or one JSON summary per run.")
   var format: Format = .text
 
   @Option(
@@ -46,16 +46,17 @@ package struct RunCommand: AsyncParsableCommand {
   @Flag(help: "Print only runs that did not pass.")
   var quiet = false
 
-  @Flag(help: "Repeat every run in a second process, and compare the digests.")
+  @Flag(help: "Check determinism by repeating every run in a second process and comparing the digests.")
   var twice = false
 
-  @Option(help: "Which runs' files to keep. The default is all for up to 32 runs, and failures for more.")
+  @Option(
+    help: "Which runs to store artifacts for. The default is 'all' for up to 32 runs and 'failures' for more.")
   var artifacts: Artifacts?
 
   @Flag(
     inversion: .prefixedNo,
     help:
-      "Compress all files of a run except report.html, or none, and append .gz to their names. By default the largest are compressed until the run has at most 10 MB."
+      "Whether to gzip artifacts other than report.html. By default, they are compressed as needed to fit in 10 MB."
   )
   var gzip: Bool?
 

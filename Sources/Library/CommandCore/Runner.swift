@@ -9,8 +9,8 @@ import FaultlineWorld
 import Foundation
 import Synchronization
 
-/// Performs runs on several cores, stores their files, shows the results in order, and exits with the code of the worst
-/// one.
+/// Executes runs in parallel, stores their artifacts and prints their results in order. The worst verdict
+/// determines the exit code.
 struct Runner {
   /// The command whose options apply to all runs.
   let command: RunCommand
@@ -19,11 +19,11 @@ struct Runner {
   let runsPerFile: Int
   /// The artifact store, or nil if no files are kept.
   let store: RunStore?
-  /// Whether the files of runs that passed are kept too.
+  /// Whether artifacts are also stored for passing runs.
   let keepsPasses: Bool
-  /// The results of the second process of `--twice`, in the order of the runs; nil without that option.
+  /// The digests computed by the second process, in run order, or nil if `--twice` was not given.
   let secondProcessDigests: [DeterminismCheck.RunDigests]?
-  /// Prints the event log; nil if it was not requested.
+  /// The callback that prints event log entries, or nil if `--log` was not given.
   let log: (@Sendable ([LogEntry]) -> Void)?
 
   private var settings: [String] { command.settings.texts }
@@ -54,7 +54,7 @@ struct Runner {
       throw ExitCode.interrupted
     }
     if let secondProcessDigests, !command.quiet, secondProcessDigests.map(\.digest) == summaries.map(\.digest) {
-      Terminal.log("A second process had the same \(runs.count == 1 ? "digest" : "digests").\n")
+      Terminal.log("A rerun in a second process produced the same \(runs.count == 1 ? "digest" : "digests").\n")
     }
     try finish(summaries)
   }
@@ -83,7 +83,7 @@ struct Runner {
       scenario, spans: !command.noTrace && store != nil, metrics: !command.noMetrics && store != nil)
     plan.logsCalls = command.logging.logsCalls
     let start = ContinuousClock.now
-    let output = try growingOutput(of: planned)
+    let output = try makeStreamingLog(of: planned)
     var result: RunResult
     do {
       result = try Run(scenario, seed: planned.seed, telemetry: plan).perform(
@@ -92,7 +92,7 @@ struct Runner {
       if !command.noDiagnosis { result = try result.diagnosed() }
     } catch {
       display.clear()
-      if let output { Terminal.log("\(output.path) has the output up to the interruption.\n") }
+      if let output { Terminal.log("The output up to the interruption was saved to \(output.path).\n") }
       throw error
     }
     var summary = result.summary(
@@ -122,8 +122,9 @@ struct Runner {
     return summary
   }
 
-  /// Creates the log that receives process output during the run. Returns nil without real processes or a store.
-  private func growingOutput(of planned: PlannedRun) throws -> StreamingOutputLog? {
+  /// Creates the log file that receives process output during the run. Returns nil if the scenario has no real
+  /// processes or artifacts are disabled.
+  private func makeStreamingLog(of planned: PlannedRun) throws -> StreamingOutputLog? {
     let scenario = planned.file.scenario
     guard let store, scenario.cluster.program.kind.usesRealProcesses else { return nil }
     guard !Interruption.isRequested else { throw Run.Interrupted() }
@@ -153,7 +154,8 @@ struct Runner {
     }
   }
 
-  /// Prints incremental output for the most recently finished run.
+  /// Prints progress after a run finishes: its JSON summary, if requested, and a summary line once all runs of a
+  /// scenario are done.
   private func show(_ summaries: [RunSummary]) throws {
     if command.format == .json, let last = summaries.last { try Terminal.write(last.summaryLine()) }
     // One line for each scenario, after the last of its runs. The failures are listed at the end.
@@ -179,7 +181,8 @@ struct Runner {
     if worst != .pass { throw ExitCode(worst.exitCode) }
   }
 
-  /// Warns once for each scenario that may not be reproducible, because passing runs are not printed individually.
+  /// Prints one warning for each scenario whose runs may not be reproducible. The problem could otherwise go
+  /// unnoticed, because passing runs are not printed individually.
   private func warnIfNotReproducible(_ summaries: [RunSummary]) {
     for fileSummaries in byFile(summaries) {
       guard let reason = fileSummaries.lazy.compactMap(\.nondeterminismReason).first else { continue }
@@ -211,7 +214,8 @@ struct Runner {
     }
   }
 
-  /// The random faults that had no effect in any run of a scenario, if it had at least ten runs.
+  /// Describes the random faults that had no effect in any run of their scenario. Requires at least ten runs per
+  /// scenario, and returns an empty array for fewer.
   private func idleFaults(in summaries: [RunSummary]) -> [String] {
     guard runsPerFile >= 10 else { return [] }
     return byFile(summaries).flatMap { runs in
@@ -230,7 +234,8 @@ struct Runner {
     }
   }
 
-  /// Describes the `sometimes` events that never occurred, if there were enough runs to evaluate them.
+  /// Returns a message for each rare event that a `sometimes` expectation requires but that occurred in no run. If
+  /// a scenario had too few runs to tell, only a warning is printed.
   private func missedMarks(in summaries: [RunSummary]) -> [String] {
     var inconclusiveReasons: [String] = []
     for (fileIndex, fileSummaries) in byFile(summaries).enumerated() {
@@ -251,7 +256,7 @@ struct Runner {
     return inconclusiveReasons
   }
 
-  /// The style and the width of the output that `say` writes to.
+  /// The text style and width of the stream that `printText` writes to.
   private var outputFormat: (style: TerminalStyle, width: Int) {
     Terminal.format(of: command.format == .text ? STDOUT_FILENO : STDERR_FILENO)
   }

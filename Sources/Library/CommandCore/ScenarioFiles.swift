@@ -26,7 +26,7 @@ extension Scenario {
   /// Prints the scenario's warnings, and throws `CommandError` (exit code 69) if the host lacks a prerequisite.
   package func requireHostSupport(_ path: String) throws {
     printWarnings(path)
-    if let obstacle { throw CommandError(.missingTool, "\(path): \(obstacle.singleLine)") }
+    if let unmetRequirement { throw CommandError(.missingTool, "\(path): \(unmetRequirement.singleLine)") }
     Self.warn(cluster.program.processes?.imageNotes ?? [], path)
   }
 }
@@ -40,7 +40,7 @@ package enum ScenarioFiles {
     return files
   }
 
-  /// Parses and validates scenarios. Prints an error for each invalid file, then throws `ExitCode.badInput`.
+  /// Parses and validates scenarios. If any are invalid, prints an error for each and throws `ExitCode.badInput`.
   package static func validate(_ paths: [String], settings: [String] = []) throws -> [ScenarioFile] {
     let settings = try Self.settings(settings)
     return try each(paths) { path throws(ScenarioError) in
@@ -50,8 +50,8 @@ package enum ScenarioFiles {
     }
   }
 
-  /// Expands directories and calls `read` on each scenario file. Prints all errors, then throws
-  /// `ExitCode.badInput`.
+  /// Expands directories and calls `read` on each scenario file. If any call fails, prints all the errors and
+  /// throws `ExitCode.badInput`.
   package static func each<File>(_ paths: [String], read: (String) throws(ScenarioError) -> File) throws -> [File] {
     var files: [File] = []
     var failed = false
@@ -101,8 +101,8 @@ package enum ScenarioFiles {
     return FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) && isDirectory.boolValue
   }
 
-  /// Warns about likely scenarios in the given directories that are skipped. Otherwise a CI job could pass while
-  /// running fewer scenarios than intended.
+  /// Warns about skipped directory entries that look like scenarios, so that a CI job does not silently run fewer
+  /// scenarios than intended.
   package static func warnAboutSkippedEntries(in paths: [String]) {
     for path in paths where isDirectory(path) {
       if let skipped = SkippedEntries(path) { Terminal.log("\(path): not included: \(skipped.list)\n") }
@@ -120,9 +120,10 @@ package enum ScenarioFiles {
   }
 }
 
-/// The skipped entries of a scenario directory: subdirectories with scenarios, and files that look like scenarios.
+/// The entries of a scenario directory that are not run, although a user might expect them to be: subdirectories
+/// that contain scenarios, and skipped files that look like scenarios.
 struct SkippedEntries {
-  /// A description of the entries, such as `the directory rounds (3 scenarios), old.yaml.txt`.
+  /// A description of the skipped directory entries, such as `the directory rounds (3 scenarios), old.yaml.txt`.
   let list: String
 
   /// The maximum number of entries scanned in each subdirectory, to avoid walking a whole disk.
@@ -163,8 +164,8 @@ struct SkippedEntries {
     return count
   }
 
-  /// Whether a file looks like a scenario: `old.yaml.txt`, `old.yaml~`, or a file of any name that begins like a
-  /// scenario.
+  /// Returns true if a file without a YAML extension appears to be a scenario, judging by its name (`old.yaml.txt`,
+  /// `old.yaml~`) or its first lines.
   private static func looksLikeScenario(_ name: String, _ path: String) -> Bool {
     guard !ScenarioFiles.isScenario(name) else { return false }
     if name.lowercased().contains(".yaml") || name.lowercased().contains(".yml") { return true }

@@ -2,12 +2,13 @@ import ArgumentParser
 import FaultlineScenarioLanguage
 import Foundation
 
-/// The command line of `faultline-starter`, which has only `run` and the Raft program, and so builds in half the time.
+/// The root command of `faultline-starter`, a reduced executable that builds in half the time because it contains
+/// only `run` and the Raft program.
 ///
 /// The launcher script uses this executable until the complete one is needed. Anything that the starter does not
 /// understand goes back to the launcher, so errors and help always come from the complete executable.
 package struct StarterCommand: AsyncParsableCommand {
-  package static let configuration = CommandConfiguration(subcommands: [RunCommand.self, TwinCommand.self])
+  package static let configuration = CommandConfiguration(subcommands: [RunCommand.self, SecondProcessCommand.self])
 
   package init() {}
 
@@ -25,7 +26,7 @@ package struct StarterCommand: AsyncParsableCommand {
   }
 
   private static func supports(_ command: any ParsableCommand) -> Bool {
-    guard let run = command as? RunCommand else { return command is TwinCommand }
+    guard let run = command as? RunCommand else { return command is SecondProcessCommand }
     guard let settings = try? ScenarioFiles.settings(run.settings.texts) else { return false }
     return run.paths.flatMap { ScenarioFiles.yamlFiles(in: $0) ?? [$0] }.allSatisfy { path in
       // A pipe could not be read a second time.

@@ -4,7 +4,7 @@ import FaultlineSystem
 import Foundation
 import Synchronization
 
-/// Standard output and standard error, and the properties of the terminals behind them.
+/// Writes to standard output and standard error, and detects terminal width and color support.
 package enum Terminal {
   /// Returns the text style and column count for a file descriptor. The width comes from the terminal, then from
   /// `COLUMNS`, and defaults to 100.
@@ -19,8 +19,8 @@ package enum Terminal {
 
   package static func print(_ text: String) throws { try print(styled: text.sanitized) }
 
-  /// Prints text with escape codes. Names and details in it must already be free of control characters, as in all text
-  /// made with a `TerminalStyle`.
+  /// Prints text that may contain ANSI escape codes. The caller must sanitize any untrusted parts, as
+  /// `TerminalText` does.
   package static func print(styled text: String) throws {
     try write(raw: Array(WorkflowCommands.escaped(inText: text).utf8))
   }
@@ -28,20 +28,21 @@ package enum Terminal {
   /// Writes JSON to standard output.
   package static func write(_ json: [UInt8]) throws { try write(raw: WorkflowCommands.escaped(inJSON: json)) }
 
-  /// Writes bytes unchanged.
+  /// Writes bytes to standard output without escaping them.
   ///
   /// - Throws: `CommandError` if standard output is closed or full.
   package static func write(raw bytes: [UInt8]) throws {
     do {
       try FileHandle.standardOutput.write(contentsOf: Data(bytes))
     } catch {
-      throw CommandError(.inputOutput, "standard output: cannot write")
+      throw CommandError(.inputOutput, "cannot write to standard output")
     }
   }
 
   package static func log(_ text: String) { log(styled: text.sanitized) }
 
-  /// Writes to standard error, with the same requirements as `print(styled:)`.
+  /// Writes text that may contain ANSI escape codes to standard error. The caller must sanitize any untrusted
+  /// parts.
   package static func log(styled text: String) {
     try? FileHandle.standardError.write(contentsOf: Data(WorkflowCommands.escaped(inText: text).utf8))
   }
@@ -59,7 +60,8 @@ package enum Terminal {
 
 extension Interruption {
   /// Installs signal handlers so that SIGINT, SIGTERM and SIGHUP request a graceful shutdown. A second signal
-  /// terminates the process, unless it arrives within 100 ms: `timeout` signals both the process and its group.
+  /// terminates the process. A signal within 100 ms of the first is ignored, because the `timeout` command signals
+  /// both the process and its process group.
   package static func listen() {
     // Under nohup, SIGHUP stays ignored.
     let ignoresHangup = unsafeBitCast(signal(SIGHUP, SIG_IGN), to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self)

@@ -21,6 +21,8 @@ public struct Client<Message: Sendable>: Sendable {
   let request: @Sendable (Operation) -> Message
   let outcome: @Sendable (Message) -> Outcome
 
+  /// Creates a client from closures that convert operations to messages and replies to outcomes.
+  ///
   /// - Parameter functions: the functions that `request` accepts, such as `[.get, .put]`.
   public init(
     _ functions: [Function], request: @escaping @Sendable (Operation) -> Message,
@@ -46,7 +48,7 @@ struct GuestClient<N: Node>: HostedNode {
   private var calls: [(request: RequestID, operation: Operation, argument: Value?, node: Int, deadline: Instant)] =
     []
 
-  /// - Parameter number: the zero-based client index.
+  /// Creates the client process with the zero-based index `number`.
   init(_ client: Client<N.Message>, number: Int, nodes: [String], timeout: Nanoseconds, _ memory: ClientMemory) {
     self.memory = memory
     self.client = client

@@ -15,7 +15,7 @@ public struct ClientOperation<Message: Codable & Sendable>: Sendable {
   public let reply: Message?
   /// The time at which the reply was sent, relative to the start of the run; nil if there was none.
   public let repliedAt: Duration?
-  /// The encoded reply, used for comparison.
+  /// The reply in encoded form, which allows replies to be compared for equality; nil if there was no reply.
   let encodedReply: [UInt8]?
 
   init?(_ operation: HostedOperation) {

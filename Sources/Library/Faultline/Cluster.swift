@@ -25,14 +25,15 @@ public final class Cluster<N: Sendable> {
   private var faults: [String] = []
   private var settings: [(key: String, value: String)] = []
   private var requests: RequestSchedule?
-  /// The source of client requests for a `Node`. `sent` holds the resulting operations of the last run.
+  /// The source of client requests for a `Node`.
   private var source: HostedRequests?
+  /// The client operations of the last run.
   private var sent: [HostedOperation] = []
   private(set) var recording = Recording(processes: [])
   private var rules: [Rule<N>] = []
   /// A configuration error that prevents the cluster from running.
   private var problem: String?
-  /// The nodes that were up when the last run ended, in the order of their numbers.
+  /// The nodes that were up when the last run ended, ordered by index.
   public private(set) var nodes: [N] = []
   /// The digest of the last run. Runs with the same digest executed identically. Empty before the first run.
   public private(set) var digest = ""
@@ -41,6 +42,8 @@ public final class Cluster<N: Sendable> {
   /// Whether spans and metrics are recorded. Disabling them speeds up a run without changing its behavior.
   public var recordsTelemetry = true
 
+  /// Creates a cluster with no faults, requests or rules.
+  ///
   /// - Parameters:
   ///   - nodes: the number of nodes, from 1 to 10,000.
   ///   - make: creates the node with a given zero-based index. Called whenever its process starts.
@@ -77,7 +80,7 @@ public final class Cluster<N: Sendable> {
 
   private func scheduleRequests(every pause: Duration, from start: Duration, until stop: Duration) {
     guard requests == nil else {
-      return problem = "found two sources of requests; expected one, which can generate different requests"
+      return problem = "found two sources of requests; combine them into one that generates all requests"
     }
     guard pause >= .nanoseconds(1), start >= .zero, start < stop else {
       return problem = "invalid request schedule: from \(start) until \(stop), every \(pause)"
@@ -87,12 +90,13 @@ public final class Cluster<N: Sendable> {
       window: (.zero + Nanoseconds(start))..<(.zero + Nanoseconds(stop)))
   }
 
-  /// Changes a setting of the scenario, such as `set("network.latency", "1ms..20ms")`. `docs/reference/scenarios.md` lists them.
+  /// Overrides a scenario setting, as in `set("network.latency", "1ms..20ms")`. See `docs/reference/scenarios.md`
+  /// for the available keys.
   public func set(_ key: String, _ value: String) { settings.append((key, value)) }
 
   // MARK: Rules
 
-  /// Adds rules, such as those of a `ScenarioNode`.
+  /// Adds rules that the cluster must satisfy, such as `ScenarioNode.rules`.
   public func require(_ rules: [Rule<N>]) { self.rules += rules }
 
   /// Adds an invariant that must hold after every event. `holds` receives the nodes that are up.
@@ -107,7 +111,7 @@ public final class Cluster<N: Sendable> {
 
   // MARK: Running
 
-  /// - Parameter take: receives the checker at the end of the run.
+  /// Runs the cluster for `duration`, and passes the final state of the checker to `take`.
   private func run<Host: Hosting>(
     _: Host.Type, _ source: Host.Member.Requests?, for duration: Duration, take: (Host.Checker) -> Void = { _ in }
   ) throws where Host.Guest == N {
@@ -118,7 +122,9 @@ public final class Cluster<N: Sendable> {
     do { scenario = try self.scenario(of: settings, duration) } catch {
       throw ClusterError("\(error.message), in\n\(error.file)")
     }
-    if let obstacle = scenario.obstacle { throw ClusterError("the cluster cannot run: \(obstacle)") }
+    if let unmetRequirement = scenario.unmetRequirement {
+      throw ClusterError("the cluster cannot run: \(unmetRequirement)")
+    }
     let seed = Simulated.seed
     let run = Run(scenario, seed: seed, telemetry: recordsTelemetry ? nil : .off)
     var simulation = settings.simulation(
@@ -182,7 +188,7 @@ extension Cluster where N: Node {
     source = NodeHosting<N>.requests(expectsReply: true, message)
   }
 
-  /// Sends messages from clients that expect no reply, each to a random live node.
+  /// Sends one-way messages from clients, each to a random live node. The clients do not wait for replies.
   public func messages(
     every pause: Duration, from start: Duration = .zero, until stop: Duration,
     _ message: @escaping @Sendable (Int) -> N.Message
@@ -203,14 +209,14 @@ extension Cluster where N: Node {
 }
 
 extension Cluster where N: FastProgram {
-  /// A cluster of 1 to 10,000 nodes with their default settings.
+  /// Creates a cluster of 1 to 10,000 nodes with default settings.
   public convenience init(nodes: Int) { self.init(nodes: nodes) { ProgramHosting<N>.make($0, of: nodes) } }
 
   /// Sends the requests of `FastProgram.requests`, each to a random live node.
   ///
   /// - Parameter pause: the mean time between two requests.
   public func requests(every pause: Duration, from start: Duration = .zero, until stop: Duration) {
-    guard N.requests != nil else { return problem = "`\(N.self).requests` is nil; expected a source of requests" }
+    guard N.requests != nil else { return problem = "`\(N.self).requests` is nil; set it to a source of requests" }
     scheduleRequests(every: pause, from: start, until: stop)
   }
 
@@ -238,7 +244,8 @@ struct ClusterSettings<Host: Hosting>: GuestSettings {
     Section("The settings of the program `\(name)`.", Self(nodes: nodes.count)) {}
   }
 
-  /// Returns the request interval. Must work without a plan, because it is also called during parsing.
+  /// Returns the time window in which clients send requests, or nil if there is none. This method is also called
+  /// while the scenario is being parsed, so it must work when `plan` is nil.
   func requestWindow(in duration: Nanoseconds) -> Range<Instant>? { plan?.requests?.window }
 
   func guests(over duration: Nanoseconds) -> GuestPlan<Host> {
@@ -260,7 +267,8 @@ extension Duration {
 }
 
 extension RunResult {
-  /// The reason why a run without invariant violations failed or was inconclusive; nil if it passed.
+  /// The reason why the run failed or was inconclusive, or nil if it passed. Applies only to runs that violated no
+  /// invariant.
   fileprivate var problem: String? {
     let summary = summary()
     return summary.verdict == .pass ? nil : "\(summary.sentence)"

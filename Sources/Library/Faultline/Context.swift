@@ -19,7 +19,8 @@ public struct Context<N: Node> {
     else { return nil }
     return record.content.value as? N.Stored
   }
-  /// The log records recovered at startup, up to the first unreadable one. Only set in `start`.
+  /// The log records recovered at startup, up to the first unreadable record. Available only during the call to
+  /// `start`.
   public var log: [N.Stored] {
     (disk?[GuestHost<N>.logFile].prefix ?? []).compactMap { $0.content.value as? N.Stored }
   }
@@ -29,13 +30,13 @@ public struct Context<N: Node> {
     return disk.isNewDisk || disk[GuestHost<N>.stateFile].hasDataLoss || disk[GuestHost<N>.logFile].hasDataLoss
   }
 
-  /// The recovered disk contents; nil after `start`.
+  /// The disk contents recovered at startup. They are available only during `start`, and are nil afterward.
   var disk: Recovered<HostedRecord>?
   var step: StepContext
   var effects: Effects<Hosted>
   var host: GuestHost<N>
 
-  /// The other nodes.
+  /// All nodes in the cluster except this one.
   public var peers: [Peer] { (0..<nodeCount).lazy.filter { $0 != id.number }.map { Peer.node($0) } }
   /// The time since the node's host started, on its monotonic clock, which can run fast or slow.
   public var now: Duration { .nanoseconds(step.monotonic.nanoseconds) }
@@ -96,8 +97,8 @@ public struct Context<N: Node> {
 
   /// Returns a random number. Do not use any other source of randomness, because runs must be deterministic.
   ///
-  /// - Parameter name: a label for the choice. Adding a choice affects only the few others whose names hash to the
-  ///   same counter.
+  /// - Parameter name: a label that is hashed to select one of several independent random sequences. Adding a call
+  ///   therefore changes the results of other calls only if their labels select the same sequence.
   public mutating func random(in range: Range<Int>, for name: String = "") -> Int {
     guard !range.isEmpty else {
       host.reportUsageError("the node chose a number from the empty range \(range)")
@@ -107,7 +108,7 @@ public struct Context<N: Node> {
     return range.lowerBound + Int(step.choose(purpose, slot: slot, below: UInt64(range.count)))
   }
 
-  /// A random duration.
+  /// Returns a random duration, uniformly distributed over `range`.
   public mutating func random(in range: Range<Duration>, for name: String = "") -> Duration {
     guard !range.isEmpty else { return range.lowerBound }
     let (purpose, slot) = Self.purpose(name)
@@ -115,12 +116,12 @@ public struct Context<N: Node> {
     return .nanoseconds(step.choose(purpose, slot: slot, from: .uniform(bounds.0, bounds.1)).count)
   }
 
-  /// A random element; nil if there is none.
+  /// Returns a random element of `elements`; nil if the array is empty.
   public mutating func random<Element>(of elements: [Element], for name: String = "") -> Element? {
     elements.isEmpty ? nil : elements[random(in: 0..<elements.count, for: name)]
   }
 
-  /// The purpose of a choice, and the counter that it uses. Both depend only on the name.
+  /// Derives a random choice's `Purpose` and counter slot from a hash of its name.
   private static func purpose(_ name: String) -> (Purpose, slot: Int) {
     // FNV-1a, because Swift's own hashes differ from process to process.
     var hash: UInt32 = 0x811C_9DC5
@@ -161,7 +162,8 @@ public struct Context<N: Node> {
     }
   }
 
-  /// Syncs the writes of this step so far. Returns the last write that is not known to be durable.
+  /// Starts a sync of the writes made so far in this step. Returns the token of the latest write, or nil if all
+  /// writes are already known to be durable.
   @discardableResult
   mutating func endWrite() -> WriteToken? {
     if host.isWriting {

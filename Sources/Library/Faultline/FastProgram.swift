@@ -27,7 +27,7 @@ public protocol FastProgram: Program {
 }
 
 extension FastProgram {
-  /// There are no requests by default.
+  /// Returns nil by default, which means that the program defines no client requests.
   public static var requests: Requests? { nil }
   /// There are no settings by default.
   public static var settings: [Setting<Self>] { [] }

@@ -33,7 +33,7 @@ public struct Fault: ExpressibleByStringLiteral, Sendable, CustomStringConvertib
   public static func frozenClock(_ nodes: NodeSelector = .random) -> Fault {
     Fault("clock: {nodes: \(nodes), freeze: true}")
   }
-  /// Messages are lost with this probability, from 0 to 1. The connections stay open.
+  /// Drops messages with the given probability, from 0 to 1. Connections stay open.
   public static func loss(_ share: Double, from: NodeSelector = .all, to: NodeSelector = .all) -> Fault {
     Fault("link: {from: \(from), to: \(to), drop: \(share.percent)}")
   }
@@ -42,11 +42,11 @@ public struct Fault: ExpressibleByStringLiteral, Sendable, CustomStringConvertib
   public struct Partition: Sendable {
     let text: String
 
-    /// Two random halves.
+    /// Splits the nodes into two random halves.
     public static var halves: Partition { Partition(text: "halves") }
-    /// Two random halves, except for one node that both can reach.
+    /// Splits the nodes into two random halves, with one bridge node that both halves can reach.
     public static var bridge: Partition { Partition(text: "bridge") }
-    /// Each node reaches only its two neighbors in a random circle.
+    /// Arranges the nodes in a random ring, in which each node can reach only its two neighbors.
     public static var ring: Partition { Partition(text: "ring") }
     /// Partitions the given nodes from all others.
     public static func isolate(_ nodes: NodeSelector) -> Partition { Partition(text: "{isolate: \(nodes)}") }
@@ -65,17 +65,18 @@ public struct NodeSelector: ExpressibleByStringLiteral, Sendable, CustomStringCo
   public init(stringLiteral text: String) { description = text }
   private init(_ text: String) { description = text }
 
-  /// One live node at random.
+  /// Selects one live node at random.
   public static var random: NodeSelector { NodeSelector("random") }
   /// All nodes.
   public static var all: NodeSelector { NodeSelector("all") }
   /// A random majority of the nodes.
   public static var majority: NodeSelector { NodeSelector("majority") }
-  /// Fewer than half of the nodes, at random.
+  /// Selects a random minority of the nodes.
   public static var minority: NodeSelector { NodeSelector("minority") }
-  /// Every node that the other side of the fault does not name.
+  /// Selects every node that is not on the opposite side of a partition or link fault.
   public static var others: NodeSelector { NodeSelector("others") }
-  /// The node that has the role now; the one with the highest epoch if there are several.
+  /// Selects the node that has the given role when the fault begins. If several nodes have the role, selects the
+  /// one with the highest epoch.
   public static func role(_ name: String) -> NodeSelector { NodeSelector(name) }
   /// The node with this zero-based index.
   public static func node(_ number: Int) -> NodeSelector { NodeSelector("n\(number + 1)") }

@@ -8,12 +8,15 @@ struct GuestNode<N: Node>: HostedNode {
   let id: Int
   let nodeCount: Int
   let make: @Sendable (Int) -> N
-  /// The user's node. Not optional, because looking up the optional's type metadata takes a sixth of each step.
+  /// The user's node. This property is deliberately not optional: looking up the type metadata of an optional would
+  /// take a sixth of the time of each step.
   private(set) var node: N
   private var hasStarted = false
   private var host = GuestHost<N>()
   private let tags: [Tag]
 
+  /// Creates the process for the node with index `id`.
+  ///
   /// - Parameters:
   ///   - tags: the tags for `N.roles`.
   ///   - make: creates the initial state of the node with a given index.
@@ -91,17 +94,18 @@ struct GuestNode<N: Node>: HostedNode {
 struct GuestHost<N: Node>: Sendable {
   static var stateFile: FileID { FileID(0) }
   static var logFile: FileID { FileID(1) }
-  /// The number of values of each kind that are verified by an encoding round trip.
+  /// How many values of each kind are encoded and then decoded again to verify their serialization.
   private static var roundTripChecksPerKind: Int { 10 }
 
-  /// The names of the node's timers, by number.
+  /// The names of the node's timers, indexed by timer number.
   private(set) var timers: [String] = []
   /// Whether this step has written something that is not synced yet.
   var isWriting = false
-  /// The numbers of the last write and of the last one that is durable.
+  /// The sequence number of the most recent write.
   var writes: UInt64 = 0
+  /// The sequence number of the most recent durable write.
   var durable: UInt64 = 0
-  /// The replies that wait for a write.
+  /// The replies that are held back until a write becomes durable.
   private var waiting: [(after: WriteToken, request: RequestID, reply: HostedReply)] = []
   /// The pending requests, each with its client's endpoint if it has one.
   private var open: [(request: RequestID, client: Endpoint?)] = []
@@ -160,7 +164,7 @@ struct GuestHost<N: Node>: Sendable {
         checks[kind, default: 0] += 1
         let back = try ValueDecoder.decode(Value.self, from: bytes)
         guard try ValueEncoder.encode(back) == bytes, Self.isSame(value, back) else {
-          reportUsageError("the \(what) \(value) is \(back) after encoding and decoding; check that it is Codable")
+          reportUsageError("the \(what) \(value) became \(back) after encoding and decoding; check its Codable conformance")
           return nil
         }
       }
@@ -189,7 +193,7 @@ struct GuestHost<N: Node>: Sendable {
 
   /// The maximum number of message kinds that a node can declare. Two more are reserved for `other` and `client`.
   static var maxKinds: Int { StepLimits.kinds - 2 }
-  /// The kind of the messages between clients and nodes.
+  /// The message kind number assigned to all messages between clients and nodes.
   static var clientKind: UInt8 { UInt8(min(N.messageKinds.count, maxKinds) + 1) }
 
   static func message(_ content: HostedValue, for request: RequestID) -> HostedMessage {

@@ -19,12 +19,13 @@ protocol Hosting: Sendable {
   static func checker(_ rules: RuleChecker<Member>) -> Checker
   /// The client capabilities; nil if the nodes do not support a `workload`.
   static var client: ClientDescription? { get }
-  /// The plan of a run with the scenario's `workload`; nil if there is none.
+  /// Builds the simulation plan for a run in which clients perform the scenario's `workload`. Returns nil if there
+  /// is no workload to run.
   static func plan(_ scenario: Scenario, seed: UInt64, nodes: [Member], _ telemetry: TelemetryPlan)
     -> SimulationPlan<Member>?
 }
 
-/// Runs each `Node` within the program `Hosted`.
+/// An adapter that runs a user-defined `Node` in the simulation by wrapping it in the `Hosted` program.
 enum NodeHosting<Guest: Node>: Hosting {
   typealias Checker = HostedChecker
 
@@ -176,7 +177,8 @@ extension PlannedFault.Schedule {
 /// A safety or liveness property that a cluster must satisfy.
 public struct Rule<N: Sendable>: Sendable {
   let name: StaticText
-  /// The time after the last fault within which the rule must hold once; nil if it must hold after every event.
+  /// How soon after the last fault the rule must hold at least once. Nil if the rule is an invariant, which must
+  /// hold after every event.
   let deadline: Duration?
   let holds: @Sendable ([N]) -> Bool
 

@@ -30,7 +30,8 @@ public protocol Node: Sendable {
   /// Called when a timer that the node has set fires.
   mutating func timerFired(_ timer: String, _ context: inout Context<Self>)
 
-  /// The roles that nodes can have, such as `["leader"]`. Faults select nodes by them. At most 32.
+  /// The roles that nodes can have, such as `["leader"]`. Faults can select nodes by role. At most 32 roles are
+  /// supported.
   static var roles: [String] { get }
   /// The roles that this node has now.
   var roles: Set<String> { get }

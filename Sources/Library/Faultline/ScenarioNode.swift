@@ -17,7 +17,7 @@ import FaultlineWorld
 ///   lease-lock: {margin: 200ms}
 /// ```
 public protocol ScenarioNode: Node {
-  /// A node with the default settings.
+  /// Creates a node with the default settings.
   init()
   /// The properties that scenarios can set.
   static var settings: [Setting<Self>] { get }
@@ -43,7 +43,7 @@ extension ScenarioNode {
 /// A property of a node that scenarios can set.
 public struct Setting<N: Sendable>: Sendable {
   fileprivate let key: Key<N>
-  /// Copies the property from the first node to the second.
+  /// Copies this setting's value from the node in the first argument to the node in the second.
   fileprivate let copy: @Sendable (N, inout N) -> Void
 
   private init<Value>(
@@ -54,7 +54,7 @@ public struct Setting<N: Sendable>: Sendable {
     copy = { $1[keyPath: path] = $0[keyPath: path] }
   }
 
-  /// A setting that is a duration, such as `200ms`.
+  /// Creates a setting whose value is a duration, such as `200ms`.
   ///
   /// - Parameter explanation: a sentence for documentation and editors.
   public init(_ name: String, _ path: any WritableKeyPath<N, Duration> & Sendable, _ explanation: String) {
@@ -66,13 +66,15 @@ public struct Setting<N: Sendable>: Sendable {
         write: { format.write(Nanoseconds($0)) }, schema: format.schema), explanation)
   }
 
-  /// A setting that is `true` or `false`.
+  /// Creates a Boolean setting.
   ///
   /// - Parameter explanation: a sentence for documentation and editors.
   public init(_ name: String, _ path: any WritableKeyPath<N, Bool> & Sendable, _ explanation: String) {
     self.init(name, path, as: .flag, explanation)
   }
 
+  /// Creates an integer setting.
+  ///
   /// - Parameter range: the accepted values, which must be nonnegative.
   public init(
     _ name: String, _ path: any WritableKeyPath<N, Int> & Sendable, in range: ClosedRange<Int> = 0...1_000_000_000,
@@ -132,7 +134,10 @@ struct NodeSettings<Host: ScenarioHosting>: GuestSettings {
   static func keys(_ nodes: [String]) -> Section<Self> {
     Section("The settings of the program `\(name)`.", Self(nodes: nodes.count)) {
       if Host.source != nil {
-        [Key<Self>("requests", \.rate, .rate, "The rate of requests, each to a random live node.")]
+        [
+          Key<Self>(
+            "requests", \.rate, .rate, "The rate of client requests. Each request goes to a random live node.")
+        ]
       }
       Host.settings.map { $0.key.within(\.prototype) }
     }

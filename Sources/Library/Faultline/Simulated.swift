@@ -7,12 +7,12 @@ import FaultlineWorld
 import Foundation
 import Synchronization
 
-/// The runs of one test with one seed.
+/// A test context that supplies the seed and collects the cluster runs of one test execution.
 public final class Simulated: Sendable {
-  /// The seed and the runs of the current test; nil outside of one.
+  /// The context of the current simulated test; nil outside a simulated test.
   @TaskLocal static var current: Simulated?
 
-  /// The seed for the next run: the current test's seed, else `FAULTLINE_SEED`, else 1.
+  /// The seed for the next run. The current test's seed takes precedence over `FAULTLINE_SEED`. The default is 1.
   static var seed: UInt64 { current?.seed ?? seeds(of: ProcessInfo.processInfo.environment)?.lowerBound ?? 1 }
 
   /// Returns the seeds requested by `FAULTLINE_SEED=7` or `FAULTLINE_SEEDS=1..100000`; nil if there are none.
@@ -31,6 +31,8 @@ public final class Simulated: Sendable {
   private let log = Mutex<[String]>([])
   private let inconclusiveReasons = Mutex<[String]>([])
 
+  /// Creates the context for running a test with one seed.
+  ///
   /// - Parameters:
   ///   - name: the test name, which is converted to kebab case.
   ///   - keepsLog: whether to record each event, so that the first difference between two runs can be found.
@@ -47,7 +49,7 @@ public final class Simulated: Sendable {
     self.name = short.last == "-" ? String(short.dropLast()) : short.isEmpty ? "test" : short
   }
 
-  /// Calls `body`, whose clusters then run with this seed.
+  /// Calls `body`. Any cluster that `body` runs uses this seed.
   public func run(_ body: () async throws -> Void) async rethrows {
     try await Self.$current.withValue(self, operation: body)
   }

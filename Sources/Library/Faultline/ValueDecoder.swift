@@ -45,7 +45,7 @@ package struct ValueDecoder: Decoder {
       return bytes[position]
     }
 
-    /// Reads the head of an item: its argument, and the position after it.
+    /// Parses the head of a CBOR item. Returns its major type, its argument and the offset after the head.
     func argument(at position: Int) throws -> (major: UInt8, value: UInt64, end: Int) {
       let head = try byte(position)
       let short = head & 31
@@ -84,7 +84,7 @@ package struct ValueDecoder: Decoder {
         switch major {
         case 2, 3: position = try slice(from: end, value).endIndex
         case 4, 5:
-          guard value <= UInt64(bytes.count) else { throw corruption(at: position, "the count exceeds the input") }
+          guard value <= UInt64(bytes.count) else { throw corruption(at: position, "the encoded length exceeds the size of the input") }
           open += major == 4 ? value : 2 * value
         default: break
         }
@@ -155,7 +155,7 @@ private struct MapReader<Key: CodingKey>: KeyedDecodingContainerProtocol {
     let input = decoder.input
     var (count, position) = try input.argument(at: decoder.start, major: 5)
     guard count <= UInt64(input.bytes.count) else {
-      throw input.corruption(at: position, "the count exceeds the input")
+      throw input.corruption(at: position, "the encoded length exceeds the size of the input")
     }
     var entries: [(String, Int)] = []
     while count > 0 {
@@ -204,7 +204,7 @@ private struct ListReader: UnkeyedDecodingContainer {
     self.decoder = decoder
     let (count, start) = try decoder.input.argument(at: decoder.start, major: 4)
     guard count <= UInt64(decoder.input.bytes.count) else {
-      throw decoder.input.corruption(at: start, "the count exceeds the input")
+      throw decoder.input.corruption(at: start, "the encoded length exceeds the size of the input")
     }
     self.count = Int(count)
     position = start

@@ -37,7 +37,7 @@ package struct ValueEncoder: Encoder {
 
   // MARK: CBOR
 
-  /// Writes the type in the upper three bits, and the shortest form of `argument` (section 3).
+  /// Writes the head of a CBOR item: the major type and the shortest encoding of `argument` (RFC 8949, section 3).
   func write(major: UInt8, _ argument: UInt64) {
     let type = major << 5
     switch argument {
@@ -65,12 +65,13 @@ package struct ValueEncoder: Encoder {
     if number >= 0 { write(major: 0, UInt64(number)) } else { write(major: 1, UInt64(-1 - number)) }
   }
 
-  /// Cached type identifiers of common arrays. Looking up a generic type takes longer than writing a number.
+  /// The type identifiers of common array types. They are cached because looking up a generic type takes longer
+  /// than encoding a number.
   private static let integerList = ObjectIdentifier([Int].self)
   private static let byteList = ObjectIdentifier([UInt8].self)
 
-  /// Writes a value, with fast paths for integers, strings and integer arrays. `Codable` makes several calls per
-  /// element, and even successful casts are slow.
+  /// Writes a value. Integers, strings and integer arrays have fast paths, because `Codable` makes several calls
+  /// per element and dynamic casts are slow even when they succeed.
   func write<Value: Encodable>(_ value: Value) throws {
     let type = ObjectIdentifier(Value.self)
     if type == ObjectIdentifier(Int.self) {
@@ -98,13 +99,14 @@ package struct ValueEncoder: Encoder {
     }
   }
 
-  /// Opens a map or an array without elements, and returns the position of its head.
+  /// Writes the header of an initially empty map or array, and returns the header's byte offset so that the element
+  /// count can be updated later.
   func open(major: UInt8) -> Int {
     defer { output.bytes += [major << 5 | 26, 0, 0, 0, 0] }
     return output.bytes.count
   }
 
-  /// Adds one to the count of a map or an array.
+  /// Increments the element count of the encoded map or array whose header starts at offset `head`.
   func grow(_ head: Int) {
     var index = head + 4
     while output.bytes[index] == 255 {
@@ -121,7 +123,7 @@ package struct ValueEncoder: Encoder {
   }
 }
 
-/// A collection whose order differs from process to process.
+/// A hash-based collection whose iteration order varies between processes, so it must be sorted for encoding.
 private protocol HashedCollection {
   func write(to encoder: ValueEncoder) throws
 }

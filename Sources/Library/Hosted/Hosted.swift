@@ -30,14 +30,15 @@ package protocol HostedNode: Sendable {
   var usageError: String? { get }
 }
 
-/// An encoded value together with the value itself, which receivers use so that they do not have to decode it.
+/// A value together with its encoded bytes. Receivers use the value directly, so they do not have to decode the
+/// bytes.
 package final class HostedValue: Sendable {
   package let bytes: [UInt8]
   /// The original value; nil if it was read from the wire and only its bytes are known.
   package let value: (any Sendable)?
   /// The index of the message kind.
   package let kind: UInt8
-  /// The request to which a message between a client and a node belongs.
+  /// The ID of the client request that this message belongs to, or nil if it is not part of a client request.
   package let request: RequestID?
   let hash: UInt64
 
@@ -59,7 +60,7 @@ package struct HostedMessage: WireMessage {
 
   package init(_ content: HostedValue) { self.content = content }
 
-  /// The default message kind. The actual names come from `ProgramInterface.messageKinds`.
+  /// A placeholder list of message kinds. The actual names come from `ProgramInterface.messageKinds`.
   package static let kinds: [StaticString] = ["message"]
   package var kind: UInt8 { content.kind }
   package var wireSize: Int { (content.request == nil ? 5 : 13) + content.bytes.count }

@@ -2,7 +2,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// The requests that the nodes receive.
+/// The source of client requests for a `Hosted` program.
 package struct HostedRequests: RequestSource {
   package typealias Request = HostedRequest
   package typealias Response = HostedReply
@@ -21,7 +21,7 @@ package enum HostedRequest: RecordedOperation {
   /// A workload operation for a client.
   indirect case operation(Operation)
 
-  /// The function that represents a message in a history.
+  /// The operation type under which client messages are recorded in a history.
   package static let function = Function("request", of: "node")
 
   package var name: StaticText {

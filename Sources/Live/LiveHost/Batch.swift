@@ -7,8 +7,8 @@ import FaultlineTelemetry
 /// A group of messages sent together, encoded identically on every transport. An empty batch serves as a handshake,
 /// keepalive or acknowledgment.
 package struct Batch: Sendable {
-  /// A traffic class. Each lane to a peer has its own connection so that heartbeats are never queued behind
-  /// snapshots.
+  /// The traffic class of a batch. Each lane to a peer uses a separate connection so that heartbeats are never
+  /// queued behind snapshots.
   package enum Lane: UInt8, CaseIterable, Sendable { case control, entries, snapshots, client }
 
   package struct Header: Hashable, Sendable {
@@ -17,8 +17,8 @@ package struct Batch: Sendable {
     package var from = NodeID(0)
     package var to = NodeID(0)
     package var lane = Lane.client
-    /// A random ID of the sending process. Within one incarnation and lane, the receiver rejects any batch whose
-    /// `sequence` did not increase.
+    /// A random ID that the sending process chooses at startup. For each incarnation and lane, the receiver rejects
+    /// any batch whose `sequence` did not increase.
     package var incarnation: UInt64 = 0
     package var sequence: UInt64 = 0
 
@@ -74,7 +74,7 @@ package struct Batch: Sendable {
     header.lane = try reader.value(expected: "a lane from 0 to 3")
     while reader.remaining > 0 {
       guard items.count < Self.maxItems else {
-        throw WireError(position: reader.position, expected: "fewer messages")
+        throw WireError(position: reader.position, expected: "fewer messages in the batch")
       }
       items.append((try reader.message(), nil))
       guard try reader.flag() else { continue }

@@ -3,24 +3,25 @@ import FaultlineRaftKVProgram
 import FaultlineRecordings
 import Foundation
 
-/// Observes every step of a hosted program. Called on the host's thread.
+/// Records every step of a program that runs on a `RealHost`. Methods are called on the host's step thread.
 package protocol StepRecorder<P>: AnyObject, Sendable {
   associatedtype P: Program
 
   func add(_ input: Input<P>, _ context: StepContext, _ effects: Effects<P>)
-  /// Writes the added steps. Called before their effects leave the process, so that a kill cannot lose a step that
-  /// other processes observed.
+  /// Writes the buffered steps to the recording. Called before their effects leave the process, so that killing the
+  /// process cannot lose a step that other processes observed.
   func flush()
 }
 
-/// Writes the input recording of one incarnation. If the file reaches its size limit or a write fails, recording
-/// stops and the node keeps running.
+/// Records the inputs of one process to a file for later replay. If the file reaches its size limit or a write
+/// fails, recording stops and the process keeps running.
 package final class InputRecorder: StepRecorder, @unchecked Sendable {
   private var encoder: InputRecording.Encoder
   private var file: File?
   private var remainingBytes: Int
   private let ended: @Sendable (_ reason: String) -> Void
-  /// The digest of the last step written. Must be read on the host's thread or after the host has stopped.
+  /// The digest of all effects up to the last step written to the file. Must be read on the step thread or after
+  /// the `RealHost` has stopped.
   package private(set) var digest: UInt64 = 0
 
   package init(

@@ -4,7 +4,8 @@ import FaultlineTelemetry
 import FaultlineWorld
 import Synchronization
 
-/// The spans and metrics of a real process. Its memory is bounded: spans that are not collected in time are dropped and counted.
+/// Collects the spans and metrics of a real process. To bound memory use, finished spans are dropped and counted
+/// when the buffer is full.
 package final class LiveTelemetry: Sendable {
   package struct OpenSpan: Sendable {
     fileprivate var span: Span
@@ -16,7 +17,8 @@ package final class LiveTelemetry: Sendable {
   private struct State {
     var metrics: MetricRegistry
     var open: [SpanKey: OpenSpan] = [:]
-    /// The spans ended by the last step, kept because that step's messages may still refer to them.
+    /// The contexts of the spans that ended in the program's last step, kept because the messages sent in that step
+    /// may still refer to them.
     var ended: [SpanKey: TraceContext] = [:]
     var finished = Traces()
     var limits = Sampler.Limits()
@@ -38,7 +40,7 @@ package final class LiveTelemetry: Sendable {
 
   package var hasSpans: Bool { sampler != nil }
 
-  /// The wall-clock time relative to the epoch used by the telemetry writers.
+  /// The current wall-clock time, measured from 2000-01-01, the epoch that the telemetry writers expect.
   package static var now: Instant { .wall - Nanoseconds(Instant.zero.unixNanoseconds) }
 
   /// Creates the telemetry collector for one process.
@@ -84,7 +86,7 @@ package final class LiveTelemetry: Sendable {
 
   func context(of key: SpanKey) -> TraceContext? { hasSpans ? state.withLock { $0.context(of: key) } : nil }
 
-  /// Records the telemetry effects of one step.
+  /// Applies the span and metric updates that the program emitted in one step.
   func take(_ effects: ContiguousArray<TelemetryEffect>, _ incoming: TraceContext?) {
     let now = Self.now
     state.withLock { state in

@@ -11,13 +11,13 @@ import Synchronization
 /// The step thread processes all pending inputs, then all expired timers, and only then releases their effects.
 /// Under load, many requests therefore share one sync and one message per peer.
 package final class RealHost<P: Program>: @unchecked Sendable where P.Record: EncodableRecord {
-  /// An event that the host delivers to its owner.
+  /// An event that `RealHost` passes to the `deliver` callback of `start`.
   package enum Output: Sendable {
     case send(P.Message, to: Endpoint, TraceContext?)
     case reply(RequestID, P.Response)
-    /// The program's tags or epoch changed.
+    /// The program's status changed, for example its Raft role or term.
     case status(Status)
-    /// The program exited. This is the last output.
+    /// The program exited. The host produces no further output after this.
     case exit(String)
   }
 
@@ -132,7 +132,7 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
     }
   }
 
-  /// Enqueues tasks. Returns false if the host's thread has exited.
+  /// Enqueues tasks for the step thread. Returns false if that thread has exited.
   @discardableResult
   private func add(_ tasks: [Task], bytes: Int = 0) -> Bool {
     let wasEmpty: Bool? = inbox.withLock { inbox in
@@ -230,8 +230,8 @@ package final class RealHost<P: Program>: @unchecked Sendable where P.Record: En
     }
   }
 
-  /// Starts background work. The resulting record is also written in the background so that replacing the file does
-  /// not delay log writes.
+  /// Runs the background work that the program requested on a low-priority thread. That thread also writes any
+  /// resulting record, such as a snapshot, to disk so that it does not delay log writes.
   private func begin(_ id: WorkID) {
     guard let work = takeWork(&program), let disk else {
       preconditionFailure("background work requires a work item and a disk")

@@ -38,7 +38,8 @@ extension WireWriter {
     }
   }
 
-  /// Writes a length-prefixed message, because the message decoder rejects trailing bytes.
+  /// Writes a message, prefixed with its length. The prefix lets the reader pass exactly the message's bytes to the
+  /// decoder, which rejects trailing bytes.
   package mutating func write(_ message: KVMessage) {
     write(UInt32(message.wireSize))
     message.encode(into: &self)
@@ -81,7 +82,7 @@ extension WireReader {
     case 10: return .admin(AdminCommand.abandon)
     case 11: return .admin(AdminCommand.transferLeadership(to: try nodes()))
     case 12: return .workDone(WorkID(number))
-    default: throw WireError(position: start, expected: "an input")
+    default: throw WireError(position: start, expected: "a recorded input")
     }
   }
 

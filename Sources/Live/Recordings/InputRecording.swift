@@ -5,7 +5,7 @@ import FaultlinePrimitives
 import FaultlineRaftKVProgram
 import Foundation
 
-/// The inputs of one incarnation of a real process.
+/// The recorded inputs of a real process, from one start until it exits.
 ///
 /// A file is a sequence of blocks, each a 32-bit length followed by a `Frame`. A recording consists of a header
 /// block followed by step blocks. The last block may be incomplete if the process was killed or is still running.
@@ -14,11 +14,11 @@ package struct InputRecording: Sendable {
     package let version: String
     package let cluster: String
     package let nodes: [String]
-    /// The process index. Clients are numbered after the nodes.
+    /// The index of the recorded process in the cluster. Clients are numbered after the nodes.
     package let process: Int
     /// The process's random seed.
     package let seed: UInt64
-    /// A node's `raft` section as YAML; nil for a client.
+    /// The `raft` section of the node's configuration as YAML, or nil if the process is a client.
     let raft: String?
 
     package init(version: String, cluster: String, nodes: [String], process: Int, seed: UInt64, _ program: RaftKV) {
@@ -35,7 +35,7 @@ package struct InputRecording: Sendable {
     let input: Input<RaftKV>
     let monotonic: Instant
     let wall: Instant
-    /// The digest of all effects so far, including those of this step.
+    /// The digest of all effects that the program produced up to and including this step.
     package let digest: UInt64
   }
 
@@ -84,7 +84,7 @@ package struct InputRecording: Sendable {
     return bytes[..<end]
   }
 
-  /// Parses all recordings in a file, skipping those without steps.
+  /// Parses all recordings in a file, skipping recordings that contain no steps.
   package static func read(_ bytes: [UInt8], file: String) throws(ScenarioError) -> [InputRecording] {
     var recordings = [InputRecording]()
     var blocks = WireReader(bytes)

@@ -5,7 +5,7 @@ import FaultlineRaftKVProgram
 import FaultlineScenarioLanguage
 import FaultlineWorld
 
-/// The kills, pauses and resumes of the processes in a live run. Times are relative to `origin`.
+/// A record of when the processes of a live run were killed, paused and resumed. Times are relative to `origin`.
 package struct ProcessTimeline: Codable, Sendable {
   package struct Change: Codable, Sendable {
     package enum Kind: String, Codable, Sendable { case killed, stopped, continued }
@@ -25,12 +25,12 @@ package struct ProcessTimeline: Codable, Sendable {
   }
 }
 
-/// Replays recorded inputs through the programs and verifies that the effects match those of the real processes.
+/// Replays recorded inputs through the programs and verifies that each step produces the recorded effects.
 package struct Playback {
   /// The error thrown when a replayed step's effects differ from the recording.
   package struct Divergence: Error, CustomStringConvertible {
     package let description: String
-    /// The version that made the recording.
+    /// The Faultline version that made the recording.
     package let version: String
   }
 
@@ -41,7 +41,7 @@ package struct Playback {
 
   private let recordings: [InputRecording]
   private var events: [(at: Instant, event: Event)] = []
-  /// The number of process kills, and how many of them happened during a sync.
+  /// The number of times a process was killed, in total and during a disk sync.
   package private(set) var kills = (all: 0, duringSync: 0)
 
   /// The time of the last event.
@@ -49,8 +49,8 @@ package struct Playback {
 
   /// Merges the recordings into one sequence of events, ordered by time.
   ///
-  /// - Parameter timeline: the process timeline, or nil if the processes may have run on different hosts.
-  ///   Recordings are then aligned by the wall-clock time of their first step.
+  /// - Parameter timeline: the timeline of the recorded processes, or nil if they may have run on different hosts.
+  ///   Without a timeline, the recordings are aligned by the wall-clock time of their first step.
   package init(_ recordings: [InputRecording], _ timeline: ProcessTimeline?) {
     self.recordings = recordings
     let earliest = recordings.map(\.steps[0].wall).min() ?? .zero
@@ -127,7 +127,7 @@ package struct Playback {
       plan.names.indices.contains(header.process),
       header.raft != nil || plan.workload != nil
     else {
-      throw ScenarioError(at: location, "the processes do not match; expected recordings of one cluster or run")
+      throw ScenarioError(at: location, "the recorded processes do not match; use recordings of one cluster or run")
     }
     guard let text = header.raft, let tree = try YAMLTree.read(text: text, file: location.file) else {
       return plan.programs[header.process]

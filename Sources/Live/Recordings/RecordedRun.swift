@@ -38,18 +38,18 @@ package struct RecordedRun: Sendable {
       inputs: try StoredRun.file(Self.inputsName, of: directory).bytes, timeline)
   }
 
-  /// Returns the recording and timeline files, which replace the tape of a simulated run.
+  /// Returns the files needed to replay the live run: the input recordings and the process timeline.
   package func files() throws -> [RunStore.File] {
     [.init(Self.inputsName, inputs), .init(Self.timelineName, Array(try JSONEncoder().encode(timeline)))]
   }
 
-  /// Replays all steps through the program's checker.
+  /// Replays all recorded steps and checks the Raft invariants.
   package func replay(_ telemetry: TelemetryPlan = .off) throws -> (
     RecordedSimulation<RaftKV, RaftObserver>, Playback
   ) {
     let scenario = Run(scenario, telemetry: .off).scenario
     guard let raft = scenario.cluster.raft else {
-      throw ScenarioError(at: FileLocation(file: "scenario.yaml"), "found another program; expected raft-kv")
+      throw ScenarioError(at: FileLocation(file: "scenario.yaml"), "found an unsupported program; expected raft-kv")
     }
     var plan = raft.plan(scenario, seed: scenario.seed, telemetry)
     plan.eventRecording = .trace
@@ -59,10 +59,10 @@ package struct RecordedRun: Sendable {
   }
 }
 
-/// Recordings of nodes that did not run under a scenario.
+/// The input recordings of standalone live nodes, which were not started by a scenario.
 package struct RecordedNodes {
-  /// A no-op checker. Invariants compare all nodes at every instant since their first start, which is impossible
-  /// with separate clocks and partial recordings.
+  /// A checker that does nothing. Invariant checks need the state of every node at every instant since its first
+  /// start. Live recordings cannot provide that, because they may be partial and each node has its own clock.
   private struct NoOpChecker: ProgramChecker {
     let isViolated = false
     let violations: [Violation] = []
@@ -91,7 +91,7 @@ package struct RecordedNodes {
     }
     guard !recordings.isEmpty, recordings.allSatisfy({ $0.header.nodes.indices.contains($0.header.process) }) else {
       throw ScenarioError(
-        at: FileLocation(file: path), "found empty or client recordings; expected recordings of live nodes")
+        at: FileLocation(file: path), "the recordings are empty or come from clients; use recordings of live nodes")
     }
   }
 

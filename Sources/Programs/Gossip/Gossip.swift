@@ -11,17 +11,17 @@ public struct Gossip: Program {
 
   static let roundTimer = TimerID(0)
   static let rumorsFile = FileID(0)
-  /// A copy of `rumorsFile`, in case one of its sectors is damaged.
+  /// A backup of `rumorsFile`, used if a sector of the original is damaged.
   static let copyFile = FileID(1)
 
   public static let layout = DiskLayout(mirrors: [(rumorsFile, copyFile)], replicated: [], impaired: nil)
 
   public let id: NodeID
   let settings: GossipSettings
-  /// The numbers of all rumors that this node knows, ascending.
+  /// The IDs of all rumors that this node knows, in ascending order.
   public private(set) var known: [UInt64] = []
   private var writes: UInt64 = 0
-  /// The last completed write; equal to `writes` if none is in flight.
+  /// The sequence number of the last completed disk write. It equals `writes` if no write is in progress.
   private var durable: UInt64 = 0
   private var pendingRequests: [(token: WriteToken, request: RequestID)] = []
 
@@ -59,7 +59,8 @@ public struct Gossip: Program {
     }
   }
 
-  /// Recovers the rumors from the longer readable copy. A node never forgets a rumor, so the longer copy is newer.
+  /// Recovers the rumors from the copies stored on disk. If both copies are readable, uses the longer one, which
+  /// must be newer because a node never forgets a rumor.
   private mutating func recover(from disk: Recovered<GossipRecord>, _ effects: inout Effects<Gossip>) {
     let copies = [Self.rumorsFile, Self.copyFile].map { file -> [UInt64] in
       guard disk[file].count > 0, case .intact(let record) = disk[file][0] else { return [] }

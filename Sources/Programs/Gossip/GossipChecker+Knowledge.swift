@@ -4,7 +4,8 @@ import FaultlinePrimitives
 extension GossipChecker {
   // MARK: Known rumors
 
-  /// Compares the node's rumors with all started rumors. Both lists are sorted, so one pass is enough.
+  /// Compares the rumors that a node knows with all rumors started so far. Both lists are sorted, so one pass is
+  /// enough.
   mutating func learn(_ known: [UInt64], _ process: Int, _ now: Instant, afterRestart: Bool = false) {
     views[process].known = known.count
     var next = 0

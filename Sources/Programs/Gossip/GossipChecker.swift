@@ -5,11 +5,11 @@ import FaultlineTelemetry
 
 /// The invariants that `GossipChecker` checks.
 package enum GossipInvariant {
-  /// A node knows and sends only rumors that a request started on some node.
+  /// Every rumor that a node knows or sends originated in a client request to some node.
   package static let nothingInvented: StaticText = "nothing-invented"
   /// After every restart, a node still knows the rumors that it sent or acknowledged.
   package static let nothingForgotten: StaticText = "nothing-forgotten"
-  /// A node forgets no rumor until it restarts.
+  /// A running node never forgets a rumor.
   package static let knowledgeGrows: StaticText = "knowledge-grows"
 }
 
@@ -23,10 +23,12 @@ public struct GossipChecker: Checker {
   var views: ContiguousArray<GossipView>
   /// For each node: whether it is down and the content of its disk was lost.
   private var hasLostDisk: ContiguousArray<Bool>
-  /// The sorted numbers of rumors that no request started. Each is reported once.
+  /// The sorted IDs of rumors that appeared although no request started them. Each is reported only once.
   var invented: [UInt64] = []
   public private(set) var violations: [Violation] = []
 
+  /// Creates a checker for a gossip cluster.
+  ///
   /// - Parameter nodes: the number of nodes, which are the processes `0..<nodes`.
   public init(nodes: Int) {
     self.nodes = nodes
@@ -90,7 +92,7 @@ public struct GossipChecker: Checker {
   }
 }
 
-/// A rumor, and which nodes must not forget it.
+/// Tracks a rumor's propagation and the nodes that must retain it across restarts.
 package struct Rumor: Sendable {
   package internal(set) var spread: Spread
   /// For each node: whether it has sent the rumor to others or acknowledged it.
@@ -114,15 +116,16 @@ struct GossipView: Sendable {
   /// The number of rumors that the node knew after its last step.
   var known = 0
   var completed: WriteToken?
-  /// The number of rumors in the node's last message, and the write that the message waited for.
+  /// The number of rumors in the node's last message, and the disk write that had to be durable before that message
+  /// was sent.
   private var offered: (count: Int, after: WriteToken?) = (0, nil)
   /// Requests that the node has not responded to yet.
   private var pendingRequests: [(request: RequestID, number: UInt64)] = []
-  /// Rumors in messages that are waiting for a write.
+  /// The rumors in outgoing messages that are held back until a disk write completes, with the token of that write.
   private var waiting: [(token: WriteToken, rumors: [UInt64])] = []
 
-  /// Whether a message with `count` rumors that waits for `token` differs from the last one. Repeated messages are not
-  /// checked again.
+  /// Records an outgoing message that carries `count` rumors and waits for the write `token`. Returns false if the
+  /// previous message had the same count and token, in which case it need not be checked again.
   mutating func offers(_ count: Int, after token: WriteToken?) -> Bool {
     if offered == (count, token) { return false }
     offered = (count, token)

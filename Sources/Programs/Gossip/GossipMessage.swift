@@ -2,7 +2,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// A message with the sorted numbers of all rumors that the sender knows.
+/// A message with the sorted IDs of all rumors that the sender knows.
 public struct GossipMessage: WireMessage, Hashable {
   public let rumors: [UInt64]
 

@@ -8,14 +8,16 @@ import FaultlineWorld
 public struct GossipSettings: Hashable, Sendable {
   /// The number of nodes, which are numbered from 0.
   public let nodes: Int
-  /// The mean time between two rounds of a node.
+  /// The mean interval between a node's gossip rounds.
   public internal(set) var interval: Nanoseconds
-  /// The number of peers that are sent a message in each round.
+  /// The number of peers that a node contacts in each gossip round.
   public internal(set) var fanout: Int
   /// The number of rumors. Each starts at a random node, at a random time in the first half of the run.
   public internal(set) var rumors: Int
 
-  /// - Precondition: an interval above zero, a fanout of at least one.
+  /// Creates gossip settings.
+  ///
+  /// - Precondition: `interval` is positive, and `fanout` is at least 1.
   public init(nodes: Int, interval: Nanoseconds, fanout: Int, rumors: Int = 10) {
     precondition(interval > .zero && fanout >= 1)
     self.nodes = nodes
@@ -33,10 +35,10 @@ extension GossipSettings: ProgramSettings {
       "The settings of the program `gossip`.",
       GossipSettings(nodes: nodes.count, interval: .milliseconds(100), fanout: 2)
     ) {
-      Key("interval", \.interval, .positiveDuration, "The mean time between two gossip rounds of a node.")
+      Key("interval", \.interval, .positiveDuration, "The mean interval between a node's gossip rounds.")
       Key(
         "fanout", \.fanout, .fanout,
-        "The number of peers that are sent a message in each round. It must be lower than the number of nodes.")
+        "The number of peers that a node contacts per gossip round. Must be less than the number of nodes.")
       Key(
         "rumors", \.rumors, .integer(1...10_000),
         "The number of rumors. Each starts at a random live node, at a random time in the first half of the run.")

@@ -5,27 +5,27 @@ import FaultlinePrimitives
 import FaultlineTelemetry
 
 extension Agent {
-  /// The agent's MAPE-K loop and its in-progress remediations.
+  /// The state of the agent's self-healing (MAPE-K) control loop, including the remediations in progress.
   struct Healing {
     fileprivate typealias Action = (ticket: Ticket, attempt: Int, remedy: Remedy, stolen: SymbolicSVID?)
 
     fileprivate var loop: StandardLoop
-    fileprivate var orders = Outbox<LoopEffect>()
+    fileprivate var loopEffects = Outbox<LoopEffect>()
     /// The remediations that are waiting for a server call to succeed.
     fileprivate var actions: [Action] = []
-    /// The most recent attack attempt by each peer.
+    /// For each suspected attacker, the most recent authentication decision that indicated an attack.
     fileprivate var suspects: [NodeID: PeerDecision] = [:]
     /// The end time of each peer's quarantine.
     fileprivate(set) var quarantined: [NodeID: UnixTime] = [:]
-    /// The remediations started in the last step.
-    fileprivate(set) var begun: [Remedy] = []
+    /// The remediations that the agent started while handling its most recent input.
+    fileprivate(set) var startedRemediations: [Remedy] = []
 
     init(loop: StandardLoop) { self.loop = loop }
 
     /// The next stolen SVID to report to the servers.
     var stolenSVID: SymbolicSVID? { actions.first { $0.stolen != nil }?.stolen }
 
-    mutating func wake(at now: Instant) { loop.wake(at: now, LoopContext(), &orders) }
+    mutating func wake(at now: Instant) { loop.wake(at: now, LoopContext(), &loopEffects) }
 
     mutating func suspect(_ decision: PeerDecision, at now: Instant) {
       suspects[decision.peer] = decision
@@ -46,31 +46,31 @@ extension Agent {
     }
 
     fileprivate mutating func complete(_ action: Action, _ outcome: ActionOutcome, at now: Instant) {
-      loop.completed(action.ticket, attempt: action.attempt, outcome, at: now, &orders)
-      loop.cycle(at: now, LoopContext(), &orders)
+      loop.completed(action.ticket, attempt: action.attempt, outcome, at: now, &loopEffects)
+      loop.cycle(at: now, LoopContext(), &loopEffects)
     }
 
     fileprivate mutating func observe(_ series: Series, isGood: Bool, at now: Instant) {
       guard loop.analyzer.isSymptom(series) == isGood else { return }
       if isGood { loop.forget(series) } else { loop.observe(Sample(series, 0, at: now)) }
-      loop.cycle(at: now, LoopContext(), &orders)
+      loop.cycle(at: now, LoopContext(), &loopEffects)
     }
   }
 
-  /// Reports the agent's symptoms to its control loop and executes the loop's commands.
+  /// Reports the agent's SVID expiry and attestation status to its control loop, and executes the loop's commands.
   mutating func heal(_ context: inout StepContext, _ effects: inout Effects<Spire>) {
     guard deployment.settings.hasLoop else { return }
     // Warn halfway between the latest renewal time and the expiry.
-    let share = (1 + deployment.settings.renewal.fraction.double) / 2
+    let warningFraction = (1 + deployment.settings.renewal.fraction.double) / 2
     let warning = persisted.workload.map {
-      $0.svid.validity.notBefore + Int64(Double($0.svid.validity.lifetime) * share)
+      $0.svid.validity.notBefore + Int64(Double($0.svid.validity.lifetime) * warningFraction)
     }
     let isAttested = !isRevoked
-    healing?.begun = []
+    healing?.startedRemediations = []
     healing?.observe(Series(.validity, id), isGood: context.wall.unixTime < warning ?? .max, at: context.monotonic)
     healing?.observe(Series(.attestation, id), isGood: isAttested, at: context.monotonic)
-    while let order = healing?.orders.popFirst() {
-      switch order {
+    while let loopEffect = healing?.loopEffects.popFirst() {
+      switch loopEffect {
       case .perform(let ticket, let remedy, let subject, let attempt):
         perform((ticket, attempt, remedy, nil), subject, &context)
       case .abandon(let ticket): healing?.actions.removeAll { $0.ticket == ticket }
@@ -99,7 +99,7 @@ extension Agent {
       healing?.observe(Series(.trust, subject), isGood: true, at: context.monotonic)
       healing?.complete(action, .done, at: context.monotonic)
     }
-    healing?.begun.append(action.remedy)
+    healing?.startedRemediations.append(action.remedy)
     guard action.remedy != .quarantine else { return }
     healing?.actions.append(action)
     backoffUntil = .zero

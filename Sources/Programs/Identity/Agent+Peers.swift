@@ -41,7 +41,7 @@ struct PeerDecision: AdministratorCommand {
   var needsStatus = false
   /// The CRL or OCSP response that the decision was based on.
   var statement: RevocationStatement?
-  /// The interval on the receiver's wall clock during which the decision remains valid.
+  /// The period during which the authentication decision remains valid, measured on the receiver's wall clock.
   var validDuring = UnixTime.min..<UnixTime.max
 
   var summary: String {
@@ -49,7 +49,8 @@ struct PeerDecision: AdministratorCommand {
   }
   func fold(into digest: inout Digest) { digest.fold(bytes: Array("\(peer.index) \(summary)".utf8)) }
 
-  /// Narrows `validDuring` to the nearest of `times` on either side of `now`.
+  /// Records that the decision may change at each of `times`, by narrowing `validDuring` to the interval between
+  /// the nearest such times before and after `now`.
   fileprivate mutating func mayChange(at times: [UnixTime], now: UnixTime) {
     for time in times {
       validDuring = validDuring.clamped(to: time <= now ? time..<UnixTime.max : UnixTime.min..<time)
@@ -110,7 +111,8 @@ extension Agent {
 
   // MARK: Revocation
 
-  /// Refreshes the CRL or the stapled OCSP response if it is due.
+  /// Requests a new CRL or stapled OCSP response if the current one is due for a refresh, and schedules the next
+  /// check.
   func refreshStatement(_ context: inout StepContext, _ effects: inout Effects<Spire>) {
     guard revocation.mode != .off, revocation.method != .ocsp else { return }
     effects.append(.setTimer(Self.statementTimer, after: revocation.interval))

@@ -5,8 +5,8 @@ import FaultlinePrimitives
 import FaultlineRPC
 import FaultlineTelemetry
 
-/// The simulated SPIRE agent on one host. It attests, syncs its entry and the bundle, and renews its own SVID and
-/// its workload's. At most one call is in flight at a time.
+/// The simulated SPIRE agent on one host. The agent performs node attestation, fetches its registration entry and
+/// the trust bundle, and renews the agent and workload SVIDs. At most one server call is in flight at a time.
 struct Agent {
   struct Credential: Hashable {
     let svid: SymbolicSVID
@@ -17,11 +17,11 @@ struct Agent {
   struct PersistentState: Hashable {
     var roots: [Root]
     var sequence: UInt64
-    var own, workload: Credential?
+    var agentCredential, workload: Credential?
     /// The SVID lifetime in seconds from the workload's registration entry, or nil if there is no entry.
     var entry: UInt64?
 
-    var words: [UInt64] { [sequence] + roots.words + [own?.svid, workload?.svid].words + entry.words }
+    var words: [UInt64] { [sequence] + roots.words + [agentCredential?.svid, workload?.svid].words + entry.words }
   }
 
   static let callTimer = TimerID(0), loopTimer = TimerID(1), statementTimer = TimerID(2)
@@ -30,12 +30,14 @@ struct Agent {
   let id: NodeID
   let deployment: Deployment
   var persisted: PersistentState
-  /// Counters that increase whenever the host's presented credentials or its trust state change.
+  /// Change counters that invalidate cached authentication decisions. `presented` increases when the host's
+  /// credentials change. `trusted` increases when its trusted roots, revocation data or quarantines change.
   var versions: (presented: UInt64, trusted: UInt64) = (0, 0)
-  /// The replies that provision the agent's and the workload's SVIDs before the run. Empty for a cold start.
+  /// The precomputed server replies that give the agent its own SVID and its workload SVIDs before the run starts.
+  /// Empty if `cold_start` is set.
   let initialReplies: [Reply]
 
-  /// The in-flight call, if any.
+  /// The call to a SPIRE server that is awaiting a reply, if any.
   private var call: Call?
   private var calls: UInt64 = 0
   /// The index of the server to call next.
@@ -45,16 +47,16 @@ struct Agent {
   /// The end of the current backoff. No call starts before this time.
   var backoffUntil = Instant.zero
   private var syncAt = Instant.zero
-  /// The key for the pending attestation, or nil if none is needed.
+  /// The simulated public key for the pending node attestation, or nil if the agent does not need to attest.
   var attestationKey: UInt64?
   /// The time the agent noticed that the workload's SVID was due for renewal, or nil if it is not due.
   private(set) var renewingSince: Instant?
   private(set) var isRevoked = false
   private var lastFailure: StaticText?
 
-  /// The current CRL, or the OCSP response that the workload staples.
+  /// The agent's current revocation data: a CRL or, with OCSP stapling, the response for its workload's SVID.
   var statement: RevocationStatement?
-  /// The cached OCSP responses for peers, by serial number.
+  /// The cached OCSP responses for peers' certificates, keyed by serial number.
   var responses: [UInt64: RevocationStatement] = [:]
   var healing: Healing?
 
@@ -121,8 +123,8 @@ struct Agent {
   private mutating func callOrWait(_ context: inout StepContext, _ effects: inout Effects<Spire>) {
     let now = context.monotonic
     let wall = context.wall.unixTime
-    if persisted.own == nil { beginAttestation(&context) }
-    let own = persisted.own?.renewAt ?? 0
+    if persisted.agentCredential == nil { beginAttestation(&context) }
+    let agentRenewAt = persisted.agentCredential?.renewAt ?? 0
     let workload = persisted.entry == nil ? .max : persisted.workload?.renewAt ?? 0
     // Renewal time is measured from now, even if a backoff or another call delays the request.
     if wall >= workload {
@@ -135,7 +137,7 @@ struct Agent {
     }
     if let attestationKey {
       send(Call(kind: .attest, value: attestationKey), &effects)
-    } else if wall >= own {
+    } else if wall >= agentRenewAt {
       send(Call(kind: .renewAgent), &effects)
     } else if wall >= workload {
       send(Call(kind: .issue), &effects)
@@ -144,7 +146,8 @@ struct Agent {
     } else if now >= syncAt {
       send(Call(kind: .sync), &effects)
     } else {
-      effects.append(.setTimer(Self.callTimer, after: min(syncAt - now, .seconds(min(own, workload) - wall))))
+      effects.append(
+        .setTimer(Self.callTimer, after: min(syncAt - now, .seconds(min(agentRenewAt, workload) - wall))))
     }
   }
 
@@ -157,7 +160,7 @@ struct Agent {
     calls += 1
     call.number = calls
     call.host = id.rawValue
-    call.credential = persisted.own?.svid
+    call.credential = persisted.agentCredential?.svid
     self.call = call
     effects.send(.call(call), to: Endpoint(deployment.servers[server]))
     effects.append(.setTimer(Self.callTimer, after: deployment.settings.callTimeout))
@@ -232,7 +235,7 @@ struct Agent {
       let window = deployment.settings.renewal.window(for: svid.validity, receivedAt: wall)
       let delay = context.choose(.renewalJitter, slot: 0, below: UInt64(window.count))
       let credential = Credential(svid: svid, renewAt: window.lowerBound + Int64(delay))
-      if isForWorkload { persisted.workload = credential } else { persisted.own = credential }
+      if isForWorkload { persisted.workload = credential } else { persisted.agentCredential = credential }
     }
     if let statement = reply.statement { take(statement, at: wall) }
     if isForWorkload || persisted.entry == nil, let since = renewingSince.take(), context.telemetry {

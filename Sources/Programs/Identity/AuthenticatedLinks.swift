@@ -10,11 +10,12 @@ struct AuthenticatedLinks: MeasuredCompanion {
   /// The cached authentication decision for a link, recomputed only when one of its inputs changes.
   private struct Session {
     var validDuring: Range<UnixTime> = 0..<0
-    /// The sum of both agents' versions and the numbers of fault and authority changes. All terms are monotonic, so
-    /// any change alters the sum.
+    /// A version number that detects when the cached decision is stale. It is the sum of the change counters of the
+    /// sender, the receiver, the impersonation faults and the SPIRE servers. The counters only increase, so any
+    /// change alters the sum.
     var version: UInt64 = 0
     var verdict = LinkChecker.Verdict.refused
-    /// The index of the fault that impersonates the sender.
+    /// The index of the active `impersonate` fault that targets the sender, or nil if there is none.
     var attack: Int16?
   }
 
@@ -28,12 +29,12 @@ struct AuthenticatedLinks: MeasuredCompanion {
   var simulation: Simulation<Spire, IssuanceChecker>
   private let verifier: any SVIDVerifier
   private let agents: Int
-  /// The sessions, indexed by link.
+  /// The cached authentication decisions, indexed by link.
   private var sessions: ContiguousArray<Session> = []
   /// The active impersonation attacks, keyed by host.
   private var attacks: [Int: Attack] = [:]
   private var attackChanges: UInt64 = 0
-  /// The number of messages that attackers sent, by fault.
+  /// The number of messages that attackers sent, indexed by the fault that started the attack.
   private var attackMessages: [UInt64]
   private var checker: LinkChecker
 

@@ -13,7 +13,8 @@ struct Authority {
   /// The IDs of the applied admin commands. Used for deduplication, because successive leaders may propose the same
   /// command.
   private(set) var adminCommands: Set<UInt64> = []
-  /// The admin commands and theft reports that changed the state, with their command indexes.
+  /// The admin commands and stolen-SVID reports that changed the server state, each with its position in the
+  /// sequence of applied commands.
   private(set) var changes: [(index: UInt64, call: Call)] = []
 
   init(_ deployment: Deployment, _ registry: IdentityRegistry) {
@@ -59,7 +60,7 @@ struct Authority {
       \.self)
   }
 
-  /// Authenticates an agent and replies with its entry and the bundle.
+  /// Authenticates an agent and returns a reply with its workload's registration entry and the trust bundle.
   func sync(_ call: Call) -> Reply {
     guard let svid = call.credential,
       SymbolicVerifier().violatedRule(

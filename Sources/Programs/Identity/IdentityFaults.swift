@@ -14,17 +14,18 @@ extension IdentityFault {
   }
 
   /// Sends an admin command to every running server. The fault counts as effective once the command is committed.
-  fileprivate func order<P, J>(_ order: Call, by fault: ActiveFault, in simulation: inout Simulation<P, J>) {
-    var order = order
-    order.number = UInt64(fault.index + 1) << 48 | UInt64(fault.number) << 16 | UInt64(order.host)
+  fileprivate func submit<P, J>(_ command: Call, by fault: ActiveFault, in simulation: inout Simulation<P, J>) {
+    var command = command
+    command.number = UInt64(fault.index + 1) << 48 | UInt64(fault.number) << 16 | UInt64(command.host)
     for server in (simulation.program(0) as? Spire)?.agent?.deployment.servers ?? [] {
-      simulation.dispatch(order, to: server, by: fault, hasEffect: false)
+      simulation.dispatch(command, to: server, by: fault, hasEffect: false)
     }
   }
 }
 
 extension Call {
-  /// The index of the fault that issued this command, or nil if it resulted from an agent's report.
+  /// The index of the fault that issued this admin command, or nil if the command resulted from an agent reporting
+  /// a stolen SVID.
   var fault: Int? { number == 0 ? nil : Int(number >> 48) - 1 }
 }
 
@@ -36,15 +37,15 @@ struct Revoke: IdentityFault, HostFault {
   var instantName: String? { "a command" }
 
   static func keys(_ context: FaultContext) -> [Key<Revoke>] {
-    settings("Revokes the SVIDs of the selected hosts, which keep using them.") {
+    settings("Revokes the SVIDs of the selected hosts. The hosts keep presenting the revoked SVIDs.") {
       Key("nodes", \.hosts, .selector(context), "The hosts whose SVIDs are revoked.").required
-      Key("ban", \.bans, .flag, "Whether to ban the hosts' agents. Otherwise they may attest again.")
+      Key("ban", \.bans, .flag, "Whether to also ban the hosts' SPIRE agents from attesting again.")
     }
   }
 
   func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
     for host in fault.hosts {
-      order(Call(kind: bans ? .ban : .evict, host: host.rawValue), by: fault, in: &simulation)
+      submit(Call(kind: bans ? .ban : .evict, host: host.rawValue), by: fault, in: &simulation)
     }
   }
 }
@@ -59,17 +60,17 @@ struct EntryChange: IdentityFault, HostFault {
 
   static func keys(_ context: FaultContext) -> [Key<EntryChange>] {
     settings("Updates, deletes or recreates the registration entries of the selected workloads.") {
-      Key("nodes", \.hosts, .selector(context), "The hosts of the workloads.").required
+      Key("nodes", \.hosts, .selector(context), "The hosts whose registration entries are changed.").required
       Key(
         "ttl", \.lifetime, { _ in Format.wholeSeconds(from: 10).orNil("none") },
-        "The new SVID lifetime, or `none` to delete the entries."
+        "The new SVID lifetime, or `none` to delete the registration entries."
       ).required
     }
   }
 
   func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
     for host in fault.hosts {
-      order(
+      submit(
         Call(kind: .setEntry, host: host.rawValue, value: UInt64(lifetime?.wholeSeconds ?? 0)), by: fault,
         in: &simulation)
     }
@@ -84,12 +85,15 @@ struct RotateRoot: IdentityFault {
   var instantName: String? { "a command" }
 
   static func keys(_ context: FaultContext) -> [Key<RotateRoot>] {
-    settings("Adds a new root to the trust bundle.") {
-      Key("activate_after", \.activation, .wholeSeconds(from: 0), "The delay until the new root starts signing.")
-        .required
+    settings("Rotates the root CA by adding a new root certificate to the trust bundle.") {
+      Key(
+        "activate_after", \.activation, .wholeSeconds(from: 0),
+        "The delay until the new root CA starts signing SVIDs."
+      )
+      .required
       Key(
         "retire_after", \.retirement, .wholeSeconds(from: 0),
-        "The delay from activation until the old roots are removed from the bundle."
+        "How long the old root CAs stay in the trust bundle after the new one is activated."
       )
       .otherwise("when they expire")
     }
@@ -102,7 +106,7 @@ struct RotateRoot: IdentityFault {
   func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
     let call = Call(
       kind: .rotateRoot, value: UInt64(activation.wholeSeconds), detail: retirement.map { UInt64($0.wholeSeconds) })
-    order(call, by: fault, in: &simulation)
+    submit(call, by: fault, in: &simulation)
   }
 }
 
@@ -143,11 +147,15 @@ struct Impersonation: IdentityFault, HostFault {
   static var showsSettings: Bool { true }
 
   static func keys(_ context: FaultContext) -> [Key<Impersonation>] {
-    settings("Treats the selected hosts' messages as an attacker's, using credentials captured at fault start.") {
+    settings(
+      "Simulates an attacker who impersonates the selected hosts with credentials taken when the fault starts."
+    ) {
       Key("nodes", \.hosts, .selector(context), "The hosts that the attacker impersonates.").required
       Key(
         "with", \.credentials, .word,
-        "The attacker's credentials: only the host's `certificate`, its certificate and `key`, the next host's certificate and key (`other_key`), or a certificate with the same names from a `foreign_authority`."
+        "The credentials that the attacker presents: `certificate` (the host's certificate without its key), "
+          + "`key` (the host's certificate and key), `other_key` (the next host's certificate and key) or "
+          + "`foreign_authority` (a certificate with the host's names from an untrusted CA)."
       ).required
     }
   }

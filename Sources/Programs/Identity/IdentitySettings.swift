@@ -44,7 +44,7 @@ package struct IdentitySettings: CompanionSettings {
 
   package var hosts: [String] { (1...servers).map { "spire\($0)" } + (0..<responders).map { "responder\($0 + 1)" } }
 
-  package var obstacle: String? {
+  package var unmetRequirement: String? {
     verifier == nil
       ? "`fidelity: x509` requires the Certificates trait; use './faultline-live sim' instead of './faultline'"
       : nil
@@ -60,7 +60,7 @@ package struct IdentitySettings: CompanionSettings {
   package func companion(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan, logs: Bool)
     -> any MeasuredCompanion
   {
-    guard let verifier else { preconditionFailure(obstacle ?? "") }
+    guard let verifier else { preconditionFailure(unmetRequirement ?? "") }
     return companion(scenario, seed: seed, telemetry, logs: logs, verifier: verifier)
   }
 
@@ -78,70 +78,77 @@ package struct IdentitySettings: CompanionSettings {
   ]
 
   package static let keys = Section(
-    "Authenticates the program's messages with SVIDs from a simulated SPIRE.", IdentitySettings()
+    "The settings of a simulated SPIRE deployment, whose SVIDs authenticate the program's messages.",
+    IdentitySettings()
   ) {
     Key(
       "fidelity", \.fidelity, .word,
-      "The certificate model: `symbolic`, or `x509` to use real certificates and the real validator.")
+      "How certificates are simulated: `symbolic` (no cryptography) or `x509` (real certificates and validation).")
     Key("servers", \.servers, .integer(1...7), "The number of SPIRE servers, named `spire1`, `spire2`, ….")
     Key(
       "attestation", \.attestation, .word,
-      "The node attestation method: `x509pop`, or a single-use `join_token`.")
+      "How SPIRE agents prove their identity: `x509pop` (a node certificate) or `join_token` (a one-time token).")
     Key(
       "cold_start", \.startsCold, .flag,
-      "Whether agents start unattested. Otherwise, all start with fresh SVIDs.")
+      "Whether SPIRE agents start without SVIDs and must attest first. If false, they start with fresh SVIDs.")
     Key(
       "svid_ttl", \.svidLifetime, .wholeSeconds(from: 10),
       "The lifetime of workload and agent SVIDs, from the time of issuance.")
     Key(
       "root_ttl", \.rootLifetime, .wholeSeconds(from: 60),
-      "The lifetime of a root. The next root is published at 1/2 of the lifetime and activated at 5/6.")
-    Key("backdate", \.backdate, .wholeSeconds(from: 0), "How long before issuance a certificate becomes valid.")
+      "The lifetime of a root CA. Its successor is published after 1/2 of this time and starts signing after 5/6.")
+    Key(
+      "backdate", \.backdate, .wholeSeconds(from: 0),
+      "How far the start of a certificate's validity period is backdated, to tolerate clock skew.")
     Key(
       "renew_at", \.renewal.fraction, .percentage,
       "The maximum fraction of an SVID's lifetime, including `backdate`, that elapses before renewal.")
-    Key("jitter", \.renewal.jitter, .percentage, "The fraction of the lifetime by which a renewal may be early.")
+    Key(
+      "jitter", \.renewal.jitter, .percentage,
+      "The maximum random amount by which an SVID is renewed early, as a fraction of its lifetime.")
     Key(
       "sync_interval", \.syncInterval, .wholeSeconds(from: 1),
-      "How often an agent fetches its entry and the bundle.")
+      "The interval at which a SPIRE agent fetches its registration entry and the trust bundle.")
     Key(
       "issue_time", \.issueTime, .duration,
       "The CPU time that a server needs to issue an SVID. The `load` fault increases it.")
     Key(
       "call_timeout", \.callTimeout, .wholeSeconds(from: 1),
-      "How long an agent waits for a server before it tries the next one.")
+      "How long an agent waits for a response from a SPIRE server before it tries the next server.")
     Key(
       "max_backoff", \.backoff.longest, .duration(.seconds(1) ... .seconds(3_600)),
-      "The maximum backoff of an agent after all servers failed. The backoff starts at 1 s and doubles.")
+      "The maximum retry delay after an agent's calls to all servers fail. The delay starts at 1 s and doubles.")
     Key(
       "store_svids", \.storesSVIDs, .flag,
-      "Whether a workload's SVID survives a host crash. The agent's SVID and the bundle always do.")
+      "Whether a workload's SVID survives a host crash. The agent's SVID and the trust bundle always survive.")
     Key(
       "rebootstrap", \.rebootstraps, .flag,
-      "Whether a re-attesting agent accepts the current bundle even if it does not trust the server's root.")
+      "Whether a re-attesting agent accepts a new trust bundle from a server whose root CA it does not trust.")
     Key(
       "loop", \.hasLoop, .flag,
-      "Whether each agent runs a control loop that can renew, re-attest, revoke and quarantine.")
+      "Whether agents run a control loop that renews SVIDs, re-attests, reports stolen SVIDs and blocks peers.")
     Key(
       "quarantine", \.quarantine, .wholeSeconds(from: 1),
-      "How long the control loop rejects all messages from a quarantined peer.")
+      "How long a host rejects all messages from a peer that its control loop quarantined.")
     Key("revocation", \.revocation, Revocation.keys.format, Revocation.keys.explanation).listing(Revocation.keys)
       .otherwise("not checked")
   }
 }
 
 extension IdentitySettings.Revocation {
-  fileprivate static let keys = Section("How receivers learn that an SVID is revoked.", Self()) {
+  fileprivate static let keys = Section("How hosts check whether a peer's SVID is revoked.", Self()) {
     Key(
       "mode", \.mode, .word,
-      "If the status of an SVID is unknown, `soft-fail` accepts it and `hard-fail` rejects it. `off` disables checks."
+      "How strictly certificate revocation is enforced. `soft-fail` accepts an SVID whose revocation status is "
+        + "unknown, `hard-fail` rejects such an SVID, and `off` disables revocation checks."
     ).required
     Key(
       "method", \.method, .word,
-      "Receivers fetch a `crl`, or an `ocsp` response for each peer, or senders present a `stapled` response.")
+      "How certificate revocation is checked: `crl` (receivers fetch a revocation list), `ocsp` (receivers "
+        + "query each peer's status) or `stapled` (senders present an OCSP response).")
     Key(
       "valid_for", \.validFor, .wholeSeconds(from: 20),
-      "The lifetime of a CRL or OCSP response. It is refreshed halfway through.")
+      "The lifetime of a CRL or OCSP response. Agents fetch a new one after half of this time.")
     Key(
       "responders", \.responders, .integer(1...7),
       "The number of hosts that serve OCSP responses and CRLs, named `responder1`, `responder2`, ….")
@@ -152,7 +159,7 @@ extension Format<Nanoseconds> {
   static func wholeSeconds(from minimum: Int64) -> Format {
     Format.duration.checked { time, field throws(ScenarioError) in
       guard time.wholeSeconds >= minimum, time == .seconds(time.wholeSeconds), time.wholeSeconds <= Int32.max else {
-        throw field.mismatch(expected: "whole seconds, at least \(minimum)s")
+        throw field.mismatch(expected: "a duration in whole seconds, at least \(minimum)s")
       }
     }
   }

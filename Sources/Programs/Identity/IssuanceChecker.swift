@@ -5,7 +5,8 @@ import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineTelemetry
 
-/// Records the SVIDs issued by the servers and checks the issuance invariants.
+/// Records the SVIDs issued by the SPIRE servers. Checks that serial numbers are unique and that banned agents
+/// receive no SVIDs.
 package struct IssuanceRecord: Sendable {
   private(set) var issued: [UInt64: SymbolicSVID] = [:]
   package private(set) var violations: [Violation] = []
@@ -28,7 +29,7 @@ package struct IssuanceRecord: Sendable {
 struct IssuanceChecker: Checker {
   typealias Watched = Spire
 
-  /// A committed change and the time it was first applied by any server.
+  /// A committed command that changed the SPIRE server state, and the time at which a server first applied it.
   struct Change {
     let command: Call
     let index: UInt64
@@ -59,7 +60,7 @@ struct IssuanceChecker: Checker {
   var violations: [Violation] { record.violations }
   var isViolated: Bool { !violations.isEmpty }
 
-  /// Returns the change that revoked an SVID, or nil if it is not revoked.
+  /// Returns the eviction or ban that revoked an SVID, or nil if the SVID is not revoked.
   func revocation(of svid: SymbolicSVID) -> Change? {
     changes.first { $0.isRevocation && $0.command.host == svid.subject && $0.index > svid.serial }
   }
@@ -69,7 +70,7 @@ struct IssuanceChecker: Checker {
     changes.last { $0.command.kind == .setEntry && $0.command.host == host && $0.index < index }?.command.value == 0
   }
 
-  /// Returns true if an administrator banned the host or deleted its entry.
+  /// Returns true if an administrator banned the host's agent or deleted its workload's registration entry.
   func isExcluded(_ host: UInt32) -> Bool {
     isBanned(host, before: .max) || lacksEntry(host, before: .max)
   }
@@ -87,7 +88,7 @@ struct IssuanceChecker: Checker {
         changes.append(Change(command: command, index: index, at: now))
       }
     } else {
-      for remedy in program.agent?.healing?.begun ?? [] { remedies[Int(remedy.rawValue)] += 1 }
+      for remedy in program.agent?.healing?.startedRemediations ?? [] { remedies[Int(remedy.rawValue)] += 1 }
       if let serial = program.agent?.persisted.workload?.svid.serial, serial > serials[process] ?? 0 {
         if let since = waiting[process].take() { renewals.append((now, now - since)) }
         serials[process] = serial

@@ -8,10 +8,10 @@ import FaultlineTelemetry
 struct LinkChecker {
   enum Verdict {
     case accepted
-    /// Accepted, although the sender is an attacker or its SVID is revoked.
+    /// The message was accepted, although the sender is an attacker or its SVID is revoked.
     case exposed
     case refused
-    /// Rejected, although the sender is legitimate.
+    /// The message was rejected, although the sender is legitimate.
     case lockedOut
   }
 
@@ -24,13 +24,14 @@ struct LinkChecker {
   private let names: [String]
   private(set) var violations: [Violation] = []
   private var refused = 0, exposed = 0, lockedOut = 0
-  /// The start time of the current streak of wrongful rejections, by link.
+  /// For each link that currently rejects a legitimate sender, the time at which the rejections began.
   private var lockedOutSince: [Int: Instant] = [:]
-  /// The longest lockout of each sender.
+  /// For each sender, the longest period during which a receiver wrongly rejected its messages.
   private var longestLockout: [Nanoseconds]
-  /// The revocations and thefts of an accepted SVID that the receiver is unaware of, by link.
+  /// For each link, the revocations and thefts that affect the sender's SVID but that the receiver has not
+  /// detected.
   private var undetected: [Int: [Exposure]] = [:]
-  /// The last time a message was accepted despite each exposure.
+  /// For each SVID revocation or theft, the last time that a message with the affected SVID was accepted.
   private var lastAccepted: [Exposure: Instant] = [:]
   /// The number of decisions to reject a legitimate sender, by reason.
   private var reasons: [String: Int] = [:]
@@ -42,13 +43,13 @@ struct LinkChecker {
 
   mutating func evaluate(
     _ decision: PeerDecision, _ presented: Presentation, attackedSince: Instant?, receiver: Agent, link: Int,
-    _ truth: IssuanceChecker,
+    _ issuance: IssuanceChecker,
     at now: Instant
   ) -> Verdict {
     let sender = decision.peer
-    let revocation = presented.svid.flatMap(truth.revocation)
+    let revocation = presented.svid.flatMap(issuance.revocation)
     let isLegitimate = attackedSince == nil && revocation == nil
-    if let rejection = decision.rejection, isLegitimate, !truth.isExcluded(sender.rawValue) {
+    if let rejection = decision.rejection, isLegitimate, !issuance.isExcluded(sender.rawValue) {
       reasons["\(rejection.label)", default: 0] += 1
       return .lockedOut
     }
@@ -59,9 +60,9 @@ struct LinkChecker {
       let detail = "\(names[receiver.id.index]) accepted a message from \(names[sender.index]) \(problem)"
       violations.append(Violation(invariant: invariant, at: now, process: receiver.id.index, detail: detail))
     }
-    if let problem = problem(of: presented, decision, truth) {
+    if let problem = problem(of: presented, decision, issuance) {
       report("authenticated-messages", problem)
-    } else if let svid = presented.svid, let problem = withdrawal(of: svid, decision, receiver, truth) {
+    } else if let svid = presented.svid, let problem = withdrawal(of: svid, decision, receiver, issuance) {
       report("withdrawn-trust-ends", problem)
     }
     undetected[link] = [revocation?.at, attackedSince].compactMap {
@@ -71,20 +72,21 @@ struct LinkChecker {
   }
 
   private func withdrawal(
-    of svid: SymbolicSVID, _ decision: PeerDecision, _ receiver: Agent, _ truth: IssuanceChecker
+    of svid: SymbolicSVID, _ decision: PeerDecision, _ receiver: Agent, _ issuance: IssuanceChecker
   )
     -> String?
   {
-    if truth.lacksEntry(svid.subject, before: svid.serial) {
-      return "with an SVID that was issued after its entry was deleted"
+    if issuance.lacksEntry(svid.subject, before: svid.serial) {
+      return "with an SVID that was issued after its registration entry was deleted"
     }
-    return truth.withdrawals.problem(
-      of: svid, decision, sequence: receiver.persisted.sequence, revokedBy: truth.revocation(of: svid)?.index,
+    return issuance.withdrawals.problem(
+      of: svid, decision, sequence: receiver.persisted.sequence, revokedBy: issuance.revocation(of: svid)?.index,
       receiver.deployment.settings.revocation.mode)
   }
 
-  private func problem(of presented: Presentation, _ decision: PeerDecision, _ truth: IssuanceChecker) -> String? {
-    guard let svid = presented.svid, truth.record.issued[svid.serial] == svid else {
+  private func problem(of presented: Presentation, _ decision: PeerDecision, _ issuance: IssuanceChecker) -> String?
+  {
+    guard let svid = presented.svid, issuance.record.issued[svid.serial] == svid else {
       return "without an SVID that the servers issued"
     }
     guard presented.hasKey else { return "without proof of key possession" }
@@ -95,7 +97,7 @@ struct LinkChecker {
     return isValid ? nil : "outside its SVID's validity period"
   }
 
-  /// Updates the statistics for one message.
+  /// Records the authentication outcome of one message in the acceptance and rejection statistics.
   mutating func count(_ verdict: Verdict, from sender: Int, link: Int, at now: Instant) {
     switch verdict {
     case .accepted: break
@@ -117,8 +119,8 @@ struct LinkChecker {
     }
   }
 
-  func figures(_ truth: IssuanceChecker) -> [Figures] {
-    let revocations = truth.changes.filter(\.isRevocation).map {
+  func figures(_ issuance: IssuanceChecker) -> [Figures] {
+    let revocations = issuance.changes.filter(\.isRevocation).map {
       (Exposure(host: $0.command.host, since: $0.at), $0.at)
     }
     let exposures = lastAccepted.merging(revocations, uniquingKeysWith: max).map { $1 - $0.since }

@@ -17,9 +17,9 @@ struct Server {
   private var raft: Raft
   private var host = RaftHost(firstTimer: TimerID(0), slot: 0)
   private var applied: LogIndex = 0
-  /// The calls queued for CPU time, which complete in order.
-  private var signing = Outbox<Call>()
-  private var signed: UInt64 = 0
+  /// The agent calls that are waiting for simulated CPU time before being proposed to Raft, in arrival order.
+  private var pendingCalls = Outbox<Call>()
+  private var lastWorkID: UInt64 = 0
   /// The admin commands that are not yet known to be committed.
   private var adminCommands: [Call] = []
 
@@ -35,7 +35,8 @@ struct Server {
     [
       ("health", isServing ? "serving" : "not serving"), ("term", .number(raft.term)),
       ("signing root", .number(UInt64(authority.schedule.active.number))),
-      ("waiting calls", .number(UInt64(signing.count))), ("revoked", "\(authority.registry.revoked.map(\.serial))"),
+      ("waiting calls", .number(UInt64(pendingCalls.count))),
+      ("revoked", "\(authority.registry.revoked.map(\.serial))"),
     ]
   }
 
@@ -61,7 +62,7 @@ struct Server {
     case .message(.call(let call), let agent): serve(call, of: agent, &context, &effects)
     case .message(.fetch, let responder) where isServing:
       effects.send(.statement(authority.revocationList(at: context.wall.unixTime)), to: responder)
-    case .workDone: if let call = signing.popFirst() { propose(call, &context) }
+    case .workDone: if let call = pendingCalls.popFirst() { propose(call, &context) }
     case .admin(let command as Call):
       adminCommands.append(command)
       propose(command, &context)
@@ -78,16 +79,17 @@ struct Server {
       return effects.send(.reply(authority.reply(to: call, .notLeader, value: leader)), to: agent)
     }
     guard call.kind == .sync else {
-      signing.append(call)
-      signed += 1
-      return effects.append(.work(WorkID(signed), Demand(time: authority.deployment.settings.issueTime, memory: 0)))
+      pendingCalls.append(call)
+      lastWorkID += 1
+      return effects.append(
+        .work(WorkID(lastWorkID), Demand(time: authority.deployment.settings.issueTime, memory: 0)))
     }
     var call = call
     call.time = context.wall.unixTime
     effects.send(.reply(authority.sync(call)), to: agent)
   }
 
-  /// Proposes pending admin commands, and the next root rotation step if it is due.
+  /// Proposes the pending admin commands. Also proposes the next step of the root CA rotation if that step is due.
   private mutating func check(_ context: inout StepContext) {
     adminCommands.removeAll { [done = authority.adminCommands] in done.contains($0.number) }
     guard isServing else { return }

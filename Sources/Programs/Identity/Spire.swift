@@ -57,8 +57,8 @@ final class Deployment: Sendable {
   }
 }
 
-/// A simulated SPIRE process: exactly one of an agent, a server or a responder. Not an enum, because the payload
-/// would be copied on every step.
+/// A simulated SPIRE process, which is an agent, a server or a revocation responder. This type is not an enum,
+/// because an enum's payload would be copied on every step.
 struct Spire: Program {
   typealias Message = SpireMessage
   typealias Record = SpireRecord
@@ -74,7 +74,7 @@ struct Spire: Program {
     responder?.step(input, &effects)
   }
 
-  /// The process status. Its epoch changes whenever an input to link authentication changes.
+  /// The process status. Its epoch changes whenever cached authentication decisions may have become stale.
   var status: Status {
     let versions = agent?.versions ?? (presented: 0, trusted: 0)
     return Status(
@@ -90,7 +90,8 @@ struct Spire: Program {
   }
 }
 
-/// A simulated OCSP responder and CRL distribution point that serves the latest list signed by the servers.
+/// A simulated OCSP responder and CRL distribution point. Responses are based on the latest CRL signed by the SPIRE
+/// servers.
 struct Responder {
   let deployment: Deployment
   var list: RevocationStatement?
@@ -110,12 +111,13 @@ struct Responder {
 }
 
 extension RevocationStatement {
-  /// Returns true if this statement is newer than `other` or covers a different SVID.
+  /// Returns true if this CRL or OCSP response should replace `other`, because it is newer or covers a different
+  /// SVID.
   func replaces(_ other: RevocationStatement?) -> Bool {
     other.map { $0.serial != serial || $0.validity.notBefore < validity.notBefore } ?? true
   }
 
-  /// The time at which the statement should be refreshed.
+  /// The time at which this CRL or OCSP response is due for a refresh, halfway through its validity period.
   var refreshAt: UnixTime { validity.notBefore + validity.lifetime / 2 }
 }
 

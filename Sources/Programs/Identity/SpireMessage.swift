@@ -20,14 +20,14 @@ struct Call: WordCodable, AdministratorCommand {
   static var blank: Call { Call(kind: .sync) }
 
   var kind: Kind
-  /// The ID that matches a reply to its call, or identifies an admin command.
+  /// The request ID, used to match replies to agent calls and to deduplicate admin commands.
   var number: UInt64 = 0
-  /// The calling agent, or the target of an admin command.
+  /// The index of the calling agent's host. For an admin command, the index of the target host.
   var host: UInt32 = 0
   var credential: SymbolicSVID?
   var value: UInt64 = 0
   var detail: UInt64?
-  /// The leader's wall clock when it proposed the command.
+  /// The leader's wall-clock time when it proposed the command.
   var time: UnixTime = 0
 
   mutating func code(_ coder: inout WordCoder) {
@@ -51,7 +51,7 @@ struct Reply: WordCodable {
     case challenge
     /// The server is not the leader. `value` is the leader's index among the servers, if known.
     case notLeader
-    /// The agent's SVID expired, or its root was removed from the bundle.
+    /// The agent's SVID expired, or the root CA that signed it was removed from the trust bundle.
     case unauthenticated
     /// The agent was evicted or banned, or its attestation failed.
     case denied
@@ -61,7 +61,7 @@ struct Reply: WordCodable {
 
   var number: UInt64
   var outcome: Outcome
-  /// The root of the server's own SVID.
+  /// The root CA that signed the responding server's SVID.
   var signer: Root
   var value: UInt64?
   var roots: [Root] = []

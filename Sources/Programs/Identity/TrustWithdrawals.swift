@@ -1,12 +1,12 @@
 import FaultlineIdentity
 
-/// The root removals and SVID revocations that the servers announced to agents. Reconstructed from server messages
-/// in order to check receivers' decisions.
+/// The root CA removals and SVID revocations that the servers announced to agents. They are reconstructed from
+/// server messages and used to check whether a node was right to accept an SVID.
 struct TrustWithdrawals {
-  /// The roots of each bundle, by its sequence number.
+  /// The root CAs in each version of the trust bundle, keyed by the bundle's sequence number.
   private var bundles: [UInt64: [Root]] = [:]
-  /// For each statement validity period, the last command index applied by all servers that signed such a
-  /// statement.
+  /// For each CRL or OCSP response, the index of the last command applied before it was signed, keyed by its
+  /// validity period. If several CRLs or responses share a validity period, the lowest index is kept.
   private var statements: [Validity: UInt64] = [:]
 
   mutating func observe(_ reply: Reply) {
@@ -15,7 +15,7 @@ struct TrustWithdrawals {
     if let statement = reply.statement, let svid = reply.svid { observe(statement, appliedIndex: svid.serial) }
   }
 
-  /// Records that a server signed a revocation statement.
+  /// Records that a server signed a CRL or OCSP response.
   ///
   /// - Parameter index: the index of the last command that the server had applied.
   mutating func observe(_ statement: RevocationStatement, appliedIndex index: UInt64) {
@@ -32,7 +32,9 @@ struct TrustWithdrawals {
   )
     -> String?
   {
-    if bundles[sequence]?.contains(svid.root) == false { return "under a root that was removed from its bundle" }
+    if bundles[sequence]?.contains(svid.root) == false {
+      return "with an SVID whose root CA was removed from the trust bundle"
+    }
     guard mode != .off else { return nil }
     let statement = decision.statement.flatMap { $0.covers(svid.serial) ? $0 : nil }
     let known = statement.flatMap { statements[$0.validity] }

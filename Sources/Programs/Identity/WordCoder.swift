@@ -1,7 +1,8 @@
 import FaultlineIdentity
 import FaultlinePrimitives
 
-/// A value that lists its fields once for encoding, decoding and hashing. Each field is a 64-bit word.
+/// A value that is serialized as a sequence of 64-bit words. A single `code` method visits its fields for encoding,
+/// decoding and hashing.
 protocol WordCodable {
   static var blank: Self { get }
   mutating func code(_ coder: inout WordCoder)
@@ -9,7 +10,7 @@ protocol WordCodable {
 
 struct WordCoder {
   fileprivate var words: [UInt64] = []
-  /// The input while decoding, or nil while encoding.
+  /// The reader that supplies the words to decode, or nil when encoding.
   fileprivate var reader: WireReader?
   fileprivate var hasFailed = false
 
@@ -42,7 +43,7 @@ extension WordCodable {
 
   func encode(into writer: inout WireWriter) { for word in words { writer.write(word) } }
 
-  /// Decodes a value, which must consume the rest of `reader`.
+  /// Decodes a value from `reader`. Throws if any bytes remain after the value.
   static func decode(from reader: inout WireReader) throws(WireError) -> Self {
     var value = blank
     var coder = WordCoder(reader: reader)

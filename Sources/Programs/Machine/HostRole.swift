@@ -17,8 +17,8 @@ protocol HostRole: AnyObject {
   /// Starts a client operation. `probe` is nil for a regular workload operation.
   func begin(_ operation: Operation, _ request: RequestID, _ probe: Probe?, on host: MachineHost) throws
   func receive(_ line: LineMessage, from sender: Endpoint, on host: MachineHost, _ context: inout StepContext)
-  /// Starts and terminates processes and reads their output. Called at the deadline and each time the machine's
-  /// processes have run.
+  /// Starts and terminates processes and reads their output. Called when the role's deadline is reached, and after
+  /// each time that the machine's processes run.
   func advance(on host: MachineHost) throws
 }
 
@@ -49,10 +49,12 @@ final class IdleRole: HostRole {
   }
 }
 
-/// A background task that runs on a host alongside its role, such as an action's command.
+/// A background task, such as the command of an operator action, that runs on a host in addition to the host's main
+/// `HostRole`.
 protocol HostTask: AnyObject {
   var deadline: Instant { get }
-  /// Advances the task whenever `HostRole.advance` is called. Returns false once the task is finished.
+  /// Advances the task. The host calls this method whenever it calls `HostRole.advance`. Returns false once the
+  /// task is finished.
   func advance(on host: MachineHost) throws -> Bool
   /// Releases the task's resources when the host's incarnation ends.
   func end(on host: MachineHost)
@@ -69,14 +71,14 @@ struct StepObservations {
   var spans: [Value] = []
   /// The result of each completed health check: the failure reason, or nil if it passed.
   var health: [String?] = []
-  /// The exit of a server that will be restarted.
+  /// The reason and description of the server's exit, if it exited and will be restarted.
   var exit: (reason: ProcessExit.Reason, detail: String)?
-  /// A description of the exit of a command that will not be restarted.
+  /// A description of how the host's command exited, if it exited and will not be restarted.
   var finish: String?
   var hasStartedServer = false
-  /// Errors about output that could not be parsed. Each is phrased to follow the host name.
+  /// Error messages for output that could not be parsed. The host name is prepended to each message.
   var parseErrors: [String] = []
 }
 
-/// Thrown to end an incarnation after a program exit that is not a violation.
+/// Thrown to end the host's current incarnation when its program exits in a way that does not count as a violation.
 struct AllowedExit: Error {}

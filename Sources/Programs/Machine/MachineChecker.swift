@@ -11,7 +11,7 @@ package struct MachineChecker: ProgramChecker {
   package typealias Watched = MachineProgram
 
   private var report = ProcessReport()
-  /// The observer of Maelstrom messages, or nil if the run uses servers.
+  /// The observer of Maelstrom messages, or nil if the run does not use the Maelstrom protocol.
   private var maelstrom: MaelstromObserver?
   /// The names of the servers whose setup command is running, keyed by process index.
   private var settingUp: [Int: String] = [:]
@@ -63,7 +63,7 @@ package struct MachineChecker: ProgramChecker {
     }
     if report.remark == nil, host.failure == nil, host.recentOutput.hasRejectedCertificate {
       report.remark =
-        "\(host.name) wrote that a certificate is not yet valid; `clocks.start` sets the date of a run"
+        "\(host.name) logged that a certificate is not yet valid; set the run's date with `clocks.start`"
     }
     if let failure = host.failure {
       let detail = "\(host.name) \(host.secrets.sanitized(failure.detail))"
@@ -128,7 +128,7 @@ package struct MachineChecker: ProgramChecker {
 
   package mutating func finish(at end: Instant) {
     if let host, host.ledger.isComplete { report.settling = host.ledger.report }
-    if let host { report.unreachedTriggers = host.places.inconclusiveReasons { host.cluster.names[$0.index] } }
+    if let host { report.unreachedTriggers = host.triggers.inconclusiveReasons { host.cluster.names[$0.index] } }
     report.inconclusiveReasons +=
       (maelstrom?.inconclusiveReasons(at: end) ?? []) + ledger.inconclusiveReasons
       + (host?.lifecycle.inconclusiveReasons ?? [])
@@ -162,14 +162,14 @@ package struct MachineChecker: ProgramChecker {
 
   package var spreads: [Spread] { maelstrom?.replicas.spreads ?? [] }
 
-  /// Whether a change must reach every node. An acknowledged change must, even if no node returns it.
+  /// Whether a change must reach every node, which is the case once it is acknowledged or visible on any node.
   package static func mustPropagate(_ spread: Spread, to nodes: [Int], core: [Int]?) -> Bool {
     spread.isAcknowledged || nodes.contains { spread.knownAt[$0] != nil }
   }
 
   package static var spreadTerms: SpreadTerms {
     SpreadTerms(item: "change", everything: "every change") { spread, _ in
-      spread.number == ReplicatedValue.sumNumber ? "the final value" : "\(spread.number)"
+      spread.number == ReplicatedValue.counterSpreadID ? "the final value" : "\(spread.number)"
     }
   }
 

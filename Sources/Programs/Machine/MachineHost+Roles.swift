@@ -30,14 +30,14 @@ extension MachineHost {
   /// Schedules the host's processes to run in the current step.
   func wake() { runAt = clock }
 
-  /// Starts a process, which runs in this step.
+  /// Starts a process and schedules it to run in the current simulation step.
   ///
   /// - Parameter number: identifies the process within the incarnation, so that each process gets its own random
   ///   seed.
   func launch(_ command: ProcessCommand, number: UInt64, hasInput: Bool, mergesOutput: Bool) throws
     -> any HostedProcess
   {
-    guard let machine else { preconditionFailure("a host starts before its processes") }
+    guard let machine else { preconditionFailure("a host must start before its processes") }
     var command = command
     let path = command.environment["PATH"] ?? ""
     command.arguments[0] =
@@ -79,8 +79,8 @@ extension MachineHost {
     try role?.begin(probe.operation, probe.request, probe, on: self)
   }
 
-  /// A predicate that takes the description of a data loss and returns whether a power loss may cause it, or nil if
-  /// all losses are allowed.
+  /// A predicate that takes the description of an unsynced change and returns whether a power loss may discard that
+  /// change. Nil if all unsynced changes may be discarded.
   var mayLose: ((String) -> Bool)? {
     allowedLosses.map { [name] allowed in { allowed.contains(CrashState.Loss.subject(of: "\(name): \($0)")) } }
   }
@@ -113,7 +113,7 @@ extension MachineHost {
     observer.observations.append(.progress(secrets.sanitized(name), score: score))
   }
 
-  /// Logs a simulator note, which verdicts never quote as program output.
+  /// Logs a message from the simulator. Unlike program output, the message is never quoted in a verdict.
   func note(_ text: String) { effects.append(.output("(\(secrets.sanitized(text)))", isHighlighted: true)) }
 
   func log(_ line: String, isHighlighted: Bool = false) throws {
@@ -131,8 +131,8 @@ extension MachineHost {
 
   // MARK: Process exit
 
-  /// Whether a disk operation failed recently or files are damaged. The program may then exit or abort, but must
-  /// not crash in any other way.
+  /// Whether a disk operation failed recently or files are damaged. While this is true, an exit or abort of the
+  /// program is acceptable, but any other crash is still a failure.
   var hasDiskError: Bool { isDamaged || diskErrorAt.map { clock - $0 <= Self.diskErrorGracePeriod } ?? false }
 
   /// Throws if one of the program's processes crashed or reported a crash in `lines`, unless the crash is allowed.

@@ -14,9 +14,9 @@ import FaultlineWorld
 /// A crash terminates the processes but preserves their writes. Only a power loss can discard unsynced data.
 final class MachineHost: @unchecked Sendable {
   enum Kind {
-    /// A machine with its own files, user and network. The files depend on the program.
+    /// An isolated machine with its own file system, user and network. The closure builds the image for a program.
     case isolated((ServerSettings.Program) throws -> MachineImage)
-    /// Processes that share the file system and network of the physical host.
+    /// A host whose processes share the file system and network of the physical machine.
     case shared(ScratchDirectory)
     case realTime(ScratchDirectory, RealTimeMachine.Start)
     /// A host whose role is fully simulated and starts no process.
@@ -37,18 +37,18 @@ final class MachineHost: @unchecked Sendable {
   var capturesPackets = false
   var recordsObservations = false
   var observer = MachineObserver()
-  var places = WatchedTriggers()
+  var triggers = WatchedTriggers()
   var lifecycle = ClusterLifecycle()
   var ledger = ServiceLedger()
   /// The data losses that a power loss may cause. See `Scenario.allowedLosses`.
   var allowedLosses: Set<String>?
   var crashDump = CrashDump()
-  /// An empty file system model for the disk, or nil if no fault needs one.
+  /// The initial file system model for the disk, or nil if no fault requires file system modeling.
   var fileSystem: FileSystem?
 
   let placeholders: [String: String]
-  /// The machine that runs the processes. It is nil until the first start, so that the simulation thread creates
-  /// it.
+  /// The machine that runs the processes, or nil before the first start. It is created lazily, so that it is
+  /// created on the simulation thread.
   private(set) var machine: (any HostedMachine)?
   private(set) var virtual: VirtualMachine?
   var disk: HostedDisk? { observer.disk }
@@ -56,9 +56,9 @@ final class MachineHost: @unchecked Sendable {
   private(set) var role: (any HostRole)?
   /// The background tasks of the current incarnation.
   var tasks: [any HostTask] = []
-  /// The settings of the most recent role, which tasks use to run their commands.
+  /// The program settings of the host's most recent role. Background tasks run their commands with these settings.
   private(set) var program = ServerSettings.Program()
-  /// Whether the host starts without its role, only to run a command attached by the user.
+  /// Whether the host starts only to run a user's inspection command, without running its usual server or client.
   var isInspectionOnly = false
   /// The time of the host's first start, on its own clock.
   private(set) var firstStart: Instant?
@@ -68,7 +68,7 @@ final class MachineHost: @unchecked Sendable {
   var lastError: String?
   /// The number of commands that tasks have started.
   var jobs: UInt64 = 0
-  /// The damage to apply to the files at the next start.
+  /// The file corruption faults to apply at the host's next start.
   var damages: [(damage: Damage, seed: UInt64, fault: Int)] = []
   private(set) var isDamaged = false
   /// Whether the disk contains the scenario's files and the result of the setup command.
@@ -85,19 +85,19 @@ final class MachineHost: @unchecked Sendable {
   var writtenFiles: [String: String] = [:]
   /// The time of the last failed write or sync in this incarnation.
   private(set) var diskErrorAt: Instant?
-  /// The seed of this incarnation.
+  /// The random seed of the current incarnation.
   private(set) var seed: UInt64 = 0
   /// The time at which the machine must run next.
   var runAt = Instant.never
   private var timerAt = Instant.never
-  /// The probe that a client sends in its next step.
+  /// The recovery probe that this host's client sends in its next step, if any.
   var probe: Probe?
   /// The delay before a client's processes are scheduled again.
   var pause: Nanoseconds?
   private var pausedUntil = Instant.zero
   /// The time of the server's last start, on the simulation clock.
   var startedAt = Instant.zero
-  /// Whether the server last started after the cluster had become ready.
+  /// Whether the server's most recent start happened after the cluster became ready, which makes it a restart.
   var hasRestarted = false
   /// Whether the host was accepting connections at the end of any earlier incarnation.
   private(set) var hasListened = false
@@ -190,13 +190,13 @@ final class MachineHost: @unchecked Sendable {
         }
         guard let sentence else { break }
         isDamaged = true
-        observer.news.append(.damaged(by: fault))
+        observer.notifications.append(.damaged(by: fault))
         try log("(\(sentence))", isHighlighted: true)
       }
     }
   }
 
-  /// Applies a new fault state. Returns whether the change requires the processes to run.
+  /// Applies a new fault state. Returns whether the host's processes must be scheduled as a result.
   @discardableResult
   func update(to state: HostState) -> Bool {
     let releases = faults.holdsThreads && !state.holdsThreads

@@ -9,8 +9,8 @@ import FaultlineTelemetry
 import FaultlineWorkloads
 import FaultlineWorld
 
-/// Runs unmodified programs, each on its own simulated host. A host's role is either a server or client that uses
-/// TCP and UDP, or a Maelstrom node, client or service.
+/// Runs unmodified programs, each on its own simulated host. Each host has a role: a TCP or UDP server or client,
+/// or a Maelstrom node, client or service.
 package struct MachineProgram: Program {
   package typealias Message = MachineMessage
   package typealias Record = DirectoryRecord
@@ -18,7 +18,8 @@ package struct MachineProgram: Program {
 
   package static let tags = [Tag("leader", bit: 0), Tag("follower", bit: 1)]
 
-  /// The host, which holds all state by reference because real processes cannot be copied.
+  /// The host that holds all of the program's state. It is a reference type because real processes cannot be
+  /// copied.
   let host: MachineHost
   /// Creates the host's role for each incarnation.
   let role: @Sendable () -> any HostRole
@@ -45,7 +46,7 @@ extension Scenario {
     func programs(_ variant: Variant?) -> [MachineProgram] {
       hosts.map { host in MachineProgram(host: host) { role(host.index, variant) } }
     }
-    let places = WatchedTriggers(planned: faults.compactMap(\.trigger))
+    let triggers = WatchedTriggers(planned: faults.compactMap(\.trigger))
     let listsPoints = telemetry.crashStates != nil
     let changesFiles = faults.flatMap(\.actions).contains { $0.fault is PowerLoss || $0.fault is Damage }
     let needsModel = listsPoints || changesFiles || faults.contains { $0.trigger?.needsUnsynced == true }
@@ -58,8 +59,8 @@ extension Scenario {
       host.ledger = ledger
       host.allowedLosses = allowedLosses
       host.logsCalls = telemetry.logsCalls
-      host.places = places
-      host.observer = MachineObserver(of: NodeID(UInt32(host.index)), places)
+      host.triggers = triggers
+      host.observer = MachineObserver(of: NodeID(UInt32(host.index)), triggers)
       host.observer.awaitsCluster = !host.lifecycle.isReady
       host.capturesPackets = telemetry.capturesPackets
       host.recordsObservations = probes != nil
@@ -98,7 +99,7 @@ package enum MachineMessage: WireMessage {
   case packet(PacketMessage)
   case line(LineMessage)
 
-  /// The packet kind names. A run uses either packets or lines, and a Maelstrom run supplies its own names.
+  /// The names of the packet kinds. Maelstrom runs exchange no packets and use `LineMessage.kinds` instead.
   package static let kinds = PacketMessage.kinds
 
   package var kind: UInt8 { content.kind }
@@ -151,7 +152,7 @@ final class MachineSystem: OperatingSystem, @unchecked Sendable {
   func takeCalls(of process: Int) -> [String] { hosts[process].takeCalls() }
   func update(_ process: Int, to state: HostState) -> Bool { hosts[process].update(to: state) }
   func takeNotifications(of process: Int) -> [SystemNotification] {
-    exchange(&hosts[process].observer.news, with: [])
+    exchange(&hosts[process].observer.notifications, with: [])
   }
 
   func endSync(_ token: WriteToken, of process: Int, _ outcome: SyncOutcome) {
@@ -166,8 +167,8 @@ final class MachineSystem: OperatingSystem, @unchecked Sendable {
     hosts[process].damages.append((damage, seed, fault))
   }
 
-  func watch(_ trigger: FaultTrigger, for occurrence: UInt32) { hosts[0].places.watch(trigger, for: occurrence) }
-  func unwatch(_ occurrence: UInt32) { hosts[0].places.unwatch(occurrence) }
+  func watch(_ trigger: FaultTrigger, for occurrence: UInt32) { hosts[0].triggers.watch(trigger, for: occurrence) }
+  func unwatch(_ occurrence: UInt32) { hosts[0].triggers.unwatch(occurrence) }
   func holdThread(of process: Int) -> Bool { hosts[process].holdThread() }
 }
 
@@ -177,9 +178,9 @@ extension FaultTrigger {
     if let line = field.inner("line") { _ = try Format<TextPattern>.pattern.read(line) }
     // A language runtime has native functions too, but their names contain no dots.
     guard case .function(let name) = event, name.contains(".") else { return }
-    let words = commands.joined().flatMap { $0.split { $0.isWhitespace || $0 == "/" } }
+    let tokens = commands.joined().flatMap { $0.split { $0.isWhitespace || $0 == "/" } }
     let runtimes: [Substring] = ["java", "python", "python3", "node", "ruby", "perl", "erl", "dotnet"]
-    guard let runtime = words.first(where: runtimes.contains) else { return }
+    guard let runtime = tokens.first(where: runtimes.contains) else { return }
     throw (field.inner("function") ?? field).error(
       "functions run by \(runtime) are not native code and cannot be triggers; "
         + "expected a system call or an output line")

@@ -2,8 +2,8 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineWorkloads
 
-/// The expected JSON type of an operation's result. Clients reject other types, which checkers would treat as an
-/// empty result.
+/// The expected JSON type of an operation's result. Clients reject a result of any other type, because checkers
+/// would mistake it for an empty result.
 enum ResultShape: String {
   case any = "any value"
   case number = "a number"

@@ -9,8 +9,8 @@ public typealias CoordinatorMessage = Message
 /// A node's replica of the mesh's coordinator group: a small set of nodes that decides which nodes own keys and
 /// replicates those decisions with Raft. Raft messages are routed over the mesh like any other traffic.
 package struct CoordinatorGroup: Sendable {
-  /// A message to another member, and the write that must be durable before it is sent. The message is queued here
-  /// instead of in the runtime, to avoid head-of-line blocking on the link.
+  /// A message to another member that is waiting for a write to become durable. It is queued here because queuing
+  /// it in the runtime would block all later messages on the link.
   struct QueuedMessage: Sendable {
     let message: CoordinatorMessage
     let to: NodeID
@@ -21,11 +21,12 @@ package struct CoordinatorGroup: Sendable {
   private var host = RaftHost(firstTimer: TimerID(8), slot: 2)
   private let nodes: Int
   private var applied: LogIndex = 0
-  /// The registry with all decisions that this member knows to be committed.
+  /// The registry that results from applying every decision known by this member to be committed.
   private(set) var registry: Registry
-  /// Messages that wait for a write, in the order in which Raft produced them.
+  /// The outgoing messages that are waiting for a disk write, in the order in which Raft produced them.
   private var queuedMessages: ContiguousArray<QueuedMessage> = []
-  /// Raft's last completed write, and those in flight. The node's other writes use tokens too.
+  /// The sequence number of Raft's last completed write. These numbers differ from disk write tokens, which the
+  /// node's other writes also use, so `writing` maps the token of each in-flight write to its sequence number.
   private var written: WriteNumber = 0
   private var writing: ContiguousArray<(token: WriteToken, number: WriteNumber)> = []
 
@@ -85,7 +86,7 @@ package struct CoordinatorGroup: Sendable {
 
   /// Executes Raft's actions.
   ///
-  /// - Parameter writes: the number of the node's syncs so far.
+  /// - Parameter writes: the number of disk syncs that the node has started.
   /// - Returns: the messages that can be sent now. Messages to the same member stay in order.
   mutating func execute(writes: inout UInt64, _ context: inout StepContext, _ effects: inout Effects<Mesh>)
     -> [QueuedMessage]

@@ -21,7 +21,8 @@ public struct DependencySettings: Hashable, Sendable {
   package init() {}
 }
 
-/// A call from a key's owner to a dependency, its result, or the response to a request whose dependency failed.
+/// A message about a call to a dependency. The node that owns a key sends `call` to the dependency, which responds
+/// with `result`. If the dependency fails, the original request gets a `failed` or `degraded` response.
 public enum DependencyMessage: Hashable, Sendable {
   case call(UInt64), result(UInt64)
   case failed(RequestID), degraded(RequestID)
@@ -36,7 +37,8 @@ public enum DependencyMessage: Hashable, Sendable {
   }
 }
 
-/// One node's calls to its dependencies, and the remediations that it has applied to them.
+/// Tracks one node's calls to its dependencies, and the remediations that the node has applied to those
+/// dependencies.
 package struct Dependencies: Sendable {
   /// A dependency (an upstream node, the name service or the local disk), identified by the series that tracks its
   /// failure rate.
@@ -59,7 +61,7 @@ package struct Dependencies: Sendable {
 
   struct Health: Sendable {
     let target: Target
-    /// The number of finished calls and of failed calls since the last cycle.
+    /// The numbers of finished and failed calls since the last control loop cycle.
     var ended: Int64 = 0, failed: Int64 = 0
     /// Whether `reweight` has set this upstream node's load-balancing weight to 0.
     var isAvoided = false
@@ -80,7 +82,7 @@ package struct Dependencies: Sendable {
   var addressesExpire = Instant(nanoseconds: .min)
   /// The keys whose data is cached. Never iterated: the order would not be deterministic.
   var cached: Set<UInt64> = []
-  /// The sync in flight, and the number of the first call that it does not cover.
+  /// The in-flight disk sync, and the sequence number of the first log write that it does not cover.
   var sync: (token: WriteToken, before: UInt64)?
   var fetches = 0
   /// The in-progress requests that skipped their data fetch or log write and will get a degraded response.

@@ -9,8 +9,8 @@ package struct Healing: Sendable {
   let settings: HealingSettings
   /// The node's own control loop. Unused if `agent` is set.
   package internal(set) var loop: StandardLoop
-  /// The node's agent and supervisor, both nil unless the arrangement uses supervisors. In that case every node has
-  /// a supervisor, which is idle until it receives a status.
+  /// The node's loop agent and supervisor. Both are nil unless the scenario runs control loops on supervisors. If
+  /// it does, every node hosts a supervisor instance, which stays idle until it receives a status report.
   var agent: Boxed<LoopAgent>?
   var supervisor: Boxed<Supervisor>?
   /// When the supervisor's timer fires; nil if it is not set.
@@ -24,9 +24,9 @@ package struct Healing: Sendable {
   package private(set) var reports: [(report: Report, node: NodeID)] = []
   /// The coordinator group decisions that running actions are waiting for.
   var pendingDecisions: ContiguousArray<PendingDecision> = []
-  /// The number of proposals that this node has made, including retries.
+  /// The number of proposals that this node submitted to the coordinator group, including retries.
   var proposalCount: UInt64 = 0
-  /// This node's own restart, while it is being prepared.
+  /// The pending self-initiated restart, if any.
   var restart: Restart?
   /// The last self-initiated restart, recorded by an earlier incarnation of this node.
   var lastRestart: MeshRecord.Restart?
@@ -47,7 +47,7 @@ package struct Healing: Sendable {
   var measuredAt = Instant.zero
   /// The last time another process saturated this node's CPU while the node was in service.
   var stalledAt: Instant?
-  /// When this node, if it is a spare, was last busy or out of service.
+  /// The last time this node was busy or out of service. Used only by spare nodes, to decide when to scale down.
   var neededAt = Instant.zero
   /// Whether the node received a graceful shutdown notice.
   var isLeaving = false
@@ -56,7 +56,8 @@ package struct Healing: Sendable {
 
   struct Death: Hashable, Sendable {
     let node: NodeID
-    /// When this node declared the member dead, or last received a response from it after that.
+    /// The time from which the timeout for confirming the member's death is measured. It is set when the member is
+    /// declared dead, and reset whenever the member responds.
     var since: Instant
     var isReported = false
   }
@@ -65,9 +66,9 @@ package struct Healing: Sendable {
     let ticket: Ticket
     let attempt: Int
     let decision: Registry.Decision
-    /// When the decision is first proposed.
+    /// The time at which the decision is first proposed to the coordinator group.
     let from: Instant
-    /// The deadline for the decision. The attempt then fails, and the loop may retry.
+    /// The deadline for the coordinator group's decision. If it passes, the attempt fails and the loop may retry.
     let due: Instant
   }
 
@@ -75,7 +76,7 @@ package struct Healing: Sendable {
     let ticket: Ticket
     let attempt: Int
     let cause: Cause
-    /// The deadline at which the node restarts even if it is not drained.
+    /// The deadline at which the node restarts even if it has not finished draining.
     let due: Instant
     /// The time at which the node was quarantined, after which other nodes own its keys and route around it.
     var quarantinedAt: Instant?
@@ -98,8 +99,9 @@ package struct Healing: Sendable {
   /// The time at which this node became leader of the coordinator group; nil if it is not the leader.
   var leadsSince: Instant?
 
-  /// Whether this node is responsible for handling dead members. A new leader may have been partitioned and may
-  /// consider live members dead, so it first gives them time to refute that.
+  /// Whether this node is responsible for handling dead members. A new leader waits before it takes on this role:
+  /// if it was recently partitioned, it may wrongly consider some members dead, and they need time to show that
+  /// they are alive.
   ///
   /// - Parameter gracePeriod: how long a new leader waits.
   func decides(at now: Instant, gracePeriod: Nanoseconds) -> Bool {
@@ -124,7 +126,7 @@ package struct Healing: Sendable {
     supervisor = Boxed(Supervisor(incarnation: incarnation, settings: settings.sharedLoop))
   }
 
-  /// The time until the next cycle.
+  /// The time until the next control loop cycle.
   var interval: Nanoseconds { agent?.value.interval ?? loop.interval }
 
   /// The node's latest measurements.
@@ -133,7 +135,8 @@ package struct Healing: Sendable {
   /// The open incidents that this node handles.
   var incidents: [Incident] { supervisor?.value.incidents ?? loop.incidents }
 
-  /// Returns the control loop of a node listed in `reports`.
+  /// Returns the control loop responsible for `node`: the supervisor's loop for that node if there is one, and
+  /// otherwise the local loop.
   func loop(of node: NodeID) -> StandardLoop { supervisor?.value.loop(of: node) ?? loop }
 
   func isInForce(_ remedy: Remedy) -> Bool {
@@ -192,7 +195,7 @@ package struct Healing: Sendable {
     advisor.take(observation, settings.loop, at: now)
   }
 
-  /// Passes the policy's due decisions to this node's loop.
+  /// Runs the policy on the observations that are due, and passes its decisions to this node's control loop.
   mutating func decide(at now: Instant, _ context: LoopContext, draw: (UInt64) -> UInt64) {
     for answer in advisor.decide(at: now, context.experience, settings.loop, draw: draw) {
       loop.decided(answer.decision, at: now, context, &loopEffects)
@@ -205,7 +208,7 @@ package struct Healing: Sendable {
   /// Whether this node is sending liveness checks to confirm that some members are really dead.
   var isConfirmingDeaths: Bool { dead.contains { !$0.isReported } }
 
-  /// Records a response from a member that is considered dead, which restarts its confirmation timeout.
+  /// Records a response from a member that is considered dead, and restarts the timeout for confirming its death.
   mutating func hear(from node: NodeID, at now: Instant) {
     if let index = dead.firstIndex(where: { $0.node == node && !$0.isReported }) { dead[index].since = now }
   }

@@ -22,16 +22,24 @@ extension MeshSettings {
 extension HealingSettings {
   static func keys(_ nodes: [String]) -> Section<HealingSettings> {
     let time = Format<Nanoseconds>.duration(.milliseconds(1) ... .seconds(86_400))
-    let limit = Section("A limit on the restarts, failovers and quarantines of one node.", RemedyLimit()) {
+    let limit = Section("The per-node rate limit for restarts, failovers and quarantines.", RemedyLimit()) {
       Key(
         "remediations", \.remedies, .integer(1...1_000),
-        "The maximum number of disruptive remediations within `per`.")
-      Key("per", \.window, time, "The sliding window for the limit.")
+        "The maximum number of restarts, failovers and quarantines of one node within the `per` window.")
+      Key("per", \.window, time, "The length of the sliding window for the remediation rate limit.")
     }
-    let storm = Section("Pauses disruptive remediations if many nodes need them at once.", StormRule()) {
-      Key("nodes", \.nodes, .integer(2...10_000), "The number of affected nodes that counts as a storm.")
-      Key("within", \.window, time, "The detection window. Every disruptive remediation is delayed by this time.")
-      Key("pause", \.pause, time, "How long remediation is paused so that an operator can intervene.")
+    let storm = Section(
+      "When to pause restarts, failovers and quarantines because many nodes need them at once.", StormRule()
+    ) {
+      Key(
+        "nodes", \.nodes, .integer(2...10_000),
+        "Remediation is paused when this many nodes need a disruptive remediation at the same time.")
+      Key(
+        "within", \.window, time,
+        "The time window for detecting an incident storm. Every disruptive remediation is delayed by this time.")
+      Key(
+        "pause", \.pause, time,
+        "How long disruptive remediations are paused after an incident storm, so that an operator can intervene.")
     }
     var loop = LoopSettings.standard
     loop.policy = .guarded
@@ -43,45 +51,46 @@ extension HealingSettings {
     ) {
       Key(
         "coordinators", \.coordinators, .coordinators(nodes),
-        "The coordinator group, which decides which nodes are out of service: a node count or a list of names."
+        "The members of the Raft group that decides which nodes are in service, as a count or a list of names."
       ).otherwise("5")
       Key(
         "spares", \.spares, .nodes(nodes),
-        "Nodes that own no keys until a loop scales up. Must be fewer than half of all nodes."
+        "The spare nodes, which own no keys until a scale-up. Fewer than half of all nodes may be spares."
       )
       .written { !$0.spares.isEmpty }.otherwise("none")
       Key(
-        "spare_start", \.spareStart, .duration(upTo: .seconds(20)), "How long a spare takes to start, up to 20 s.")
+        "spare_start", \.spareStart, .duration(upTo: .seconds(20)), "The startup time of a spare node, up to 20 s.")
       Key(
         "handover", \.handover, .duration(upTo: .seconds(3_600)),
-        "The CPU time needed to take over all keys of one node.")
+        "The CPU time needed to take over all keys of a node that leaves service.")
       Key("election_timeout", \.rules.timing.election, .range, "The coordinator group's election timeout range.")
       Key(
         "heartbeat", \.rules.timing.heartbeat, .positiveDuration, "The coordinator group's heartbeat interval.")
       Key(
         "interval", \.loop.intervals, .intervals(time),
-        "The control loop interval, by mode. A single duration applies to healthy nodes and caps the other modes."
+        "How often the control loop runs, as a map from health mode to duration. A single duration sets the "
+          + "interval for `healthy` mode and caps the intervals of the other modes."
       )
       Key(
         "thresholds",
-        within: Section("Metric thresholds. A value above its threshold is a symptom of a fault.", Self.standard) {
-          Key("cpu", \.loop.limits.cpu, .threshold, "The limit for CPU utilization, from 1% to 99%.")
-          Key("memory", \.loop.limits.memory, .threshold, "The limit for memory utilization, from 1% to 99%.")
+        within: Section("The thresholds above which a metric indicates a fault.", Self.standard) {
+          Key("cpu", \.loop.limits.cpu, .threshold, "The alarm threshold for CPU utilization, from 1% to 99%.")
+          Key("memory", \.loop.limits.memory, .threshold, "The alarm threshold for memory usage, from 1% to 99%.")
           Key(
             "queue", \.loop.limits.queue, .threshold,
-            "The limit for requests in progress, as a percentage of `mesh.queue`, from 1% to 99%.")
-          Key("loss", \.loop.limits.loss, .threshold, "The limit for message loss on a link, from 1% to 99%.")
+            "The alarm threshold for requests in progress, as a percentage of `mesh.queue`, from 1% to 99%.")
+          Key("loss", \.loop.limits.loss, .threshold, "The alarm threshold for a link's loss rate, from 1% to 99%.")
           Key(
             "dependency", \.loop.limits.dependency, .threshold,
-            "The limit for failed calls to an upstream node, the name service or the disk, from 1% to 99%.")
+            "The alarm threshold for the failure rate of upstream, name service and disk calls, from 1% to 99%.")
           Key(
             "latency", \.loop.limits.latencyTime, .latency,
-            "The limit for the latency of requests, and for the round-trip time of links."
+            "The alarm threshold for request latency and link round-trip time."
           ).otherwise("based on earlier latencies")
         })
       Key(
         "detector", \.loop.detector, .word,
-        "The anomaly detector: `threshold`, or the `ewma` or `cusum` control chart."
+        "How anomalies are detected: `threshold` uses only thresholds, and `ewma` and `cusum` add a control chart."
       )
       .page("reference/healing.md#detectors")
       Key(
@@ -99,7 +108,9 @@ extension HealingSettings {
       Key(
         "exploration", \.loop.exploration, .parts(decimals: 4, 0...1_000_000, "a percentage from 0% to 100%"),
         "The percentage of decisions that the `experience` policy makes at random.")
-      Key("simulation_time", \.loop.simulationTime, time, "How long `what_if` takes to simulate one remediation.")
+      Key(
+        "simulation_time", \.loop.simulationTime, time,
+        "The virtual time that the `what_if` policy takes to simulate one remediation.")
       Key(
         "arrangement", \.loop.arrangement, .word,
         "Where the control loops run: `node`, `region`, `hierarchy` or `central`."
@@ -107,7 +118,7 @@ extension HealingSettings {
       .page("reference/healing.md#arrangements")
       Key(
         "region_size", \.regionSize, .integer(1...10_000),
-        "The number of consecutively numbered nodes in each region.")
+        "The number of consecutively numbered nodes per region in the `region` and `hierarchy` arrangements.")
       Key("limit", \.loop.limit, limit.format.orNil("none"), limit.explanation).page(
         "reference/healing.md#limiting-disruption"
       )
@@ -136,7 +147,8 @@ extension HealingSettings {
   fileprivate static let standard = HealingSettings(
     coordinators: [], rules: Rules(timing: coordinatorTiming), loop: .standard)
 
-  /// The default timing of the coordinator group. It is slow because messages between its members may cross several links.
+  /// The default Raft timing of the coordinator group. The timeouts are long because messages between the group's
+  /// members may cross several links.
   private static let coordinatorTiming: Timing = {
     do {
       return try Timing(electionTimeout: .seconds(1), .seconds(2), heartbeat: .milliseconds(250))
@@ -208,7 +220,7 @@ extension Format<Nanoseconds> {
     }
   }
 
-  /// A duration up to the highest latency that the nodes can measure.
+  /// The format of a latency threshold: a positive duration up to the maximum measurable latency.
   fileprivate static var latency: Format {
     duration(upTo: Nanoseconds(Metric.latency.ceiling)).checked { _, field throws(ScenarioError) in
       _ = try field.positiveDuration()
@@ -244,8 +256,8 @@ extension LoopSettings {
 }
 
 extension Format<Intervals> {
-  /// A map of intervals by mode, or a single interval. A single one is used for `healthy`, and is the upper limit of
-  /// the others.
+  /// Returns the format of the `interval` key: a map from mode to interval, or a single interval. A single interval
+  /// applies to `healthy` mode and caps the other modes.
   fileprivate static func intervals(_ time: Format<Nanoseconds>) -> Format {
     Format(
       read: { field throws(ScenarioError) in

@@ -1,12 +1,12 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// The load that a node measured in its last cycle. All values are percentages.
+/// The load that a node measured in its last control loop cycle. All values are percentages.
 struct NodeLoad: Hashable, Sendable {
-  /// The total CPU utilization, and the utilization from the node's own work. A node that may soon hand over its
-  /// keys reports 100 for `busy`.
+  /// CPU utilization in percent: `busy` is the total, and `own` is the part caused by the node's own work. A node
+  /// sets `busy` to 100 to signal that it is unhealthy and may soon hand over its keys.
   var busy: UInt8 = 0, own: UInt8 = 0
-  /// The lower median of `LinkMonitor.damage` over the node's links.
+  /// The lower median of the degradation scores of the node's links (see `LinkMonitor.damage`).
   var linkDamage: UInt8 = 0
 
   var isUnhealthy: Bool { busy >= 100 }
@@ -19,15 +19,15 @@ extension NodeLoad {
   }
 }
 
-/// The heartbeat that neighbors exchange in each round.
+/// The heartbeat message that a node periodically sends to each neighbor.
 public struct Hello: Hashable, Sendable {
-  /// The number of the sender's round in its current incarnation.
+  /// The heartbeat's sequence number, which resets when the sender restarts.
   public var number: UInt32
-  /// The number of the last hello that the sender received from the receiver, and how many microseconds ago this was.
-  /// Both are zero before the first one.
+  /// The sequence number of the last heartbeat that the sender received from this neighbor. `ago` is the time since
+  /// its arrival, in microseconds. Both are zero until a heartbeat arrives.
   public var heard: UInt32
   public var ago: UInt32
-  /// How many of the receiver's last 64 hellos the sender has missed.
+  /// How many of the recipient's last 64 heartbeats did not reach the sender of this message.
   public var missed: UInt8
   var load = NodeLoad()
   /// The version of the registry that the sender uses.
@@ -42,8 +42,9 @@ public struct Hello: Hashable, Sendable {
   }
 }
 
-/// Monitors the state and quality of a node's links using its neighbors' hellos. A link is considered down after
-/// `missedHellos` consecutive silent rounds, and up again after the same number of rounds with a message.
+/// Monitors the state and quality of a node's links using heartbeats (`Hello` messages). A link is considered down
+/// after `missedHellos` consecutive heartbeat rounds without a message, and up again after equally many rounds with
+/// a message.
 ///
 /// A failure in one direction is enough: the node that receives nothing reports the link as down, and then all nodes
 /// consider it down.
@@ -51,15 +52,15 @@ package struct LinkMonitor: Sendable {
   private struct LinkHealth: Hashable, Sendable {
     var isUp = true
     var heard = false
-    /// The number of consecutive rounds that contradict `isUp`.
+    /// The number of consecutive heartbeat rounds in which the observed link state differed from `isUp`.
     var streak: UInt8 = 0
-    /// The highest number of a received hello, and when this hello arrived.
+    /// The highest heartbeat sequence number received, and that heartbeat's arrival time.
     var last: UInt32 = 0
     var lastAt = Instant.zero
-    /// A bitmap of which of the last 64 hellos were received, with the latest in the lowest bit. Initially all bits
-    /// are set.
+    /// A bitmap of which of the last 64 heartbeats were received, with the latest in the lowest bit. Initially all
+    /// bits are set.
     var received = UInt64.max
-    /// How many of this node's last 64 hellos the neighbor has missed.
+    /// How many of this node's last 64 heartbeats the neighbor did not receive.
     var missed: UInt8 = 0
     var load = NodeLoad()
     /// The number of round trips since `takeLatency` was last called, and their total time.
@@ -71,7 +72,7 @@ package struct LinkMonitor: Sendable {
 
   private var health: ContiguousArray<LinkHealth>
   private let missedHellos: UInt8
-  /// The number of this node's current round, and when each of the last eight rounds began.
+  /// The sequence number of the current heartbeat round. `sentAt` holds the start times of the last eight rounds.
   package private(set) var round: UInt32 = 0
   private var sentAt = ContiguousArray<Instant>(repeating: .zero, count: 8)
 
@@ -114,9 +115,9 @@ package struct LinkMonitor: Sendable {
     health[link].time = health[link].time + max(.zero, trip)
   }
 
-  /// Updates the loss of a link with a received hello. This is done only while the link is up. Otherwise a dead link
-  /// would look lossy when it comes back, and a link that loses half of its messages would look better than it is,
-  /// because of those that arrive while it is considered down.
+  /// Records a received heartbeat in the link's loss statistics. Call this only while the link is up. Counting
+  /// heartbeats while it is down would make a recovered link look lossy, and would understate the loss of a
+  /// flapping link.
   private mutating func record(_ number: UInt32, after last: UInt32, over link: Int) {
     if number > last {
       let distance = UInt64(number - last)
@@ -127,7 +128,7 @@ package struct LinkMonitor: Sendable {
     }
   }
 
-  /// Returns the next hello to send over a link.
+  /// Returns the next heartbeat to send over a link.
   package func hello(over link: Int, registry: UInt64, at now: Instant) -> Hello {
     let ago = health[link].last > 0 ? (now - health[link].lastAt).count / 1_000 : 0
     return Hello(
@@ -135,7 +136,7 @@ package struct LinkMonitor: Sendable {
       missed: UInt8(64 - health[link].received.nonzeroBitCount), registry: registry)
   }
 
-  /// Ends the current round and begins the next one.
+  /// Ends the current heartbeat round, updates the link states, and starts the next round.
   ///
   /// - Parameter change: called for each link that changes its state.
   package mutating func endRound(at now: Instant, _ change: (_ link: Int, _ isUp: Bool) -> Void) {
@@ -156,7 +157,7 @@ package struct LinkMonitor: Sendable {
   /// Returns the load that the neighbor last reported.
   func load(over link: Int) -> NodeLoad { health[link].load }
 
-  /// Returns the loss rate of the last 64 hellos in the link's worse direction, in ppm.
+  /// Returns the link's loss rate over the last 64 heartbeats, in ppm. Uses the direction with the higher loss.
   package func loss(over link: Int) -> UInt64 {
     UInt64(max(64 - health[link].received.nonzeroBitCount, Int(health[link].missed))) * 1_000_000 / 64
   }
@@ -172,8 +173,8 @@ package struct LinkMonitor: Sendable {
     return health[link].roundTrip
   }
 
-  /// Returns the sorted degradation scores of all links that are up, in percent. A score is the link's loss rate,
-  /// plus its round-trip time as a percentage of `timeout` if that exceeds 25 %.
+  /// Returns a degradation score for each link that is up, in ascending order. The score is the link's loss rate in
+  /// percent. If the round-trip time exceeds 25 % of `timeout`, that percentage is added to the score.
   func damage(timeout: Nanoseconds) -> [Int] {
     health.indices.filter(isUp).map { link in
       let delay = min(health[link].roundTrip.seconds / timeout.seconds, 1)

@@ -1,17 +1,18 @@
 import FaultlineControlLoop
 import FaultlinePrimitives
 
-/// A message between the parts of an `Arrangement` that run on different nodes.
+/// A message between control loop components that run on different nodes (see `Arrangement`).
 public enum LoopMessage: Hashable, Sendable {
-  /// A loop's request to its advisor, and the advisor's response.
+  /// `question` carries a control loop's request for advice, and `answer` carries the advisor's response.
   case question(Question)
   case answer(Advice, incident: Incident.ID, question: UInt8)
-  /// An agent's status report to its supervisor, and the supervisor's directive to the agent.
+  /// `status` carries an agent's report to its supervisor, and `directive` carries the supervisor's instructions.
   case status(NodeStatus)
   case directive(Directive)
 }
 
-/// The wire format: the first byte is the kind of advice, or 3 for a question, 5 for a status and 6 for a directive.
+/// The wire format. The first byte is a tag: 3 for an advisor request, 5 for a status report, and 6 for a
+/// directive. Tags 0, 1, 2 and 4 denote advisor responses.
 extension LoopMessage {
   var bytes: [UInt8] {
     var writer = WireWriter()

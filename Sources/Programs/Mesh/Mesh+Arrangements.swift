@@ -13,8 +13,9 @@ extension Mesh {
     return (start..<min(start + size, settings.value.topology.nodes)).map { NodeID(UInt32($0)) }
   }
 
-  /// Returns the node to ask for advice. For disruptive remediations in a hierarchy, this is the region's first
-  /// live node, then each live coordinator in turn if requests go unanswered. Otherwise it is this node.
+  /// Returns the node whose `Advisor` handles `question`, which is normally this node. In the `hierarchy`
+  /// arrangement, questions about disruptive remediations go to the first live node in the region. If that node
+  /// does not respond, they go to each live coordinator in turn.
   private func advisor(for question: Question) -> NodeID {
     guard healing.settings.loop.arrangement == .hierarchy, question.remedies.contains(where: \.isDisruptive) else {
       return id
@@ -59,7 +60,7 @@ extension Mesh {
 
   // MARK: Supervision
 
-  /// Sends the agent's status if it changed. Returns whether a status was sent.
+  /// Sends a status report to the supervisor if anything changed. Returns whether a report was sent.
   mutating func sendStatus(_ context: inout StepContext, _ effects: inout Effects<Mesh>) -> Bool {
     guard healing.agent != nil else { return false }
     let candidates = healing.settings.loop.arrangement == .region ? region : healing.settings.coordinators

@@ -31,8 +31,8 @@ extension Mesh {
     return !disk.isCircuitOpen
   }
 
-  /// Reports each dependency's failure rate to the loop, and sends it a health check so that idle dependencies are
-  /// measured too.
+  /// Reports each dependency's failure rate to the control loop. Also sends a health check to each dependency, so
+  /// that idle dependencies are measured too.
   mutating func observeDependencies(at now: Instant, _ effects: inout Effects<Mesh>) {
     for health in dependencies?.value.health ?? [] {
       if health.ended > 0 {

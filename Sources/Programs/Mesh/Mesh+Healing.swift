@@ -8,13 +8,13 @@ import FaultlineRouting
 extension Mesh {
   /// The retry interval for proposals to the coordinator group.
   private static let proposalInterval = Nanoseconds.seconds(1)
-  /// The timeout for a coordinator group decision. Three attempts and their retry delays fit within the control
-  /// loop's default action timeout.
+  /// The timeout for a coordinator group decision. It is chosen so that three attempts and their retry delays fit
+  /// within the control loop's default action timeout.
   private static let decisionTimeout = Nanoseconds.seconds(8)
   /// The restart duration that forecasts assume.
   private static let assumedRestartTime = Nanoseconds.seconds(5)
-  /// The CPU utilization, in ppm, below which a spare is idle. A spare that stays idle for three times `healthyPeriod` is
-  /// no longer needed.
+  /// The CPU utilization, in ppm, below which a spare node counts as idle. A spare that stays idle for three times
+  /// `healthyPeriod` is no longer needed.
   private static let idleLoad: UInt64 = 500_000
 
   // MARK: Start and timers
@@ -215,8 +215,8 @@ extension Mesh {
     }
   }
 
-  /// Reports dead and recovered members to the loop. A partitioned node considers all others dead and gossips that
-  /// when it reconnects, so a death is reported only after liveness checks go unanswered for `refutation`.
+  /// Reports dead and recovered members to the control loop. A death is reported only after liveness checks go
+  /// unanswered for `refutationTimeout`, because a node that reconnects after a partition gossips false deaths.
   private mutating func observeMembers(at now: Instant) {
     let before = healing.dead
     let nodes = members.deviations.lazy.filter { $0.status == .dead }.map(\.node)
@@ -236,7 +236,7 @@ extension Mesh {
     healing.dead = dead
   }
 
-  /// Clears the tracked deaths, because this node is no longer responsible for dead members.
+  /// Stops tracking dead members. Called when this node is not responsible for remediating them.
   private mutating func forgetMembers(at now: Instant) {
     guard !healing.dead.isEmpty else { return }
     for death in healing.dead where death.isReported {
@@ -247,8 +247,8 @@ extension Mesh {
 
   private var refutationTimeout: Nanoseconds { settings.value.membership.period * 4 }
 
-  /// The time until the next cycle. At most one protocol period while this node sends liveness checks to members
-  /// considered dead.
+  /// The time until the next control loop cycle. Capped at one SWIM protocol period while this node sends liveness
+  /// checks to members considered dead.
   var cycleInterval: Nanoseconds {
     let interval = healing.interval
     return healing.isConfirmingDeaths ? min(interval, settings.value.membership.period) : interval
@@ -305,7 +305,8 @@ extension Mesh {
 
   // MARK: Decisions
 
-  /// Proposes a decision to the coordinator group, and retries as long as an action waits for it.
+  /// Proposes a decision to the coordinator group, and keeps retrying while a remediation action is waiting for
+  /// that decision.
   mutating func requestDecision(
     _ decision: Registry.Decision, _ ticket: Ticket?, _ attempt: Int, _ now: Instant, _ effects: inout Effects<Mesh>
   ) {

@@ -8,8 +8,8 @@ extension Mesh {
   private static let quarantineDelay = Nanoseconds.seconds(1)
   /// The timeout after which a node restarts even if it is not quarantined or still has requests in progress.
   private static let drainTimeout = Nanoseconds.seconds(6)
-  /// The window after a self-initiated restart in which the node rejects another restart for the same cause, so
-  /// that the loop tries a different remediation.
+  /// After a node restarts itself, it refuses to restart for the same cause for this long. This forces the control
+  /// loop to try a different remediation.
   private static let restartSuppressionWindow = Nanoseconds.seconds(300)
 
   mutating func execute(_ effect: LoopEffect, _ context: inout StepContext, _ effects: inout Effects<Mesh>) {
@@ -88,7 +88,7 @@ extension Mesh {
     }
   }
 
-  /// Applies or revokes `degrade` or `reweight`, for each role in which this node depends on the subject.
+  /// Applies or revokes the `degrade` or `reweight` remediation for every dependency hosted on `subject`.
   private mutating func set(_ remedy: Remedy, on subject: NodeID, to isInForce: Bool) {
     for health in dependencies?.value.health ?? [] where health.target.subject == subject {
       dependencies!.value.change(health.target) {
@@ -97,9 +97,11 @@ extension Mesh {
     }
   }
 
-  /// Proposes a decision, or completes the action immediately if the registry already reflects the decision.
+  /// Proposes a decision to the coordinator group. If the registry already reflects the decision, immediately
+  /// completes the waiting action instead.
   ///
-  /// - Parameter ticket: the action that waits for the decision; nil if only the node's own restart does.
+  /// - Parameter ticket: the action that waits for the decision; nil if the decision prepares a self-initiated
+  ///   restart.
   private mutating func decide(
     _ decision: Registry.Decision, _ ticket: Ticket?, _ attempt: Int, _ now: Instant, _ effects: inout Effects<Mesh>
   ) {
@@ -121,8 +123,8 @@ extension Mesh {
 
   // MARK: The node's own restart
 
-  /// Persists the reason for a pending restart, after which the node exits. First waits until the node is
-  /// quarantined and its requests are drained, or until the restart deadline passes.
+  /// Advances a pending restart. Waits until the node is quarantined and has finished its requests, or until the
+  /// restart deadline passes. Then writes the reason for the restart to disk, after which the node exits.
   mutating func prepareRestart(_ context: inout StepContext, _ effects: inout Effects<Mesh>) {
     guard let restart = healing.restart, restart.write == nil else { return }
     let now = context.monotonic

@@ -40,7 +40,7 @@ extension Mesh {
 
   var servingNodes: Int { settings.value.topology.nodes - registry.deviations.count }
 
-  /// Updates the situation with the measurements of one cycle.
+  /// Updates the policy's input (`Situation`) with the measurements from the latest control loop cycle.
   mutating func measureSituation(_ reading: ResourceReading, at now: Instant) {
     let elapsed = max((now - healing.measuredAt).seconds, 1e-3)
     let before = healing.situation
@@ -107,7 +107,8 @@ extension Mesh {
     return situation[.cpu] > healing.settings.loop.limits.cpu ?? .max
   }
 
-  /// The value of `Situation.Quantity.linkExcess`, in percent.
+  /// How much more degraded this node's links are than its neighbors' links, in percent. See
+  /// `Situation.Quantity.linkExcess`.
   private var linkExcess: Int {
     let own = linkMonitor.damage(timeout: settings.value.timeout)
     let others = neighbors.indices.filter(linkMonitor.isUp).map { Int(linkMonitor.load(over: $0).linkDamage) }
@@ -115,7 +116,7 @@ extension Mesh {
     return own.isEmpty ? 0 : own[own.count / 2] - 2 * others[(others.count - 1) / 2]
   }
 
-  /// The loads that the neighbors in service have reported.
+  /// The latest load reports from reachable neighbors that are in service.
   private var reports: [NodeLoad] {
     neighbors.indices.filter { linkMonitor.isUp($0) && registry[neighbors[$0]] == .serving }.map(linkMonitor.load)
   }
@@ -126,7 +127,8 @@ extension Mesh {
     return reports.reduce(0) { $0 + Int($1.busy) } > 75 * reports.count
   }
 
-  /// The value of `Situation.Quantity.peerLoad`, from 0 to 1.
+  /// The projected CPU utilization of the other nodes after a key handover, from 0 to 1. See
+  /// `Situation.Quantity.peerLoad`.
   private var peerLoad: Double {
     let reports = reports
     let unhealthy = reports.count(where: \.isUnhealthy)

@@ -20,9 +20,9 @@ public struct Mesh: Program {
   static let helloTimer = TimerID(0)
   static let routingTimer = TimerID(1)
   static let requestTimer = TimerID(2)
-  /// The first of the three timers of `Membership`.
+  /// The first of the three timer IDs reserved for `Membership`.
   static let membershipTimers: UInt8 = 3
-  /// The end of a protocol period of `Membership`, and the beginning of the next one.
+  /// The timer that starts each SWIM protocol period.
   package static let periodTimer = TimerID(membershipTimers + Membership.Timer.period.rawValue)
   static let cycleTimer = TimerID(6)
   static let loopTimer = TimerID(7)
@@ -32,7 +32,7 @@ public struct Mesh: Program {
   static let dependencyTimer = TimerID(13)
   static let supervisorTimer = TimerID(14)
   static let retryTimer = TimerID(15)
-  /// The number of times per hello round that the φ accrual detector is polled.
+  /// How many times the φ accrual failure detector is polled in each heartbeat interval.
   private static let phiPollsPerRound: UInt8 = 4
 
   public let id: NodeID
@@ -41,23 +41,24 @@ public struct Mesh: Program {
   package internal(set) var routes: LinkState
   let neighbors: Neighbors
   var linkMonitor: LinkMonitor
-  /// The φ accrual detector of each link, and whether it raised a suspicion; empty unless `phi` is set.
+  /// The φ accrual failure detector of each link, and whether it suspects the neighbor. Empty unless the `phi`
+  /// setting enables these detectors.
   private var arrivals: ContiguousArray<(detector: PhiAccrual, isSilent: Bool)> = []
   private var phiPolls: UInt8 = 0
-  /// The load that this node reports in its hellos; zero if healing is disabled.
+  /// The load that this node reports in its heartbeats; zero if healing is disabled.
   var load = NodeLoad()
   /// The retry state; nil if retries are disabled.
   package internal(set) var retries: Boxed<Retries>?
   /// The requests that await a response, ordered by arrival time and therefore by deadline.
   var pendingRequests: [OpenRequest] = []
   var serving: RequestQueue
-  /// The owners of keys, in the latest version that this node has received.
+  /// The latest key ownership registry that this node has received.
   package internal(set) var registry: Registry
   /// The state of the node's dependencies; nil if none are configured.
   package internal(set) var dependencies: Boxed<Dependencies>?
-  /// The requests and responses of other nodes that were forwarded since the situation was last measured.
+  /// The number of requests and responses forwarded for other nodes since the last control loop cycle.
   var forwarded: UInt64 = 0
-  /// The number of syncs that this incarnation has begun.
+  /// The number of disk syncs started since the node last booted.
   var writes: UInt64 = 0
   /// The self-healing state. Boxed because it is large and most steps do not need it.
   private var boxedHealing: Boxed<Healing>?
@@ -189,8 +190,8 @@ public struct Mesh: Program {
     }
   }
 
-  /// Whether the input concerns only links, routes, probes or requests. Nearly all inputs in a large mesh do, and
-  /// they skip the healing logic unless they change the membership.
+  /// Returns whether the input concerns only links, routes, probes or requests. Such inputs make up nearly all of
+  /// the traffic in a large mesh, so they bypass the healing logic unless they change the membership.
   private func isRoutine(_ input: borrowing Input<Mesh>) -> Bool {
     switch input {
     case .message(.hello, _), .message(.routing, _): true
@@ -201,7 +202,7 @@ public struct Mesh: Program {
     }
   }
 
-  /// Records a membership change, which runs the healing logic in this step even for a routine input.
+  /// Records a membership change and forces the healing logic to run in this step.
   mutating func noteMembersChanged() {
     if heals {
       healing.membersHaveChanged = true
@@ -209,7 +210,8 @@ public struct Mesh: Program {
     }
   }
 
-  /// Whether `members.deviations` equals the argument. A checker that compared them itself would copy `members`.
+  /// Returns whether `members.deviations` equals `deviations`. Lets the checker compare them without copying
+  /// `members`.
   @inline(never)
   package func deviationsEqual(_ deviations: ContiguousArray<Membership.Update>) -> Bool {
     members.deviations == deviations
@@ -264,7 +266,8 @@ public struct Mesh: Program {
     }
   }
 
-  /// Suspects each neighbor whose φ exceeds the threshold, once per period of silence.
+  /// Marks each neighbor as suspect if its φ accrual suspicion level exceeds the threshold. A neighbor is not
+  /// suspected again until it has been heard from.
   private mutating func suspectSilent(
     above phi: Double, _ context: inout StepContext, _ effects: inout Effects<Mesh>
   ) {

@@ -12,7 +12,8 @@ extension MeshSettings {
   package static func keys(_ nodes: [String]) -> Section<MeshSettings> {
     Section("The settings of the `mesh` program.", defaults(nodes.count)) {
       Key(
-        "topology", .topology(nodes), "Which nodes are linked.", get: { ($0.shape, $0.shapeFile) },
+        "topology", .topology(nodes), "The network topology, which defines the direct links between nodes.",
+        get: { ($0.shape, $0.shapeFile) },
         set: { mesh, value in
           mesh.shape = value.shape
           mesh.shapeFile = value.file
@@ -20,14 +21,16 @@ extension MeshSettings {
       ).page("reference/mesh.md#topologies")
       Key(
         "routes", \.weighsLatency, .word(["latency": true, "cost": false]),
-        "The routing metric: the link `latency` from `network` (if latencies differ), or the link `cost` from `topology`."
+        "How routes are chosen: `latency` minimizes the link latencies from `network`, and `cost` minimizes the "
+          + "link costs from `topology`. If all latencies are equal, costs are used."
       )
       Key(
         "hello", \.hello, Format<Nanoseconds>.positiveDuration.orNil("none"),
         "The interval between hellos (heartbeats) to each neighbor. With `none`, every link is assumed to be up."
       )
       Key(
-        "missed_hellos", \.missedHellos, .integer(1...100), "Consecutive missing hellos after which a link is down."
+        "missed_hellos", \.missedHellos, .integer(1...100),
+        "The number of consecutive missed heartbeats after which a link is considered down."
       )
       Key(
         "period", \.membership.period, .duration(.microseconds(1) ... .seconds(86_400)),
@@ -41,34 +44,40 @@ extension MeshSettings {
         "The number of nodes asked to probe indirectly when a direct probe times out.")
       Key(
         "suspicion", \.membership.suspicionMultiplier, .integer(0...1_000),
-        "The multiplier in `suspicion_formula`, which sets how long a node is suspected before it is declared dead."
+        "How long a node is suspected before it is declared dead. The value is the multiplier in `suspicion_formula`."
       )
       Key(
         "suspicion_formula", \.membership.suspicionFormula, .word,
-        "The suspicion timeout for n nodes and a `suspicion` of m. `swim`: m × ⌈log₂(n + 1)⌉ periods. "
-          + "`memberlist`: starts at 6t and falls to t = m × max(1, log₁₀ n) periods after m − 2 confirmations."
+        "How the suspicion timeout is computed from the node count n and the `suspicion` multiplier m. With "
+          + "`swim`, it is m × ⌈log₂(n + 1)⌉ periods. With `memberlist`, it starts at 6t and falls to "
+          + "t = m × max(1, log₁₀ n) periods after m − 2 other nodes confirm the suspicion."
       ).page("reference/mesh.md#failure-detectors")
       Key(
         "local_health", \.membership.localHealthLimit, .integer(0...100),
-        "The maximum Lifeguard local health score. Failed probes scale a node's period and timeout by up to 1 + this value."
+        "How much a node slows its probing when its probes fail (Lifeguard's maximum local health score). "
+          + "`period` and `probe_timeout` grow by a factor of up to 1 plus this value."
       )
       Key(
         "phi", \.phi, .thousandths(1_000, 1_000_000, "a number from 1 to 1000"),
-        "The φ accrual threshold above which a silent neighbor is suspected. If set, failed probes raise no suspicions."
+        "The suspicion threshold of the φ accrual failure detector. If set, nodes are suspected because of "
+          + "missing heartbeats instead of failed probes."
       )
       Key(
         "phi_min_deviation", \.phiDeviation, .positiveDuration,
         "The minimum standard deviation of the hello interval in the φ accrual detector."
       ).otherwise("a tenth of `hello`")
-      Key("phi_acceptable_pause", \.phiPause, .duration, "How late a hello may be before φ begins to rise.")
-        .written { $0.phi != nil }
+      Key(
+        "phi_acceptable_pause", \.phiPause, .duration,
+        "The extra heartbeat delay that the φ accrual failure detector tolerates."
+      )
+      .written { $0.phi != nil }
       Key(
         "targets", \.membership.targetSelection, .word(["random": .random, "round_robin": .roundRobin]),
-        "The probe order: `random`, or `round_robin` to probe every node once per pass."
+        "How probe targets are chosen: `random` picks any node, and `round_robin` probes each node once per pass."
       )
       Key(
         "dead_contact", \.membership.deadContactInterval, .integer(0...1_000_000),
-        "The number of periods between two pings to nodes that are considered dead. With 0, they are not pinged.")
+        "How often nodes that are considered dead are pinged, in protocol periods. 0 disables these pings.")
       Key(
         "refresh", \.routing.refreshInterval, .duration(.milliseconds(1) ... .seconds(3_600)),
         "How often a node compares its link-state database with one of its neighbors.")
@@ -80,18 +89,20 @@ extension MeshSettings {
         "The request rate per node, as an alternative to `requests`.")
       Key(
         "traffic", \.traffic, TrafficShape.list,
-        "How the request rate varies: a list of `daily`, `ramp`, `burst`, `random` and `trace`, whose factors are multiplied."
+        "How the request rate varies over time, as a list of traffic shapes: `daily`, `ramp`, `burst`, `random` "
+          + "or `trace`. The factors of all shapes are multiplied."
       ).written { !$0.traffic.isEmpty }.otherwise("constant").page("reference/mesh.md#traffic")
       Key(
         "keys", \.keys, .keys,
-        "The number of keys, or their distribution, such as `{zipf: {count: 1000, exponent: 0.99}}`.")
+        "Which keys clients request: a key count or a distribution such as `{zipf: {count: 1000, exponent: 0.99}}`."
+      )
       Key("timeout", \.timeout, .positiveDuration, "The timeout for each request attempt.")
       Key("retry", \.retry, RetrySettings.keys.format, RetrySettings.keys.explanation).otherwise("one attempt")
         .listing(RetrySettings.keys).page("reference/mesh.md#retries")
       Key("work", \.work, .distribution, "The CPU time that a request takes on the node that owns its key.")
       Key(
         "memory", \.memory, .size(0...1_000_000_000_000),
-        "The memory that a request uses on the node that owns its key, until it is done. Requires `work`."
+        "The memory that each in-progress request uses on the node that owns its key. Requires `work`."
       ).written { $0.work != nil }
       Key(
         "queue", \.queue, .integer(1...1_000_000),
@@ -110,7 +121,7 @@ extension MeshSettings {
     }
   }
 
-  /// Applies the rules and defaults that involve several keys.
+  /// Validates the constraints between keys, and fills in defaults that depend on other keys.
   private mutating func check(_ fields: FieldReader, nodes: Int) throws(ScenarioError) {
     do { topology = try Topology(nodes: nodes, shape: shape) } catch {
       throw ScenarioError(
@@ -123,11 +134,11 @@ extension MeshSettings {
       throw ScenarioError(
         at: (timeout ?? period)?.value.location ?? fields.location,
         "cluster.mesh: found a probe timeout of \(Units.text(membership.probeTimeout)) and a period of "
-          + "\(Units.text(membership.period)); expected the period to be longer")
+          + "\(Units.text(membership.period)); the period must be longer than the probe timeout")
     }
     for key in ["memory", "queue", "dependencies"] where work == nil {
       guard let field = fields.optional(key) else { continue }
-      throw ScenarioError(at: field.keyLocation, "\(field.name) without 'work'; expected requests that take time")
+      throw ScenarioError(at: field.keyLocation, "\(field.name) is set without 'work'; expected 'work' to be set")
     }
     for key in ["phi_min_deviation", "phi_acceptable_pause"] where phi == nil {
       if let field = fields.optional(key) {
@@ -135,23 +146,26 @@ extension MeshSettings {
       }
     }
     if requests != nil, let field = fields.optional("requests_per_node") {
-      throw field.keyError("'requests' is also set; expected only one of the two")
+      throw field.keyError("'requests' is also set; remove one of the two keys")
     }
     if let field = fields.optional("traffic"), !(1...1_000_000_000).contains(rate ?? 0) {
-      throw field.keyError("expected 'requests' or 'requests_per_node' to be set, or a trace of up to 1000000/s")
+      throw field.keyError("no valid base rate; set 'requests' or 'requests_per_node', or use a trace of up to 1000000/s")
     }
     if let field = fields.optional("traffic"), traffic.reduce(1, { $0 * $1.highestFactor }) > 1_000 {
-      throw field.keyError("the product of the highest factors is above 1000; expected at most 1000")
+      throw field.keyError("the combined peak traffic multiplier is above 1000; reduce the multipliers")
     }
     membership.probesSuspect = phi == nil
     if hello == nil, let field = fields.optional(healing == nil ? "phi" : "healing"), healing != nil || phi != nil {
-      throw field.keyError("nodes cannot monitor their links without hellos; expected a duration for 'hello'")
+      throw field.keyError("nodes cannot monitor their links without heartbeats; set 'hello' to a duration")
     }
   }
 
-  package static let measureKeys: Section<MeshSettings>? = Section("The definitions of measures.", defaults(1)) {
+  package static let measureKeys: Section<MeshSettings>? = Section("How measures are computed.", defaults(1)) {
     Key("utility", \.utility, Utility.keys.format, Utility.keys.explanation).written { $0.utility != Utility() }
-    Key("harm", \.measuresHarm, .flag, "Whether `harm` is measured even if no expectation needs it.").written {
+    Key(
+      "harm", \.measuresHarm, .flag,
+      "Whether to compute the `harm` measure, which needs an extra baseline run, even if no expectation uses it."
+    ).written {
       $0.measuresHarm
     }
   }
@@ -178,8 +192,8 @@ extension DependencySettings {
         get: { $0.nameService.map { [$0] } }, set: { $0.nameService = $1.first })
       Key("ttl", \.timeToLive, .positiveDuration, "How long resolved addresses are cached.")
       Key("cache", \.cache, .size(0...1_000_000_000_000), "The capacity of each node's cache of fetched data.")
-      Key("entry", \.entry, .size(1...1_000_000_000), "The size of one key's data.")
-      Key("log", \.logs, .flag, "Whether the owner durably logs each request before it responds.")
+      Key("entry", \.entry, .size(1...1_000_000_000), "The size of each cache entry, which holds one key's data.")
+      Key("log", \.logs, .flag, "Whether a key's owner durably logs each request before it responds.")
       Key(
         "timeout", \.timeout, .positiveDuration,
         "How long a node waits for an upstream node, the name service or its disk.")
@@ -188,7 +202,7 @@ extension DependencySettings {
         let field = fields.optional(settings.cache > 0 ? "cache" : "name_service")
       else { return }
       throw ScenarioError(
-        at: field.keyLocation, "\(field.name) without 'upstream'; expected nodes to fetch data from")
+        at: field.keyLocation, "\(field.name) is set without 'upstream'; add at least one upstream node")
     }
   }
 }

@@ -15,37 +15,40 @@ extension Scenario.Measure {
   )
   package static let healRate = Scenario.Measure(
     "heal_rate", .share, needsOperations: true,
-    "The percentage of faults that were healed before they ended, among the kinds listed in `heals`.")
+    "The percentage of faults during which service was restored, among the fault kinds listed in `heals`.")
   package static let falseAlarms = Scenario.Measure(
-    "false_alarms", .count, "Diagnoses that no fault explains.")
+    "false_alarms", .count, "The number of diagnoses that no injected fault explains.")
   package static let wrongActions = Scenario.Measure(
-    "wrong_actions", .count, "Remediation actions for diagnoses that no fault explains.")
+    "wrong_actions", .count, "The number of remediation actions triggered by false alarms.")
   package static let thrash = Scenario.Measure(
-    "thrash", .count, "Remediation actions that were repeated on the same node within a minute.")
+    "thrash", .count, "The number of remediation actions repeated on the same node within a minute.")
   package static let incidentsOpen = Scenario.Measure(
     "incidents_open", .count,
-    "Incidents that were still open at the end, a minute or more after their cause was gone.")
+    "The number of incidents still open at the end of the run, at least a minute after their cause ended.")
   package static let lessonsMissing = Scenario.Measure(
-    "lessons_missing", .count, "Live nodes whose shared experience was incomplete at the end.")
+    "lessons_missing", .count,
+    "The number of live nodes that lacked updates to the shared remediation statistics at the end of the run.")
   package static let falseDeathsOfHealthy = Scenario.Measure(
     "false_deaths_of_healthy", .count,
-    "The `false_deaths` of nodes that no fault affected in the previous 30 s.")
+    "The number of times a live node was declared dead although no fault affected it in the previous 30 s.")
   package static let falseDeathsAtHealthy = Scenario.Measure(
-    "false_deaths_at_healthy", .count, "The `false_deaths_of_healthy` whose observer was also unaffected.")
+    "false_deaths_at_healthy", .count,
+    "The number of times a node declared a live node dead although no fault affected either in the previous 30 s.")
   package static let remedies = Scenario.Measure(
-    "remedies", .count, "Remediation actions for faults, excluding `release` and `scale_down`.")
+    "remedies", .count, "The number of remediation actions, excluding `release` and `scale_down`.")
   package static let remediesPerIncident = Scenario.Measure(
     "remedies_per_incident", .count, "The number of remediation actions per diagnosed fault.")
   package static let repeatedRemedies = Scenario.Measure(
     "repeated_remedies", .count,
-    "Remediation actions that had already been applied to the same node earlier in the run.")
+    "The number of remediation actions that repeated an earlier action on the same node.")
   package static let handOvers = Scenario.Measure(
-    "hand_overs", .count, "Incidents that were handed over to an operator.")
+    "hand_overs", .count, "The number of incidents handed over to an operator.")
   package static let handOverTime = Scenario.Measure(
     "hand_over_time", .duration, "The time from the beginning of a fault until an operator was first alerted.")
   package static let degradedAnswers = Scenario.Measure(
     "degraded_answers", .count,
-    "Responses without upstream data or a durable log record. They count toward `availability`, but not `heals`."
+    "The number of responses sent without upstream data or a durable log record. They count as successes for "
+      + "`availability`, but as failures for `heals`."
   )
   package static let responseTime = Scenario.Measure(
     "response_time", .duration, needsOperations: true,
@@ -54,19 +57,20 @@ extension Scenario.Measure {
     "spare_time", .duration, "The total time that spare nodes spent in service.")
   package static let utility = Scenario.Measure(
     "utility", .share, needsOperations: true,
-    "The value of all responses minus the cost of spares and disruptive remediations, as a percentage of the maximum."
+    "The overall service quality, as a percentage of the maximum: the total score of all responses, minus "
+      + "penalties for spare nodes and disruptive remediations."
   )
   package static let harm = Scenario.Measure(
     "harm", .count, needsOperations: true,
-    "Requests that failed but succeed in the same run without remediation.")
+    "The number of failed requests that succeeded in a baseline run without remediation.")
   package static let benefit = Scenario.Measure(
     "benefit", .count, needsOperations: true,
-    "Requests that succeeded but fail in the same run without remediation.")
+    "The number of successful requests that failed in a baseline run without remediation.")
   package static let utilityLost = Scenario.Measure(
     "utility_lost", .share, needsOperations: true,
-    "The drop in `utility` compared with the same run without remediation, in percentage points; at least 0.")
+    "The drop in `utility` relative to a baseline run without remediation, in percentage points. Never negative.")
   package static let healingMessages = Scenario.Measure(
-    "healing_messages", .count, "Messages that were sent for healing.")
+    "healing_messages", .count, "The number of messages sent by the self-healing protocols.")
   package static let healingBytes = Scenario.Measure(
-    "healing_bytes", .count, "The total size of the messages sent for healing, in bytes.")
+    "healing_bytes", .count, "The total size of the messages sent by the self-healing protocols, in bytes.")
 }

@@ -14,11 +14,11 @@ public enum MeshMessage: WireMessage, Hashable {
   case packet(MeshPacket)
   /// The latest registry decided by the coordinator group.
   case registry(Registry)
-  /// Shared experience that the receiver may lack. Indirect, so that this rare case does not increase the size of
-  /// the enum.
+  /// Updates to the `SharedExperience` that the receiver may lack. Indirect, so that this rare case does not
+  /// increase the size of the enum.
   indirect case sharedExperience(ExperienceParcel)
-  /// Acknowledges all experience deltas up to `number` from the receiver's incarnation `of`. The sender's own
-  /// incarnation is `in`.
+  /// Acknowledges all `SharedExperience` deltas up to sequence number `number`. `of` is the incarnation of the node
+  /// that produced the deltas, and `in` is the incarnation of the node that acknowledges them.
   case learned(number: UInt64, of: UInt32, in: UInt32)
 
   public static let kinds: [StaticString] =

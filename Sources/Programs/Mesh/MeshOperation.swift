@@ -23,13 +23,13 @@ public struct MeshOperation: RecordedOperation, Hashable {
 public enum MeshOutcome: RecordedOutcome, Hashable {
   /// The owner of the key has served the request.
   case served(by: NodeID)
-  /// The owner responded without the upstream data, or before the log record was durable.
+  /// The key's owner sent a degraded response, which lacks upstream data or a durable log record.
   case degraded(by: NodeID)
-  /// The owner is considered dead, or there is no route to it. Nothing was sent.
+  /// The request was not sent, because the key's owner is considered dead or there is no route to it.
   case unreachable
   /// The request timed out.
   case timedOut
-  /// The owner is overloaded.
+  /// The key's owner rejected the request because it is overloaded.
   case overloaded
   /// A call to an upstream node, the name service or the owner's disk timed out.
   case dependencyFailed
@@ -72,7 +72,7 @@ public struct MeshSource: RequestSource {
 
   public static let defaultKeys = KeyDistribution.uniform(count: 65_536)
 
-  /// The distribution of the CPU time of a request; nil for requests that take none.
+  /// The distribution of the CPU time per request, or nil if requests take no CPU time.
   let work: Distribution?
   private let keys: KeyDistribution
   private let weights: [UInt64]

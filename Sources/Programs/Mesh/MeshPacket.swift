@@ -8,12 +8,12 @@ public struct MeshPacket: Hashable, Sendable {
     case membership(Membership.Message)
     /// A request that the receiver should serve.
     case ask(RequestID, MeshOperation)
-    /// The request was served.
+    /// A response indicating that the request was served.
     case answer(RequestID)
-    /// The request was not served, because the owner is overloaded.
+    /// A response indicating that the key's owner rejected the request because it is overloaded.
     case rejection(RequestID)
-    /// A message between two members of the coordinator group. Indirect, so that the other packets, which are small and frequent,
-    /// stay small in memory.
+    /// A message between two members of the coordinator group. The case is indirect so that its large payload does
+    /// not increase the memory size of the other, more frequent packets.
     indirect case coordinators(CoordinatorMessage)
     /// Proposes a decision to the coordinator group.
     case proposal(Registry.Decision)

@@ -16,24 +16,26 @@ public struct MeshSettings: Hashable, Sendable {
   public internal(set) var topology: Topology
   /// The shape from which `topology` was made.
   package var shape: Shape
-  /// The file that lists the links of `shape`; nil if there is none.
+  /// The file from which the links of the topology (`shape`) were read, or nil if they did not come from a file.
   var shapeFile: DataFile?
   /// Whether link costs are derived from link latencies. Has no effect if all latencies are equal.
   var weighsLatency = true
-  /// The time between two hellos to each neighbor; nil if nodes send none and assume that every link works.
+  /// The interval between heartbeats to each neighbor; nil to disable heartbeats and assume that all links are up.
   public internal(set) var hello: Nanoseconds?
-  /// The number of consecutive missing hellos after which a link counts as down, and of received ones after which it is
-  /// up again.
+  /// The number of consecutive missed heartbeats after which a link is considered down. Equally many received
+  /// heartbeats bring the link back up.
   public internal(set) var missedHellos: UInt8
   public internal(set) var membership: Membership.Settings
   public internal(set) var routing: RoutingSettings
-  /// The φ, in thousandths, above which a silent neighbor is suspected; nil if failed probes raise the suspicions.
+  /// The φ accrual threshold above which a silent neighbor is suspected, in thousandths; nil to detect failures
+  /// with probes instead.
   package var phi: UInt64?
   /// The φ accrual detector's minimum standard deviation (nil for 10 % of `hello`), and the grace period added to
   /// the mean hello interval.
   var phiDeviation: Nanoseconds?
   var phiPause = Nanoseconds.zero
-  /// The total and the per-node request rate, in thousandths of a request per second. At most one is set.
+  /// The request rate of the whole mesh, in thousandths of a request per second. `requestsPerNode` specifies the
+  /// rate per node instead; at most one of the two is set.
   package var requests: UInt64?
   var requestsPerNode: UInt64?
   var traffic: [TrafficShape] = []
@@ -43,8 +45,8 @@ public struct MeshSettings: Hashable, Sendable {
   var utility = Utility()
   /// Whether to run a baseline without remediation even if no expectation requires one.
   var measuresHarm = false
-  /// The CPU time of a request, and the memory in bytes that it holds while in progress. If `work` is nil, requests
-  /// use neither.
+  /// The cost of processing a request: its CPU time, and the bytes of memory that it holds while in progress. If
+  /// `work` is nil, requests use no CPU time or memory.
   public var work: Distribution?
   public var memory: UInt64 = 0
   /// The maximum number of concurrent requests on a node. Excess requests are rejected.
@@ -74,8 +76,8 @@ public struct MeshSettings: Hashable, Sendable {
     self.timeout = timeout
   }
 
-  /// The default failure detector settings: those of the SWIM paper, plus pings to dead nodes, which reconnect the
-  /// two sides of a healed partition.
+  /// The default failure detector settings. They follow the SWIM paper, and also enable pings to dead nodes, which
+  /// reconnect the two sides of a healed partition.
   public static let probing: Membership.Settings = {
     var settings = Membership.Settings.standard
     settings.deadContactInterval = 5
@@ -157,11 +159,12 @@ extension MeshSettings: ProgramSettings {
     throw ScenarioError(
       at: cluster.value.location,
       "cluster.mesh: found a request timeout of \(Units.text(timeout)) in a run of \(Units.text(duration)); "
-        + "expected the run to be longer")
+        + "increase the run's duration")
   }
 
-  /// Returns the mesh without one of its nodes; the numbers of later nodes decrease by one. Returns nil if the
-  /// coordinator group would be empty, if others depend on the node, or if the shape is not possible with the remaining nodes.
+  /// Returns the settings with `node` removed and later nodes renumbered. Returns nil if the result would be
+  /// invalid, for example because the node is a dependency, is the only coordinator, or is required by the
+  /// topology.
   package func without(node: Int) -> MeshSettings? {
     func moved(_ end: NodeID) -> NodeID { end.index > node ? NodeID(end.rawValue - 1) : end }
     var smaller = self
@@ -208,7 +211,8 @@ extension MeshSettings: ProgramSettings {
     return scenario.plan(seed: seed, programs: programs, workload: workload, telemetry)
   }
 
-  /// The topology with costs in proportion to the median round trip of each link; unchanged if all links have the same one.
+  /// Returns the topology with link costs proportional to median round-trip times. If all round-trip times are
+  /// equal, the costs are unchanged.
   private func topology(weightedByLatencyIn network: NetworkPlan) -> Topology {
     guard network.matrix != nil || network.exceptions.contains(where: { $0.change.latency != nil }) else {
       return topology
@@ -227,7 +231,7 @@ extension MeshSettings: ProgramSettings {
 }
 
 extension Scenario.Cluster {
-  /// The settings of `mesh`; nil if another program runs.
+  /// The settings of the `mesh` program; nil if the cluster runs a different program.
   package var mesh: MeshSettings? { program.settings as? MeshSettings }
 }
 

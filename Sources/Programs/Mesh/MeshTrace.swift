@@ -7,16 +7,16 @@ import FaultlineTelemetry
 /// A node's telemetry state for spans and metrics. Does not affect the node's behavior.
 struct MeshTrace: Sendable {
   var isOn = false
-  /// When the next cycle is due.
+  /// The time at which the next control loop cycle is due.
   var cycleDue = Instant.zero
   fileprivate var cycles: UInt64 = 0
   fileprivate var isInCycle = false
-  /// When the actions in progress began.
+  /// The start time of each running remediation action, keyed by its span.
   fileprivate var actions: [SpanKey: Instant] = [:]
   fileprivate var recovered: Set<SpanKey> = []
 }
 
-/// A node's spans and metrics; `SpanType` and `Metric` describe them.
+/// Emits a mesh node's trace spans and metrics. See `SpanType` and `Metric` for their definitions.
 extension Mesh {
   public func measure(_ gauges: inout Gauges, at now: Instant) {
     let nodes = settings.value.topology.nodes
@@ -41,8 +41,8 @@ extension Mesh {
   private func span(_ phase: SpanType) -> SpanKey { SpanKey(phase, trace.cycles) }
 
   /// Emits the control loop spans for this step. A regular cycle starts when its timer fires and ends when its
-  /// readings arrive. The loop also runs when an action ends or the membership changes, which is traced as a cycle
-  /// only if the loop reports something.
+  /// readings arrive. The loop also runs when an action ends or the membership changes, but these extra cycles are
+  /// traced only if they produce a report.
   mutating func traceLoop(after input: Input<Mesh>, at now: Instant, _ effects: inout Effects<Mesh>) {
     switch input {
     case .started: break

@@ -10,8 +10,8 @@ extension Policy {
 }
 
 extension HealingSettings {
-  /// Installs the oracle as the policy: one loop per node, no decision latency, all remediations, and a 500 ms
-  /// interval.
+  /// Makes the oracle the healing policy. Each node then runs its own control loop every 500 ms, with no decision
+  /// latency and with all remediations available.
   mutating func install(_ oracle: Oracle) {
     loop.policy = Policy(oracle)
     loop.arrangement = .node
@@ -23,13 +23,13 @@ extension HealingSettings {
   }
 }
 
-/// A reference policy that sets the top of the score scale. The oracle sees faults and traffic changes shortly
-/// before they happen, but has the same remediations and costs as any other policy. It uses a simple model, so
-/// another policy can outperform it.
+/// A reference policy that serves as the upper benchmark when policies are scored. The oracle sees faults and
+/// traffic changes shortly before they happen, but has the same remediations and costs as any other policy. It uses
+/// a simple model, so another policy can outperform it.
 struct Oracle: LoopController {
   let name = "oracle"
   private var knowledge: Boxed<OracleModel>?
-  /// When this node's process was first observed.
+  /// The time at which the oracle first observed this node's process, or nil if it has not yet done so.
   private var startedAt: Instant?
 
   fileprivate init() {}
@@ -88,7 +88,8 @@ private struct OracleModel: Sendable {
   let demand: Double
   let restartTime: Nanoseconds
 
-  /// How far the oracle looks ahead: enough for one cycle and one coordinator group decision.
+  /// How far into the future the oracle sees. This leaves enough time for one control loop cycle and one decision
+  /// by the coordinator group.
   private static let lead = Nanoseconds.seconds(1)
   /// The maximum utilization at which queues stay short.
   private static let maxLoad = 0.88
@@ -134,7 +135,8 @@ private struct OracleModel: Sendable {
     return condition
   }
 
-  /// Returns the placement that maximizes utility by removing the least healthy nodes and adding spares.
+  /// Chooses the set of in-service nodes that maximizes utility, by removing the least healthy nodes and adding
+  /// spare nodes.
   func placement(under faults: [FaultTruth], at now: Instant) -> Placement {
     let soon = now + Self.lead + (mesh.healing?.spareStart ?? .zero)
     let demand = demand * (traffic.map { max($0.factor(at: now), $0.factor(at: soon)) } ?? 1)
@@ -160,7 +162,8 @@ private struct OracleModel: Sendable {
 
   // MARK: Per-node remediations
 
-  /// The revocable remediations that should be in effect.
+  /// Returns commands for the revocable remediations that should be in effect on the observed node, given the
+  /// injected faults.
   func workarounds(_ observation: NodeObservation, under faults: [FaultTruth], _ placement: Placement) -> [Command]
   {
     let node = observation.node
@@ -189,8 +192,8 @@ private struct OracleModel: Sendable {
     return commands
   }
 
-  /// Whether the node should restart now, to clear a runaway load in its process or to preempt an out-of-memory
-  /// kill. Affected nodes restart in staggered groups.
+  /// Returns whether the node should restart now, either to stop runaway CPU load in its process or to avoid being
+  /// killed for running out of memory. If several nodes are affected, they restart in groups at different times.
   func needsRestart(_ observation: NodeObservation, under faults: [FaultTruth], startedAt: Instant, at now: Instant)
     -> Bool
   {

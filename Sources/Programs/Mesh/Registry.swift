@@ -33,7 +33,7 @@ public struct Registry: Hashable, Sendable {
     }
   }
 
-  /// The log index of the last decision; 0 if there is none.
+  /// The Raft log index of the last applied decision; 0 if there is none.
   public private(set) var version: UInt64 = 0
   /// All nodes that are out of service, sorted by ID.
   public private(set) var deviations: ContiguousArray<Deviation> = []
@@ -48,8 +48,8 @@ public struct Registry: Hashable, Sendable {
     return holds(node, at: index) ? deviations[index].serviceState : .serving
   }
 
-  /// Whether the decision would change anything and is allowed. Apart from spares, more than half of the nodes must stay in service,
-  /// because fewer could not handle the load.
+  /// Returns whether `decision` is allowed and would change the registry. More than half of the non-spare nodes
+  /// must stay in service to handle the load.
   package func admits(_ decision: Decision, nodes: Int) -> Bool {
     let serviceState = self[decision.node]
     guard decision.node.index < nodes, serviceState != decision.serviceState else { return false }
@@ -76,8 +76,8 @@ public struct Registry: Hashable, Sendable {
 
   // MARK: Keys
 
-  /// The owner of a key. Keys are distributed evenly over all nodes, and those of a node that is out of service evenly
-  /// over the others.
+  /// Returns the node that owns `key`. Keys are distributed evenly across all nodes. The keys of an out-of-service
+  /// node are redistributed evenly across the nodes in service.
   ///
   /// - Parameter nodes: the number of nodes in the mesh. At least one of them is in service.
   public func owner(of key: UInt64, nodes: Int) -> NodeID {

@@ -1,8 +1,8 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// The FIFO queue of requests that a node is serving as the owner of their keys, with admission control and
-/// statistics.
+/// A node's FIFO queue of requests for the keys that it owns. The queue also performs admission control and
+/// collects statistics.
 package struct RequestQueue: Sendable {
   package struct Job: Hashable, Sendable {
     package let request: RequestID
@@ -18,9 +18,10 @@ package struct RequestQueue: Sendable {
   }
 
   package private(set) var jobs: ContiguousArray<Job> = []
-  /// The number of the first job's `WorkID`.
+  /// The raw `WorkID` of the job at the head of the queue.
   private var first: UInt64 = 0
-  /// How many requests the node accepts at the same time. This is less than `capacity` while the node is throttled.
+  /// The admission limit: the maximum number of concurrent requests. Less than `capacity` while the node is
+  /// throttled.
   package private(set) var limit: Int
   private let capacity: Int
 
@@ -38,7 +39,7 @@ package struct RequestQueue: Sendable {
 
   package var isThrottled: Bool { limit < capacity }
 
-  /// Reduces the limit to an eighth of the capacity, and halves it with each further call.
+  /// Reduces the admission limit to an eighth of the capacity. Each further call halves the limit.
   package mutating func throttle() { limit = max(1, isThrottled ? limit / 2 : capacity / 8) }
 
   package mutating func release() { limit = capacity }
@@ -71,8 +72,8 @@ package struct RequestQueue: Sendable {
     if wasServed { late += 1 } else { rejected += 1 }
   }
 
-  /// Returns and resets the statistics: the mean request latency, and the fraction of requests served in time, in
-  /// ppm. Each is nil if there were no matching requests.
+  /// Returns the request statistics and resets them. `latency` is the mean request latency, and `service` is the
+  /// fraction of requests served in time, in ppm. Each is nil if there were no requests to compute it from.
   package mutating func takeStatistics() -> (latency: Nanoseconds?, service: UInt64?) {
     defer {
       served = 0

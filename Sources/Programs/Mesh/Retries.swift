@@ -9,11 +9,13 @@ package struct RetrySettings: Hashable, Sendable {
   /// The maximum number of attempts, including the first.
   var attempts: UInt64 = 3
   var backoff = Backoff.callDefault
-  /// The retry budget that each new request adds, in millionths of a retry; nil for no limit.
+  /// The amount that each new request adds to the retry budget, in millionths of a retry; nil if retries are not
+  /// limited by a budget.
   var budget: Int64?
 
   static let keys = Section("How failed requests are retried.", RetrySettings()) {
-    Key("attempts", \.attempts, .integer(1...255), "The maximum number of attempts of one request.")
+    Key(
+      "attempts", \.attempts, .integer(1...255), "The maximum number of attempts per request, including the first.")
     Backoff.keys(.callDefault).keys.map { $0.within(\.backoff) }
     Key(
       "budget", \.budget, .parts(decimals: 4, 0...100_000_000, "a percentage such as 10%"),
@@ -25,8 +27,8 @@ package struct RetrySettings: Hashable, Sendable {
 }
 
 extension RequestID {
-  /// The retry count, stored in the highest byte. Each attempt thus has its own ID, so a late response to an
-  /// earlier attempt is ignored.
+  /// The retry count, stored in the highest byte of the request ID. Each attempt thus has its own ID, so a late
+  /// response to an earlier attempt is ignored.
   fileprivate var retries: UInt64 { rawValue >> 56 }
   fileprivate var nextAttempt: RequestID { RequestID(rawValue + 1 << 56) }
   /// The client's request to which this attempt belongs.
@@ -44,7 +46,8 @@ package struct Retries: Sendable {
   private var operations: [RequestID: MeshOperation] = [:]
   /// The remaining retry budget, in millionths of a retry.
   private var remainingBudget = maxBudget
-  /// The retries that still need a backoff delay, and the scheduled retries, earliest first.
+  /// The retries that have not been assigned a backoff delay yet. Once scheduled, they move to `planned`, which is
+  /// sorted by due time.
   fileprivate var unplanned: [Attempt] = []
   fileprivate var planned: [(due: Instant, attempt: Attempt)] = []
   /// The attempts that started when the retry timer last fired. Read by the checker.

@@ -53,8 +53,9 @@ extension Format<(shape: Shape, file: DataFile?)> {
       schema: ["anyOf": [shape.schema, DataFile.schema("A GraphML or edge list file.")]])
   }
 
-  /// Converts a graph file to edges. If the file does not use the scenario's node names, its nodes are mapped in
-  /// ascending order if their names are numbers, and otherwise in file order.
+  /// Converts a parsed graph file to topology edges. If the file does not use the scenario's node names, its nodes
+  /// are assigned to the scenario's nodes by position. Numeric names are sorted first; other names keep their file
+  /// order.
   private static func edges(of graph: Graph, _ nodes: [String], _ field: Field) throws(ScenarioError) -> [Edge] {
     let byName = Dictionary(uniqueKeysWithValues: zip(nodes, nodes.indices))
     var numbers = graph.nodes.compactMap { byName[$0] }
@@ -78,23 +79,25 @@ extension Format<Shape> {
   fileprivate static func topology(_ nodes: [String]) -> Format {
     let shapes = [
       NumberedShape(
-        "grid", "Rows of nodes that are linked to their neighbors.", "columns", 1...max(1, nodes.count),
-        "The number of nodes in a row."
+        "grid", "A grid topology, in which adjacent nodes are linked.", "columns", 1...max(1, nodes.count),
+        "The number of nodes in each row of the grid."
       ) { columns, _ in .grid(columns: columns) },
       NumberedShape(
-        "random", "The nodes are random points on a square. The closest pairs are linked.", "degree", 0...256,
-        "The average number of neighbors of a node.", isRandom: true
+        "random", "A random geometric topology, which links the closest pairs of randomly placed nodes.", "degree",
+        0...256,
+        "The average number of neighbors per node.", isRandom: true
       ) { .randomGeometric(meanDegree: $0, seed: $1) },
       NumberedShape(
-        "tree", "Each node is linked to its parent.", "children", 1...10_000, "The number of children of a node."
+        "tree", "A tree topology, in which each node is linked to its parent.", "children", 1...10_000,
+        "The number of children per node in the tree."
       ) { children, _ in .tree(children: children) },
       NumberedShape(
-        "small_world", "A ring with random shortcuts.", "shortcuts", 0...100,
-        "The number of shortcuts that begin at each node.", isRandom: true
+        "small_world", "A small-world topology: a ring with random shortcut links.", "shortcuts", 0...100,
+        "The number of random shortcut links added per node.", isRandom: true
       ) { .smallWorld(shortcuts: $0, seed: $1) },
       NumberedShape(
-        "scale_free", "Each node prefers to be linked to nodes that have many links.", "links", 1...100,
-        "The number of earlier nodes that each node is linked to.", isRandom: true
+        "scale_free", "A scale-free topology, built by preferential attachment.", "links", 1...100,
+        "The number of links from each newly added node to existing nodes.", isRandom: true
       ) { .scaleFree(links: $0, seed: $1) },
     ]
     let pairs = "a list of pairs of nodes, such as [[n1, n2], [n2, n3]]"
@@ -146,7 +149,8 @@ extension Format<Shape> {
         "anyOf": [
           ["enum": ["full", "ring"]],
           ScenarioSchema.map(
-            "One of these shapes.", shapes.map { ($0.kind, $0.section.schema) } + [("links", list)]),
+            "The topology shape. Exactly one key must be set.",
+            shapes.map { ($0.kind, $0.section.schema) } + [("links", list)]),
         ]
       ])
   }

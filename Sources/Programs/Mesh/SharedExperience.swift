@@ -5,15 +5,16 @@ import FaultlinePrimitives
 /// The incident and remediation statistics that the nodes of a mesh replicate as a CRDT. The same type represents
 /// both the full state and deltas.
 package struct SharedExperience: Sendable {
-  /// Counters by cause, remediation and `Count`.
+  /// The counters for remediation statistics. Each key packs a cause, a remediation and a `Count` into one integer.
   private var counts = AscendingMap<UInt64, GCounter>()
   /// The incidents that are open anywhere in the mesh, identified by node, incarnation and incident number.
   package private(set) var open = ORSet<UInt64>()
-  /// The number of incidents that were opened, minus those that have ended.
+  /// The number of open incidents, incremented when an incident opens and decremented when it ends.
   package private(set) var balance = PNCounter()
-  /// The learned thresholds by metric, in ppm of their defaults.
+  /// The learned alarm thresholds, keyed by metric. Each is expressed in parts per million of the metric's default
+  /// threshold.
   package private(set) var thresholds = LWWMap<UInt64, UInt64>()
-  /// The incident that was opened last.
+  /// The ID of the most recently opened incident.
   package private(set) var latest = LWWRegister<UInt64>()
   /// The version vector of the included updates. A node that merges a delta must already have all earlier updates
   /// from the delta's origin.
@@ -61,10 +62,10 @@ package struct SharedExperience: Sendable {
 
   // MARK: Learning
 
-  /// Updates the state from a control loop report.
+  /// Updates the shared experience from a control loop report.
   ///
-  /// - Parameter moment: returns the timestamp, if one is needed.
-  /// - Returns: the delta; nil if the report does not affect the shared state.
+  /// - Parameter moment: a closure that provides a timestamp for the change. Called only if the change needs one.
+  /// - Returns: the delta, or nil if the report does not affect the shared state.
   package mutating func learn(
     _ report: Report, as replica: ReplicaID, at moment: () -> HybridTimestamp
   ) -> SharedExperience? {
@@ -111,7 +112,7 @@ package struct SharedExperience: Sendable {
     return delta
   }
 
-  /// Returns the part of this state that would change `other` in a merge.
+  /// Returns a delta with the changes in this state that `other` lacks.
   package func subtracting(_ other: SharedExperience) -> SharedExperience {
     var delta = SharedExperience()
     for entry in counts.entries {
@@ -219,12 +220,12 @@ package struct ExperienceReplica: Sendable {
     experience = sharedExperience.experience
   }
 
-  /// Returns the next parcel for a neighbor, or nil if the neighbor is up to date.
+  /// Returns the next batch of updates for a neighbor, or nil if the neighbor is up to date.
   package func parcel(for neighbor: NodeID) -> ExperienceParcel? {
     sync.mayLackDeltas(neighbor) ? ExperienceParcel(sync.parcel(for: neighbor, of: sharedExperience)) : nil
   }
 
-  /// Merges a neighbor's parcel.
+  /// Merges a batch of updates from a neighbor.
   ///
   /// - Returns: the delta number to acknowledge and this node's incarnation; nil if the parcel depends on deltas
   ///   that this node lacks.
@@ -251,7 +252,7 @@ package struct ExperienceReplica: Sendable {
   }
 }
 
-/// A message that carries shared experience to a neighbor.
+/// A message that carries `SharedExperience` updates to a neighbor.
 public struct ExperienceParcel: Hashable, Sendable {
   package let content: DeltaSync<SharedExperience>.Parcel
 

@@ -7,7 +7,8 @@ import FaultlineWorld
 package struct TrafficShape: Hashable, Sendable {
   enum Kind: String, CaseIterable, Sendable { case daily, ramp, burst, random, trace }
 
-  /// A row of a traffic trace: the request rate that applies from `second`, measured from the first row.
+  /// A row of a traffic trace. The request rate changes to `rate` at time `second`, which is measured in seconds
+  /// since the first row.
   struct Row: Hashable, Sendable {
     let second: Double
     let rate: Double
@@ -15,25 +16,25 @@ package struct TrafficShape: Hashable, Sendable {
 
   let kind: Kind
   var start = Nanoseconds.zero
-  /// The length of a cycle, a ramp, a burst, or a random level.
+  /// The duration of a ramp or burst, or the period of a `daily` or `random` shape.
   var length = Nanoseconds.seconds(1)
-  /// The lowest and highest factors, in thousandths. A ramp or burst uses only `high`.
+  /// The minimum and maximum request rate multipliers, in thousandths. A ramp or burst uses only `high`.
   var low: UInt64 = 500, high: UInt64 = 1_000
   /// The playback speed of a trace, in thousandths of a trace second per simulated second.
   var speed: UInt64 = 1_000
   var file: DataFile?
   var rows: [Row] = []
-  /// The highest rate of a trace, in requests per second.
+  /// The peak rate in the recorded traffic trace, in requests per second.
   var peak = 0.0
 
   var highestFactor: Double { Double(max(low, high, 1_000)) / 1e3 }
 
-  /// The number of steps per `length` used to approximate a smooth shape.
+  /// The number of constant-rate steps into which `length` is divided to approximate a smooth traffic curve.
   private static let smoothSteps: Int64 = 64
-  /// The maximum number of steps for one shape in a run.
+  /// The maximum number of rate changes that one traffic shape produces in a run.
   private static let maxSteps: Int64 = 100_000
 
-  /// The times at which the factor changes.
+  /// Returns the times at which the request rate multiplier changes.
   fileprivate func changes(within duration: Nanoseconds) -> [Nanoseconds] {
     func every(_ step: Nanoseconds, from first: Nanoseconds = .zero, until last: Nanoseconds) -> [Nanoseconds] {
       let step = max(step, (last - first) / Self.maxSteps, Nanoseconds(1))
@@ -54,7 +55,8 @@ package struct TrafficShape: Hashable, Sendable {
 
   /// Returns the rate multiplier at `time`.
   ///
-  /// - Parameter number: the shape's index in the list, which makes random shapes independent of each other.
+  /// - Parameter number: this shape's index among the traffic shapes. It is mixed into random choices, so that
+  ///   shapes vary independently of each other.
   fileprivate func factor(at time: Nanoseconds, number: Int, _ choices: Choices) -> Double {
     let low = Double(low) / 1e3
     let high = Double(high) / 1e3
@@ -75,7 +77,7 @@ package struct TrafficShape: Hashable, Sendable {
 }
 
 extension [TrafficShape] {
-  /// Returns the product of all shapes as a rate curve, or nil if there are no shapes.
+  /// Multiplies the factors of all traffic shapes into one request rate curve. Returns nil if there are no shapes.
   func curve(within duration: Nanoseconds, seed: UInt64) -> RateCurve? {
     guard !isEmpty else { return nil }
     let choices = Choices(seed: seed)
@@ -98,12 +100,16 @@ extension TrafficShape {
       if kind == .ramp || kind == .burst {
         Key("at", \.start, .duration, "The start time of the ramp or burst.").required
         Key("for", \.length, .positiveDuration, "The duration of the ramp or burst.").required
-        Key("factor", \.high, factor, "The factor during a burst, or the final factor of a ramp.").required
+        Key("factor", \.high, factor, "The request rate multiplier during a burst or at the end of a ramp.")
+          .required
       }
       if kind == .daily || kind == .random {
-        Key("every", \.length, .positiveDuration, "The length of a day, or of one random level.").required
-        Key("low", \.low, factor, "The lowest factor.")
-        Key("high", \.high, factor, "The highest factor.")
+        Key(
+          "every", \.length, .positiveDuration,
+          "The period of the traffic shape. `daily` repeats after this time, and `random` draws a new rate."
+        ).required
+        Key("low", \.low, factor, "The minimum request rate multiplier.")
+        Key("high", \.high, factor, "The maximum request rate multiplier.")
       }
     }
   }
@@ -154,7 +160,9 @@ extension TrafficShape {
     schema: ["anyOf": [schema, ["type": "array", "items": schema]]])
 
   private static var schema: SchemaValue {
-    let trace = DataFile.schema("A CSV file with seconds and rates.", [("speed", speed.schema)])
+    let trace = DataFile.schema(
+      "A traffic trace to replay: a CSV file whose rows contain a time in seconds and a request rate.",
+      [("speed", speed.schema)])
     return ScenarioSchema.map(
       "A traffic shape.", Kind.allCases.map { ($0.rawValue, $0 == .trace ? trace : keys($0).schema) })
   }

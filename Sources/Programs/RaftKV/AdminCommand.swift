@@ -8,8 +8,8 @@ public enum AdminCommand: AdministratorCommand, Hashable {
   case membership(adding: [NodeID], learning: [NodeID], removing: [NodeID], turning: [NodeID])
   /// Cancels a membership change that is waiting for learners to catch up.
   case abandon
-  /// Transfers the leadership to the given server. If none or several are given, the leader chooses the voter with the
-  /// longest log.
+  /// Transfers leadership to the server in `to`. If the list is empty or has several servers, the leader chooses
+  /// the eligible voter with the longest log.
   case transferLeadership(to: [NodeID])
 
   /// A human-readable description of the command.

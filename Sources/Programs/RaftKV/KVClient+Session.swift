@@ -31,7 +31,8 @@ struct KVClientSession: Hashable, Sendable {
 }
 
 extension KVClient {
-  /// Requests a session, retrying until one is open. The store evicts unused sessions when it is at capacity.
+  /// Requests a session, retrying until one is open. Any extra sessions that retries create are eventually evicted
+  /// when the store reaches its session limit.
   mutating func requestSession(
     for request: RequestID, _ context: StepContext, _ effects: inout Effects<RaftKV>
   ) {
@@ -46,24 +47,24 @@ extension KVClient {
   }
 
   mutating func handle(
-    _ answer: SessionResponse, from server: NodeID, _ context: inout StepContext, _ effects: inout Effects<RaftKV>
+    _ response: SessionResponse, from server: NodeID, _ context: inout StepContext, _ effects: inout Effects<RaftKV>
   ) {
-    guard let pendingOpen = session.pendingOpen, answer.requestID == pendingOpen.request else { return }
-    guard answer.session == 0 else {
+    guard let pendingOpen = session.pendingOpen, response.requestID == pendingOpen.request else { return }
+    guard response.session == 0 else {
       // A late response still counts.
       if pendingOpen.call.phase == .inFlight {
         end(.sessionAttempt(pendingOpen.request, pendingOpen.call.attempt), nil, context, &effects)
       }
       leader = server
       if suspect == server { suspect = nil }
-      session.open(answer.session)
+      session.open(response.session)
       forEachOpen { client, position in
         if client.open[position].call.phase == .waiting { client.beginAttempt(position, context, &effects) }
       }
       return
     }
     guard pendingOpen.call.phase == .inFlight, pendingOpen.server == server else { return }
-    let hint = follow(answer.leader, from: server)
+    let hint = follow(response.leader, from: server)
     failSessionRequest(.refused, canRetryNow: hint != nil && hint != server, &context, &effects)
   }
 
@@ -100,7 +101,8 @@ extension KVClient {
     session.pendingOpen = nil
   }
 
-  /// The policy for session requests. The retry limits for operations do not apply.
+  /// The call policy for requests that open a session. These requests are not subject to the retry limits of
+  /// ordinary operations.
   private var sessionPolicy: CallPolicy {
     CallPolicy(attemptTimeout: policy.attemptTimeout, backoff: policy.backoff, deliversOnce: policy.deliversOnce)
   }

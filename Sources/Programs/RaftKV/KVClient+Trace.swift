@@ -3,7 +3,7 @@ import FaultlinePrimitives
 import FaultlineRPC
 import FaultlineTelemetry
 
-/// The spans and metrics of the client's attempts. They do not influence what the client does.
+/// Records spans and metrics for the client's request attempts. Recording does not affect the client's behavior.
 extension KVClient {
   /// Starts the span of an attempt, and counts retries.
   func begin(_ span: SpanKey, at server: NodeID, _ context: StepContext, _ effects: inout Effects<RaftKV>) {

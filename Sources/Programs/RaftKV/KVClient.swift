@@ -16,7 +16,8 @@ package struct KVClient: Sendable {
     /// The server to which the last attempt was sent.
     var server: NodeID
     var call: Call
-    /// The session of the last attempt, by which the store recognizes duplicates; 0 if there was none.
+    /// The client session used for the last attempt, or 0 if none was used. The store uses the session to detect
+    /// duplicate requests.
     var session: LogIndex = 0
 
     var idempotency: Call.Idempotency {
@@ -32,14 +33,14 @@ package struct KVClient: Sendable {
   var open: [PendingOperation] = []
   var session = KVClientSession()
   var leader: NodeID
-  /// The server that receives reads that do not need the leader.
+  /// The server to which the client sends a read if the read does not require the leader.
   private var replica: NodeID
   /// The server that did not respond to the last attempt. Hints that point to it are ignored, because otherwise a
   /// partitioned leader and its followers could redirect the client back and forth.
   var suspect: NodeID?
   /// The highest log index whose effects this client has seen.
   private var seen: LogIndex = 0
-  /// When the timer fires. This is never after the next due time, but may be before it.
+  /// When the timer is set to fire, which is no later than the next timeout or retry.
   private var timerAt: Instant?
 
   init(id: NodeID, settings: RaftKVSettings) {
@@ -93,8 +94,8 @@ extension KVClient {
   }
 
   /// Sends an operation to the leader, or to a replica if any server can serve it. Requests a session first if
-  /// needed. If the operation may have been applied in an expired session, it ends with an unknown outcome unless
-  /// the policy always retries.
+  /// needed. If an earlier attempt may have been applied in a session that has since expired, a retry could apply
+  /// it twice. The operation then ends with an unknown outcome, unless the policy is to always retry.
   mutating func beginAttempt(_ position: Int, _ context: StepContext, _ effects: inout Effects<RaftKV>) {
     let read = open[position].operation.read
     let needsSession = read == nil && settings.usesSessions

@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 
-/// The wire formats of operations and outcomes: a kind byte, followed by the fields. An optional byte string is encoded
-/// as one byte 0 if it is absent, and as one byte 1 followed by the string if it is present.
+/// The wire formats of operations and outcomes: a kind byte, followed by the fields. An optional byte string starts
+/// with a flag byte, which is 0 if the string is absent and 1 if the string follows.
 
 extension KVOperation {
   public var wireSize: Int {

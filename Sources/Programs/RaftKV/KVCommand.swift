@@ -2,10 +2,10 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
 
-/// A command that the leader appends to the log: a request for a session, or a request within one. Each server reads it
-/// once, in place from the entry's bytes, without copying them.
+/// A log command that either opens a session or carries a client operation. Servers parse it in place, without
+/// copying the entry's bytes.
 package enum KVCommand {
-  /// A range of bytes in the command of an entry.
+  /// A byte range within a log entry's encoded command.
   package typealias Span = Range<Int>
 
   case openSession(client: UInt64, requestID: RequestID)
@@ -20,7 +20,7 @@ package enum KVCommand {
     return writer.bytes
   }
 
-  /// The number of bytes before the operation in the command of a request.
+  /// The size in bytes of the header that precedes the operation in an encoded request.
   static let headSize = 25
 
   /// Encodes a request as a command: the header followed by the operation.
@@ -57,7 +57,7 @@ package struct KVCommandHead {
   let oldestOpen: UInt64
 }
 
-/// An operation, as byte ranges of the entry's command.
+/// A parsed operation whose key and values are byte ranges within the log entry.
 package struct KVCommandBody {
   let kind: KVOperation.Kind
   let key: KVCommand.Span

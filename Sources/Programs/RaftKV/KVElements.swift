@@ -5,8 +5,7 @@ import FaultlineNode
 package enum KVElements {
   private static let separator: UInt8 = 0x1E
 
-  /// An element for a workload: a number, padded with spaces to `size` bytes. A longer number is not
-  /// truncated.
+  /// Encodes `number` as a list or set element, padded with spaces to at least `size` bytes.
   package static func element(_ number: Int64, size: Int) -> [UInt8] {
     let digits = Array("\(number)".utf8)
     return digits + [UInt8](repeating: 0x20, count: max(0, size - digits.count))
@@ -27,7 +26,7 @@ package enum KVElements {
     return Int64(trimmed).map { .integer($0) } ?? .text(text)
   }
 
-  /// The value with `element` added at its end; nil if it is a set that contains the element already.
+  /// Returns `value` with `element` appended, or nil if `value` is a set that already contains the element.
   package static func adding(
     _ element: Slice<UnsafeRawBufferPointer>, to value: [UInt8], isSet: Bool
   ) -> [UInt8]? {

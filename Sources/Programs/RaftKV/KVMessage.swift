@@ -13,8 +13,8 @@ public enum KVMessage: Sendable {
   case versionRefused(WireHeader)
 }
 
-/// A client's request to a server. If it goes through the log within a session, it is applied once, however often it
-/// was sent (Raft paper, section 8).
+/// A client's request to a server. A request that goes through the log within a session is applied at most once,
+/// even if it is retried (Raft paper, section 8).
 public struct KVRequest: Hashable, Sendable {
   public let request: RequestID
   /// The attempt number, which distinguishes a late response to an earlier attempt from the current response.
@@ -62,7 +62,8 @@ public struct KVResponse: Hashable, Sendable {
   }
 }
 
-/// A client's request for a session, within which its requests are applied once (dissertation, 6.3).
+/// A client's request to open a session. Within a session, each request is applied at most once (dissertation,
+/// 6.3).
 public struct SessionRequest: Hashable, Sendable {
   /// The ID of this session request, taken from the client operation that first needed the session.
   public let requestID: RequestID

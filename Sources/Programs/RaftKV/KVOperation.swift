@@ -32,7 +32,7 @@ public enum KVOperation: Hashable, Sendable {
   case delete(KVKey)
   /// Writes `new` if the current value is `expected`; nil expects the key to be absent.
   case compareAndSet(KVKey, expected: [UInt8]?, new: [UInt8])
-  /// Appends an element to the key's list, in the format of `KVElements`.
+  /// Appends an element to the list stored under the key. The list is encoded as `KVElements` describes.
   case append(KVKey, [UInt8])
   /// Adds an element to the key's set, unless the set contains it already.
   case add(KVKey, [UInt8])
@@ -98,8 +98,8 @@ public struct KVOutcome: Hashable, Sendable {
 
   public let result: Result
   /// The last log index that the response reflects, or 0 if there was no response. For an operation that went
-  /// through the log, this is the index of the entry that was applied, even if the request was appended several
-  /// times.
+  /// through the log, this is the index of its entry. If the request was appended several times, it is the index of
+  /// the copy that took effect.
   public let index: UInt64
 
   public init(_ result: Result, index: UInt64 = 0) {
@@ -175,8 +175,8 @@ extension KVOutcome: RecordedOutcome {
 }
 
 extension Value {
-  /// Shows printable bytes as text, a workload's eight-byte value as an integer, a list as a list, and everything else
-  /// as hexadecimal digits. Equal values always look the same.
+  /// Converts stored bytes to a history value. Encoded lists become lists, printable bytes become text, and
+  /// eight-byte workload values become integers. All other bytes are formatted as hexadecimal.
   static func bytes(_ bytes: [UInt8]) -> Value {
     if let elements = KVElements.elements(of: bytes) { return .list(elements.map(KVElements.value)) }
     if !bytes.isEmpty, bytes.allSatisfy({ $0 >= 0x20 && $0 < 0x7F }) {

@@ -13,14 +13,16 @@ public final class KVRequests: RequestSource {
   private static let readPurpose = Purpose(131, "workload-read")
 
   private let generator: Generator
-  /// The generator's workload if it is a `Register`. This fast path creates no `Operation`, which saves 5 % of the
-  /// time of a commit-heavy run.
+  /// The generator's workload if it is a `Register`, otherwise nil. It allows requests to be built without an
+  /// intermediate `Operation`, which makes a commit-heavy run 5 % faster.
   private let store: Register?
   private let valueSize: Int
   private let reads: [UInt64]
   /// Preallocated keys `k0` to `k63`, which save one allocation per request.
   private let firstKeys = (0..<64).map(KVKey.init(number:))
 
+  /// Creates a request source for a workload generator.
+  ///
   /// - Parameters:
   ///   - valueSize: the size of each written value in bytes, at least 8.
   ///   - reads: the shares of the read modes in thousandths of a percent, in the order of `ReadMode`.
@@ -58,7 +60,7 @@ public final class KVRequests: RequestSource {
     }
   }
 
-  /// Encodes a number as a value of `valueSize` bytes, in the first eight of them.
+  /// Encodes a number as eight little-endian bytes, zero-padded to `valueSize`.
   private func bytes(_ number: Int64) -> [UInt8] {
     var bytes = [UInt8].zeros(valueSize)
     for position in 0..<8 { bytes[position] = UInt8(truncatingIfNeeded: number >> Int64(8 * position)) }

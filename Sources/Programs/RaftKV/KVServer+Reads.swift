@@ -4,7 +4,7 @@ import FaultlineRaft
 import FaultlineTelemetry
 import FaultlineWorkloads
 
-/// Reads that need no entry in the log.
+/// Serves reads that bypass the Raft log.
 extension KVServer {
   mutating func read(
     _ request: KVRequest, _ mode: ReadMode, from client: Endpoint, _ context: StepContext,

@@ -7,13 +7,15 @@ import FaultlineTelemetry
 struct KVServerTrace: Sendable {
   /// The leader's tracing state for one peer.
   fileprivate struct Peer {
-    /// The last entry for which a span was started, and the entries whose spans have not ended.
+    /// The index of the last entry for which a replication span was started.
     var sent: LogIndex = 0
+    /// The indices of the entries whose replication spans are still open.
     var open = Outbox<LogIndex>()
     var snapshot: SpanKey?
     var lastSnapshot: LogIndex = 0
-    /// The last round that was sent, and the one whose round trip is being measured.
+    /// The last heartbeat round that was sent to the peer.
     var round: UInt64 = 0
+    /// The heartbeat round whose round-trip time is being measured, and when it was sent.
     var probe: (round: UInt64, at: Instant)?
   }
 
@@ -21,23 +23,25 @@ struct KVServerTrace: Sendable {
   var isOn = false, measures = false, isTraced = false
   /// The tracing state of each peer, by node index. Empty unless this server is the leader.
   fileprivate var peers: [Peer] = []
-  /// The span of the message that this step handles. It ends when the reply is sent, which may wait for a write.
+  /// The span of the message being handled in this step. The span ends when the reply is sent, which may not happen
+  /// until a disk write completes.
   fileprivate var replySpan: SpanKey?
   fileprivate var writing: [(token: WriteToken, span: SpanKey)] = []
   fileprivate var replyCount: UInt64 = 0
   fileprivate var election, snapshot, change, transfer: SpanKey?
-  /// The leader that the server knew after its last step, and the time of that step.
+  /// The server's known leader at the end of its previous step, and the time of that step.
   fileprivate var last: (leader: NodeID?, at: Instant)?
 
-  /// Whether the step must report anything other than root spans.
+  /// Whether the current step records metrics or is part of a trace. If false, the step can report only root spans.
   var isBusy: Bool { measures || isTraced }
 }
 
-/// A server's spans and metrics; `SpanType` and `Metric` describe them. The methods are only called if `trace.isOn`.
+/// Records a server's spans and metrics, which are documented in `SpanType` and `Metric`. These methods are called
+/// only if `trace.isOn` is true.
 extension KVServer {
   // MARK: Messages
 
-  /// Returns the span under which a message is sent.
+  /// Returns the trace span to associate with an outgoing Raft message, or nil if there is none.
   mutating func traceSending(
     _ message: Message, to member: NodeID, after write: WriteNumber?, at now: Instant,
     _ effects: inout Effects<RaftKV>
@@ -72,7 +76,7 @@ extension KVServer {
     }
   }
 
-  /// Starts a span for each entry that this member has not been sent before, and returns that of the last entry.
+  /// Starts a span for each entry that is sent to `member` for the first time. Returns the last entry's span.
   private mutating func traceReplication(
     _ append: AppendEntries, to member: NodeID, _ effects: inout Effects<RaftKV>
   ) -> SpanKey {

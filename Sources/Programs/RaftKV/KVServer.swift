@@ -17,12 +17,13 @@ package struct KVServer: Sendable {
   var store: KVStore
   /// The index of the last entry applied to the store.
   package var applied: LogIndex = 0
-  /// The store that was restored from a received snapshot, while the snapshot is being saved.
+  /// The store decoded from a snapshot that the leader sent. It is kept here until the snapshot is saved, and is
+  /// nil otherwise.
   private var restored: (name: Snapshot.Name, store: KVStore)?
   private var snapshotTrigger = SnapshotTrigger()
   /// Builds the snapshot that is in progress, from a copy of the store.
   var snapshotBuild: (@Sendable () -> Snapshot)?
-  /// Administrative commands that this leader has received and that have not begun yet, in order.
+  /// The queue of admin commands that this leader received but has not started yet.
   private var commands: [AdminCommand] = []
   var waiting = KVWaiting()
   var reads = KVReads()
@@ -30,7 +31,7 @@ package struct KVServer: Sendable {
   /// The number of lease reads that arrived while this server was the leader without a lease.
   var lapsedLeases: UInt64 = 0
 
-  /// A fingerprint of the store's content, equal for equal content.
+  /// A fingerprint of the store's content. Stores with equal content have equal fingerprints.
   package var fingerprint: UInt64 { store.fingerprint }
 
   init(id: NodeID, settings: RaftKVSettings) {
@@ -194,7 +195,7 @@ package struct KVServer: Sendable {
 
   // MARK: Commands
 
-  /// Accepts a command if this server is the leader. Other servers ignore it.
+  /// Queues an admin command. Does nothing if this server is not the leader or the queue is full.
   private mutating func enqueue(_ command: AdminCommand) {
     guard raft.role == .leader, commands.count < 64 else { return }
     switch command {
@@ -242,10 +243,10 @@ package struct KVServer: Sendable {
   /// Whether a majority of the voters is known to use a wire version that supports membership changes.
   private var majoritySupportsMembership: Bool {
     let voters = raft.configuration.voters
-    let speaking = voters.count { voter in
+    let supportingVoters = voters.count { voter in
       (voter == raft.id ? versions.own : versions.header(to: voter).version).hasMembership
     }
-    return speaking >= Quorum.majority(of: voters.count)
+    return supportingVoters >= Quorum.majority(of: voters.count)
   }
 
   // MARK: Snapshots
@@ -310,7 +311,7 @@ package struct KVServer: Sendable {
     if trace.isOn { effects.report(.add(SeriesKey(.raftSnapshots, "received"))) }
   }
 
-  /// Responds to a waiting client. `outcome` is nil if another entry replaced the client's.
+  /// Responds to a waiting client. `outcome` is nil if the client's log entry was overwritten.
   private func notify(
     _ client: KVWaiting.Client, _ outcome: KVStore.Answer?, _ effects: inout Effects<RaftKV>
   ) {

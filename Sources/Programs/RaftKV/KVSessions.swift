@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 import FaultlineRaft
 
-/// The store's sessions. Methods that change them return the resulting change of the store's fingerprint.
+/// The store's client sessions. Mutating methods return the delta to apply to the store's fingerprint.
 struct KVSessions: Sendable {
   fileprivate struct Session: Sendable {
     /// The session ID: the index of the entry that opened the session.
@@ -56,6 +56,8 @@ struct KVSessions: Sendable {
     return sessions[sessions.count - 1].checksum
   }
 
+  /// Evicts the least recently used session. Returns the value to subtract from the store's fingerprint.
+  ///
   /// - Precondition: at least one session is open.
   mutating func closeOldest() -> UInt64 {
     var oldest = 0
@@ -66,7 +68,8 @@ struct KVSessions: Sendable {
     }
   }
 
-  /// Records that the entry at `index` uses the session, and discards cached results before `oldestOpen`.
+  /// Records that the log entry at `index` uses the session in `slot`, and discards the cached results of requests
+  /// older than `oldestOpen`.
   mutating func use(_ slot: Int, at index: LogIndex, oldestOpen: UInt64) -> UInt64 {
     sessions[slot].use(at: index, oldestOpen: oldestOpen)
   }
@@ -78,7 +81,7 @@ struct KVSessions: Sendable {
     return nil
   }
 
-  /// Whether the outcome of a request was recorded for the operation with this hash.
+  /// Returns whether the cached result of `request` belongs to the operation with the given hash.
   func isRecorded(_ operation: UInt64, as request: UInt64, in slot: Int) -> Bool {
     sessions[slot].outcomes.contains {
       $0.request == request && $0.checksum == Self.checksum(request, operation, $0.outcome)
@@ -89,6 +92,8 @@ struct KVSessions: Sendable {
     avalanche(foldedProduct(operation ^ MixingConstant.d, request ^ MixingConstant.e ^ outcome.result.word))
   }
 
+  /// Caches the outcome of a request. Returns the value to add to the store's fingerprint.
+  ///
   /// - Parameter operation: a hash of the operation that produced the result.
   mutating func record(_ outcome: KVOutcome, of request: UInt64, in slot: Int, operation: UInt64) -> UInt64 {
     let checksum = Self.checksum(request, operation, outcome)
@@ -135,7 +140,7 @@ struct KVSessions: Sendable {
     }
   }
 
-  /// Adds a session from a snapshot. Returns the resulting change of the store's fingerprint.
+  /// Restores a session from a snapshot. Returns the value to add to the store's fingerprint.
   mutating func restore(_ restored: Restored) throws(WireError) -> UInt64 {
     let session = restored.session
     guard session.id > sessions.last?.id ?? 0 else {
@@ -153,7 +158,8 @@ struct KVSessions: Sendable {
 }
 
 extension KVOutcome.Result {
-  /// Distinguishes the possible results of the same entry.
+  /// A number that identifies the kind of result. It is included in checksums, so that different results for the
+  /// same log entry have different checksums.
   fileprivate var word: UInt64 {
     switch self {
     case .value(nil): 1 << 56

@@ -8,7 +8,9 @@ extension KVStore {
   private static let name: StaticString = "FLKV"
   private static let format: UInt32 = 1
 
-  /// - Parameter level: the level of zlib compression, from 1 to 9; 0 for none.
+  /// Serializes the store as a snapshot.
+  ///
+  /// - Parameter level: the zlib compression level, from 1 to 9, or 0 for no compression.
   package func snapshot(level: Int) -> [UInt8] {
     guard level == 0 else { return Frame.wrap(content(after: 0), as: Self.name, level: level) }
     // Reserve space for the header, to avoid a second copy of potentially large content.
@@ -32,6 +34,8 @@ extension KVStore {
     return writer.bytes
   }
 
+  /// Restores a store from a snapshot.
+  ///
   /// - Parameters:
   ///   - sessions: the maximum number of open sessions.
   ///   - limit: the maximum size of the uncompressed content in bytes.
@@ -75,8 +79,8 @@ extension KVStore {
 
 /// Properties of a store's snapshot that can be determined without decompressing it.
 package enum KVSnapshot {
-  /// Whether the uncompressed snapshot is within the size limit. A larger one could not be read back, so the server
-  /// keeps its log instead.
+  /// Whether the uncompressed snapshot is within the size limit. A snapshot over the limit could not be read back,
+  /// so in that case the server does not compact its log.
   static func fits(_ snapshot: Snapshot, _ limits: Limits) -> Bool {
     UInt64(snapshot.content.count) + bytesSaved(in: snapshot) <= UInt64(limits.snapshotBytes)
   }

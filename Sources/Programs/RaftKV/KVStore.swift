@@ -2,12 +2,12 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
 
-/// The replicated state machine: values by key, and the results of recent requests in each session, so that a request
-/// that entered the log twice is applied once (Raft paper, section 8; dissertation, 6.3).
+/// The replicated key-value state machine. It also caches the results of recent requests in each client session, so
+/// that a request is applied only once even if it entered the log twice (Raft paper, section 8; dissertation, 6.3).
 ///
-/// Sessions are part of the replicated state. An entry opens a session, and the index of the entry identifies it. If
-/// the limit is reached, the same entry closes the session that was used least recently. This does not depend on any
-/// clock.
+/// Sessions are part of the replicated state. Each session is opened by a log entry and identified by that entry's
+/// index. Once the maximum number of sessions is reached, opening a session closes the least recently used one.
+/// Session expiry therefore does not depend on any clock.
 package struct KVStore: Sendable {
   package enum Answer {
     case outcome(KVOutcome)
@@ -22,7 +22,7 @@ package struct KVStore: Sendable {
     case none
   }
 
-  /// A value, as a byte range of the entry that wrote it.
+  /// A stored value, represented as a byte range within the log entry that wrote it.
   struct Value: Sendable {
     let entry: Entry
     let key: KVCommand.Span
@@ -36,30 +36,30 @@ package struct KVStore: Sendable {
       entry.withCommand { bytes in Self.equal(bytes[value], other) }
     }
 
-    /// Compares eight bytes at a time.
+    /// Returns whether two buffers have the same content, comparing eight bytes at a time.
     private static func equal(
       _ left: Slice<UnsafeRawBufferPointer>, _ right: Slice<UnsafeRawBufferPointer>
     ) -> Bool {
       guard left.count == right.count else { return false }
       let left = UnsafeRawBufferPointer(rebasing: left)
       let right = UnsafeRawBufferPointer(rebasing: right)
-      var place = 0
-      while place + 8 <= left.count {
-        let word = left.loadUnaligned(fromByteOffset: place, as: UInt64.self)
-        guard word == right.loadUnaligned(fromByteOffset: place, as: UInt64.self) else { return false }
-        place += 8
+      var location = 0
+      while location + 8 <= left.count {
+        let word = left.loadUnaligned(fromByteOffset: location, as: UInt64.self)
+        guard word == right.loadUnaligned(fromByteOffset: location, as: UInt64.self) else { return false }
+        location += 8
       }
-      while place < left.count {
-        guard left[place] == right[place] else { return false }
-        place += 1
+      while location < left.count {
+        guard left[location] == right[location] else { return false }
+        location += 1
       }
       return true
     }
 
     var bytes: [UInt8] { entry.withCommand { Array($0[value]) } }
 
-    /// A value that no entry contains as a whole, such as a list with a new element. Its fingerprint is derived from
-    /// the entry that changed the value and from the old value.
+    /// Creates a computed value that is not stored in any single log entry, such as a list after an append. Its
+    /// fingerprint is derived from the modifying entry and the old value.
     static func derived(
       of value: [UInt8], _ key: UnsafeRawBufferPointer, by entry: Entry, from old: Value?
     ) -> Value {
@@ -83,6 +83,8 @@ package struct KVStore: Sendable {
   /// The number of duplicate requests that were not applied. Not part of the replicated state.
   private(set) var duplicates: UInt64 = 0
 
+  /// Creates an empty store that keeps at most `limit` sessions open.
+  ///
   /// - Precondition: `limit >= 1`.
   package init(sessions limit: Int) { self.limit = limit }
 
@@ -136,7 +138,7 @@ package struct KVStore: Sendable {
 
   // MARK: Snapshots
 
-  /// Adds a session from a snapshot, with its results.
+  /// Restores a session and its cached results from a snapshot.
   mutating func restore(_ session: KVSessions.Restored) throws(WireError) {
     fingerprint &+= try sessions.restore(session)
   }
@@ -154,59 +156,60 @@ package struct KVStore: Sendable {
     _ body: KVCommandBody, _ entry: Entry, _ bytes: UnsafeRawBufferPointer
   ) -> KVOutcome.Result {
     let key = UnsafeRawBufferPointer(rebasing: bytes[body.key])
-    let place = find(key, hash: Self.hash(key))
+    let location = find(key, hash: Self.hash(key))
     switch body.kind {
-    case .get: return .value(value(at: place)?.bytes)
+    case .get: return .value(value(at: location)?.bytes)
     case .put: break
     case .delete:
-      remove(place, key)
+      remove(location, key)
       return .done
     case .cas:
-      let old = value(at: place)
+      let old = value(at: location)
       let matches =
         if let expected = body.expected { old?.holds(value: bytes[expected]) ?? false } else { old == nil }
       guard matches else { return .mismatch }
     case .append, .add:
-      let old = value(at: place)
+      let old = value(at: location)
       let value = KVElements.adding(bytes[body.value], to: old?.bytes ?? [], isSet: body.kind == .add)
-      if let value { set(.derived(of: value, key, by: entry, from: old), place, key) }
+      if let value { set(.derived(of: value, key, by: entry, from: old), location, key) }
       return .done
     }
-    set(Value(entry: entry, key: body.key, value: body.value), place, key)
+    set(Value(entry: entry, key: body.key, value: body.value), location, key)
     return .done
   }
 
   /// Where the value of a key is, or would be stored.
   private enum Location {
-    /// The value is in this slot of `values`.
+    /// The value is stored in `values` at the given index.
     case own(Int)
     /// The key is absent, and `values` has no entry for its hash.
     case free(hash: UInt64)
-    /// The value belongs in `others`, because another key has the same hash or had it when the value was written.
+    /// The value belongs in `others` because of a hash collision with another key, either now or at the time the
+    /// value was written.
     case other(hash: UInt64, Value?)
   }
 
   private func find(_ key: UnsafeRawBufferPointer, hash: UInt64) -> Location {
-    let place = values.slot(of: hash)
-    if let place, values[place].holds(key: key) { return .own(place) }
+    let location = values.slot(of: hash)
+    if let location, values[location].holds(key: key) { return .own(location) }
     let other = others.isEmpty ? nil : others[Array(key)]
-    return place == nil && other == nil ? .free(hash: hash) : .other(hash: hash, other)
+    return location == nil && other == nil ? .free(hash: hash) : .other(hash: hash, other)
   }
 
-  private func value(at place: Location) -> Value? {
-    switch place {
-    case .own(let place): values[place]
+  private func value(at location: Location) -> Value? {
+    switch location {
+    case .own(let location): values[location]
     case .free: nil
     case .other(_, let value): value
     }
   }
 
-  private mutating func set(_ value: Value, _ place: Location, _ key: UnsafeRawBufferPointer) {
-    switch place {
-    case .own(let place):
-      let hash = values.hash(at: place)
-      fingerprint &+= Self.checksum(hash, value) &- Self.checksum(hash, values[place])
-      values[place] = value
+  private mutating func set(_ value: Value, _ location: Location, _ key: UnsafeRawBufferPointer) {
+    switch location {
+    case .own(let location):
+      let hash = values.hash(at: location)
+      fingerprint &+= Self.checksum(hash, value) &- Self.checksum(hash, values[location])
+      values[location] = value
     case .free(let hash):
       fingerprint &+= Self.checksum(hash, value)
       values.insert(value, hash)
@@ -216,11 +219,11 @@ package struct KVStore: Sendable {
     }
   }
 
-  private mutating func remove(_ place: Location, _ key: UnsafeRawBufferPointer) {
-    switch place {
-    case .own(let place):
-      fingerprint &-= Self.checksum(values.hash(at: place), values[place])
-      values.remove(at: place)
+  private mutating func remove(_ location: Location, _ key: UnsafeRawBufferPointer) {
+    switch location {
+    case .own(let location):
+      fingerprint &-= Self.checksum(values.hash(at: location), values[location])
+      values.remove(at: location)
     case .free: break
     case .other(let hash, let old):
       if let old { fingerprint &-= Self.checksum(hash, old) }

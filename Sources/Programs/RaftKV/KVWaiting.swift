@@ -14,8 +14,8 @@ struct KVWaiting: Sendable {
     let since: Instant
   }
 
-  /// The waiting clients, ordered by log index. If two wait at the same index, at most one has the term of the
-  /// entry that is committed there.
+  /// The waiting clients, ordered by the log index of their entries. Two clients can wait at the same index for
+  /// entries from different terms, in which case at most one of those entries is committed.
   private var clients: ContiguousArray<Client> = []
   /// The number of clients at the start of `clients` that already got a response.
   private var answered = 0
@@ -30,7 +30,7 @@ struct KVWaiting: Sendable {
     clients.insert(client, at: slot)
   }
 
-  /// The next client that waits for the entry at `index`.
+  /// Dequeues the next client that is waiting for the entry at `index`, or returns nil if there is none.
   mutating func next(at index: LogIndex) -> Client? {
     guard answered < clients.count, clients[answered].index == index else { return nil }
     answered += 1

@@ -3,7 +3,7 @@ import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineTelemetry
 
-/// The details of a process that are shown to users.
+/// Provides the state that is shown to users who inspect a process.
 extension RaftKV {
   public var details: [(name: StaticText, value: Detail)] {
     boxedServer?.value.details ?? boxedClient?.value.details ?? []
@@ -34,9 +34,9 @@ extension KVServer {
       details.append(("lease", "until \(HumanFormat.moment(end.nanoseconds)) on the server's monotonic clock"))
     }
     for (member, progress) in zip(raft.members, raft.progress) where member != raft.id {
-      let words: StaticText =
+      let template: StaticText =
         progress.mode == .probe ? "n% match %, next %, probing" : "n% match %, next %, replicating"
-      details.append(("follower", .numbers(words, UInt64(member.rawValue) + 1, progress.match, progress.next)))
+      details.append(("follower", .numbers(template, UInt64(member.rawValue) + 1, progress.match, progress.next)))
     }
     return details
   }

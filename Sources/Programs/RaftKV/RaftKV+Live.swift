@@ -19,7 +19,7 @@ extension RaftKV {
     self.init(server: id, settings: settings)
   }
 
-  /// The `raft` section that recreates this server, or nil for a client.
+  /// This server's settings in the form of a scenario's `raft` section, or nil if this process is a client.
   package var section: RaftSettings? {
     guard let settings = boxedServer?.value.settings else { return nil }
     var section = RaftSettings(
@@ -29,9 +29,9 @@ extension RaftKV {
     return section
   }
 
-  /// Takes the snapshot build that the last step requested with a `work` effect, so that the host can run it in the
-  /// background. Otherwise the server builds the same snapshot when the work completes, so a replay has the same
-  /// steps.
+  /// Hands the host the task of building a snapshot, so that it can run in the background. The last step must have
+  /// requested the task with a `work` effect. If the host does not call this method, the server builds an identical
+  /// snapshot itself when the work completes, so replays are unaffected.
   package mutating func takeWork() -> BackgroundWork<RaftKV>? {
     guard let build = boxedServer?.value.snapshotBuild, let limits = boxedServer?.value.settings.rules.limits else {
       return nil
@@ -48,8 +48,8 @@ extension RaftKV {
 }
 
 extension KVServer {
-  /// The first `limit` keys with this prefix that come after `after`, in the order of their bytes. The store is a hash table,
-  /// so this visits every key.
+  /// Returns up to `limit` key-value pairs whose keys start with `prefix` and sort after `after`, in lexicographic
+  /// order. Visits every key, because the store is a hash table.
   package func scan(prefix: [UInt8], after: [UInt8]?, limit: Int) -> some Collection<(key: [UInt8], value: [UInt8])>
   {
     var found: [(key: [UInt8], value: KVStore.Value)] = []

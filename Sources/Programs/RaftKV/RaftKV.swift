@@ -60,7 +60,7 @@ public struct RaftKV: Program {
     }
   }
 
-  /// A copy of the server.
+  /// A copy of the server state, or nil if this process is a client.
   package var server: KVServer? { boxedServer?.value }
 
   @inlinable
@@ -70,7 +70,7 @@ public struct RaftKV: Program {
     return Status(tags: 1 << UInt32(Self.bit(of: serverStatus.role)) | impairment, epoch: serverStatus.term)
   }
 
-  /// The bit of a role's tag.
+  /// Returns the bit position of the status tag for `role`.
   @inlinable
   package static func bit(of role: Role) -> UInt8 {
     switch role {
@@ -85,7 +85,7 @@ public struct RaftKV: Program {
 
 /// The settings that all processes of a `raft-kv` cluster share.
 public struct RaftKVSettings: Hashable, Sendable {
-  /// The number of servers. They are numbered from 0, and the clients follow.
+  /// The number of servers. Server IDs start at 0, and client IDs start after the last server ID.
   public let servers: Int
   public let rules: Rules
   /// The maximum number of client sessions that the store keeps open.
@@ -100,11 +100,14 @@ public struct RaftKVSettings: Hashable, Sendable {
   public var wireVersion: WireVersion
   /// When a server takes a snapshot of its store, or nil to disable snapshots.
   public var snapshots: SnapshotSettings?
-  /// The group's initial voters, the same for all processes. Other servers wait until they are added.
+  /// The group's initial voters, which must be the same in all processes. A server that is not listed waits until a
+  /// membership change adds it.
   public let voters: [NodeID]
   /// A server that campaigns as soon as it starts for the first time, as if a leader had asked it to take over.
   public var initialCandidate: NodeID?
 
+  /// Creates the settings for a cluster.
+  ///
   /// - Parameters:
   ///   - calls: the retry policy. By default, the attempt timeout is derived from `timeout`.
   ///   - voters: the group's initial voters, in ascending order. Defaults to all servers.

@@ -18,10 +18,10 @@ public struct WireVersion: RawRepresentable, Hashable, Comparable, Sendable {
   /// Whether rejections include a conflict hint that tells the leader where the logs may agree.
   var hints: Bool { rawValue > 1 }
 
-  /// Whether snapshots can be sent.
+  /// Whether this wire version supports sending snapshots.
   var hasSnapshots: Bool { rawValue > 2 }
 
-  /// Whether configuration entries and leadership transfer requests can be sent.
+  /// Whether this wire version supports configuration entries and leadership transfer requests.
   var hasMembership: Bool { rawValue > 3 }
 
   @inlinable
@@ -33,7 +33,7 @@ public struct WireVersion: RawRepresentable, Hashable, Comparable, Sendable {
 public struct WireHeader: Hashable, Sendable {
   static let wireSize = 2
 
-  /// The version in which the message is written.
+  /// The wire protocol version in which the message is encoded.
   public let version: WireVersion
   /// The highest version that the sender supports.
   public let highest: WireVersion
@@ -51,8 +51,11 @@ public struct WireHeader: Hashable, Sendable {
     writer.write(highest.rawValue)
   }
 
-  /// - Throws: if the message's version is unknown to this build, regardless of the server's configured version.
-  ///   The sender's highest version may be unknown.
+  /// Decodes a message header.
+  ///
+  /// - Throws: if this build does not know the version in which the message is encoded. The server's configured
+  ///   version is not checked here. It is not an error for the sender to advertise a version newer than this build
+  ///   knows.
   static func decode(from reader: inout WireReader) throws(WireError) -> WireHeader {
     let position = reader.position
     let version = WireVersion(rawValue: try reader.byte())
@@ -61,7 +64,7 @@ public struct WireHeader: Hashable, Sendable {
     }
     let highest = WireVersion(rawValue: try reader.byte())
     guard highest >= version else {
-      throw WireError(position: position + 1, expected: "a highest wire version not below the message's")
+      throw WireError(position: position + 1, expected: "a maximum wire version no lower than the version in use")
     }
     return WireHeader(version: version, highest: highest)
   }
@@ -75,24 +78,29 @@ public struct WireHeader: Hashable, Sendable {
 
 /// Tracks the wire versions that a server's peers support, to choose the version for each outgoing message.
 ///
-/// A peer's latest header counts, not the highest version seen, because the peer may have been downgraded. If
-/// messages are reordered, a stale header may arrive last. The server then uses a version that the peer no longer
-/// supports, and the peer's rejection corrects it. This converges, because only a finite number of messages from an
-/// earlier incarnation can still arrive.
+/// The server uses the version from the last message header that it received from a peer, not the highest version
+/// seen, because the peer may have been downgraded. If messages are reordered, a stale header may arrive last. The
+/// server then uses a version that the peer no longer supports, and learns the correct one from the peer's
+/// rejection. This converges, because only a finite number of messages from an earlier incarnation can still
+/// arrive.
 package struct WireVersions: Sendable {
   package let own: WireVersion
-  /// The highest version in the latest header from each member; nil if there was none. All members support the lowest
-  /// version.
+  /// The highest wire version that each member advertised in its latest message, or nil if no message was received
+  /// from that member. Every member is known to support at least the lowest version.
   private var heard: ContiguousArray<WireVersion?>
 
+  /// Creates a tracker in which the versions of all peers are unknown.
+  ///
   /// - Parameter own: the highest version that this server supports.
   package init(own: WireVersion, members: Int) {
     self.own = own
     heard = ContiguousArray(repeating: nil, count: members)
   }
 
-  /// - Parameter optimistic: whether to assume that a peer of unknown version supports membership changes, if this
-  ///   server does. The peer may reject the message.
+  /// Returns the header for a message to `peer`, with the highest version that both servers are known to support.
+  ///
+  /// - Parameter optimistic: if true and this server supports membership changes, a peer whose version is unknown
+  ///   is assumed to support them too. If the assumption is wrong, the peer rejects the message.
   package func header(to peer: NodeID, optimistic: Bool = false) -> WireHeader {
     WireHeader(
       version: min(own, heard[peer.index] ?? (optimistic && own.hasMembership ? own : .lowest)), highest: own)
@@ -121,15 +129,15 @@ package struct WireVersions: Sendable {
 }
 
 extension Message {
-  /// Whether the message would be ineffective in an older version. This applies to the vote request of a leadership
-  /// transfer, which leader stickiness rejects without its transfer flag. A peer that cannot decode the request
-  /// rejects it, and it is resent in an older version.
+  /// Whether to try a newer wire version first, because an older version would drop an essential field. This is
+  /// true for the vote request of a leadership transfer: without its transfer flag, voters that still have a leader
+  /// would reject it. If the peer cannot decode the request, it is resent in an older version.
   @inline(__always)
   var needsOptimisticVersion: Bool {
     if case .requestVote(let request) = self { request.isLeadershipTransfer } else { false }
   }
 
-  /// The message in the form that this version supports.
+  /// Returns the message without the fields that `version` does not support.
   @inline(__always)
   package consuming func written(in version: WireVersion) -> Message {
     // Without this flag the message is an ordinary vote request.

@@ -14,7 +14,7 @@ public struct Replica: Program {
   static let roundTimer = TimerID(0)
   /// The file that stores a snapshot, followed by the deltas since that snapshot.
   static let changesFile = FileID(0)
-  /// The number of records at which the file is compacted into a single snapshot.
+  /// The number of records in `changesFile` at which the file is compacted into a single snapshot.
   static let maxRecords = 64
 
   public let id: NodeID
@@ -22,9 +22,10 @@ public struct Replica: Program {
   package private(set) var replicator: Replicator<SharedObjects>
   private var records = 0
   private var writes: UInt64 = 0
-  /// The last completed write; equal to `writes` if none is in flight.
+  /// The sequence number of the last completed disk write; equal to `writes` if no write is in flight.
   private var durable: UInt64 = 0
-  /// The last write that replaces the file. While it is in flight, the disk may still have the old file.
+  /// The sequence number of the last write that replaced the changes file with a snapshot. Until that write
+  /// completes, the disk may still have the old file.
   private var replacement: UInt64 = 0
   private var pendingRequests: [(token: WriteToken, request: RequestID, outcome: ReplicaOutcome)] = []
   /// The telemetry state; nil if telemetry is disabled.
@@ -36,8 +37,8 @@ public struct Replica: Program {
     replicator = Replicator(ReplicaID(id), members: [id])
   }
 
-  /// The identity under which this node makes changes. It is different in each incarnation. An earlier one may have
-  /// lost changes that no other replica has received, and their numbers must not be used again.
+  /// The replica ID for this node's changes. Each incarnation has a new ID, so that the sequence numbers of changes
+  /// lost in a crash are never reused.
   package var replica: ReplicaID { replicator.id }
   package var objects: SharedObjects { replicator.state }
   package var known: VersionVector { replicator.snapshot.known }
@@ -123,8 +124,9 @@ public struct Replica: Program {
     if let reply { send(reply, to: sender.host, at: now, &effects) }
   }
 
-  /// Rewrites the map keys for which a peer had neither a value nor a tombstone. This mimics Cassandra's repair,
-  /// which has no causal context to distinguish a collected removal from a write that the peer missed.
+  /// Writes back the map keys that disappeared in a merge because the peer had neither a value nor a tombstone for
+  /// them. This mimics repair in Cassandra, which has no causal context and so cannot tell whether the peer
+  /// garbage-collected a removal or missed a write.
   private mutating func repair(since before: SharedObjects, _ effects: inout Effects<Replica>) {
     let missing = before.map.keys.filter { objects.map.timestamp(of: $0) == nil }
     let delta = replicator.change(\.map, at: .zero) { map, timestamp in

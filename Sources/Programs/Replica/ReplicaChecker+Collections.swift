@@ -6,7 +6,7 @@ struct GarbageCollectionStats: Sendable {
   /// The history indices of the removals whose tombstones were collected.
   var collected: Set<Int> = []
   var evictions = 0
-  /// The slots whose value differed from what it would have been without garbage collection.
+  /// The set elements and map keys whose values changed as a result of garbage collection.
   var changed: Set<Slot> = []
 }
 
@@ -60,8 +60,9 @@ extension ReplicaChecker {
     return true
   }
 
-  /// Whether `node` has persisted `dots`, and `known` contains every change that the node made before observing
-  /// them. The second condition is waived if the node lost its disk, because those changes may be gone.
+  /// Returns true if two conditions hold. First, `node` has persisted all of `dots`. Second, `known` contains every
+  /// change that the node made before it observed `dots`. The second condition is waived if the node lost its disk,
+  /// because those changes may be gone.
   private func hasConfirmed(_ node: Int, _ dots: [Dot], to known: VersionVector) -> Bool {
     let stored = views[node].everDurable
     guard dots.allSatisfy(stored.contains) else { return false }
@@ -86,8 +87,8 @@ extension ReplicaChecker {
     }
   }
 
-  /// Whether a member that was evicted from a garbage collection, or lost its disk, changed `slot` without having
-  /// observed the collected entries.
+  /// Returns whether a member changed `slot` without having observed its garbage-collected entries. This can happen
+  /// if the member was evicted from the garbage collection or lost its disk.
   private func hasLateChange(_ slot: Slot, in known: VersionVector) -> Bool {
     let changes = history.indices(in: known).map { history.changes[$0] }
     func entries(of change: SharedHistory.Change) -> [Dot] {

@@ -10,19 +10,20 @@ public struct ReplicaChecker: Checker {
   public typealias Watched = Replica
 
   let nodes: Int
-  /// The propagation of each client-requested change, in the order in which the changes were made.
+  /// For each change that a client requested, a record of how it propagated to the replicas. The records are in the
+  /// order in which the changes were made.
   package private(set) var spreads: [Spread] = []
   var history = SharedHistory()
   var collections = GarbageCollectionStats()
   var views: ContiguousArray<View>
-  /// For each set of known changes, the first state that was seen with it. Never iterated: the order would not be
-  /// deterministic.
+  /// The first replica state observed for each version vector, keyed by the vector's digest. Must not be iterated,
+  /// because the order is nondeterministic.
   private var states: [Digest: Seen] = [:]
   /// The pending requests, keyed by request ID. Never iterated: the order would not be deterministic.
   private var pendingRequests: [UInt64: PendingRequest] = [:]
   /// The index of each change in `spreads`. Never iterated: the order would not be deterministic.
   private var spreadIndices: [Dot: Int] = [:]
-  /// For each node: whether it is down and the content of its disk was lost.
+  /// For each node, whether it lost its disk contents and has not restarted since.
   private var isWiped: ContiguousArray<Bool>
   public private(set) var violations: [Violation] = []
 
@@ -32,11 +33,11 @@ public struct ReplicaChecker: Checker {
     /// The node's objects as of the last change to `known`.
     var objects = SharedObjects()
     var values: SharedValues { SharedValues(objects) }
-    /// For each write in flight, the changes that the node knew when it requested the write.
+    /// The in-flight writes, each with the node's version vector at the time it was issued.
     var writing: [(token: WriteToken, known: VersionVector)] = []
     /// The changes that are certain to be on the node's disk.
     var durable = VersionVector() { didSet { everDurable.merge(durable) } }
-    /// The changes that the node may have confirmed to others.
+    /// All changes that were ever durable on the node, which it may therefore have acknowledged to peers.
     private(set) var everDurable = VersionVector()
     var hasLostDisk = false
 
@@ -51,7 +52,7 @@ public struct ReplicaChecker: Checker {
   /// A request that awaits its response.
   private enum PendingRequest {
     case change(Dot)
-    /// The state when the read arrived, and the changes that the node knew then.
+    /// A pending read, with the node's values and version vector at the time the read arrived.
     case read(SharedValues, known: VersionVector)
   }
 
@@ -67,7 +68,7 @@ public struct ReplicaChecker: Checker {
     isWiped = ContiguousArray(repeating: false, count: nodes)
   }
 
-  /// The number of changes that were acknowledged and that no replica has anymore.
+  /// The number of acknowledged changes that no longer exist on any replica.
   package var lostChanges: Int { spreads.count { $0.isLost(isWiped) } }
 
   @inlinable
@@ -213,8 +214,8 @@ public struct ReplicaChecker: Checker {
       record(
         ReplicaInvariant.changesAreNumbered, process, now,
         """
-        n\(process + 1) gave a change the number \(number) after number \(history.made[program.replica]) in the same \
-        incarnation; the numbers should be consecutive.
+        n\(process + 1) gave a change sequence number \(number) after \(history.made[program.replica]) in the \
+        same incarnation; expected consecutive numbers.
         """)
       return nil
     }
@@ -236,8 +237,8 @@ public struct ReplicaChecker: Checker {
     record(
       ReplicaInvariant.laterWriteWins, process, now,
       """
-      n\(process + 1) gave a write the timestamp \(timestamp.wall).\(timestamp.logical), although it knew a write \
-      with \(latest.wall).\(latest.logical); the new timestamp should be later.
+      n\(process + 1) assigned timestamp \(timestamp.wall).\(timestamp.logical) to a write after observing a write \
+      with timestamp \(latest.wall).\(latest.logical); expected a later timestamp.
       """)
   }
 
@@ -255,7 +256,7 @@ public struct ReplicaChecker: Checker {
         record(
           ReplicaInvariant.nothingInvented, process, now,
           """
-          n\(process + 1) knows \(count) changes of \(replica.node.name), which has made only \
+          n\(process + 1) reports \(count) changes from \(replica.node.name), which has made only \
           \(history.made[replica]).
           """)
         continue
@@ -271,7 +272,7 @@ public struct ReplicaChecker: Checker {
     compare(program, process, now)
   }
 
-  /// Records that the node has restarted with fewer changes than it knew before.
+  /// Records which changes the node lost in a restart.
   private mutating func forget(_ known: VersionVector, _ process: Int) {
     for (replica, count) in views[process].known.entries where count > known[replica] {
       for number in known[replica] + 1...count {
@@ -282,7 +283,7 @@ public struct ReplicaChecker: Checker {
 
   // MARK: States
 
-  /// Compares the state with the one that the specifications define for the known changes.
+  /// Checks that the replica's state matches the state that the reference model computes from the same changes.
   private mutating func compareWithChanges(_ program: borrowing Replica, _ process: Int, _ now: Instant) {
     let (expected, uncollected) = history.values(knowing: program.known)
     let found = views[process].values
@@ -295,14 +296,14 @@ public struct ReplicaChecker: Checker {
     } else if let character = history.misplacedCharacter(in: found.text) {
       record(
         ReplicaInvariant.textKeepsOrder, process, now,
-        "n\(process + 1) has '\(character)' twice, or not between the characters that it was inserted between.")
+        "The text on n\(process + 1) contains the character '\(character)' twice or out of order.")
     } else if let uncollected {
       compare(found, withoutCollection: uncollected, knowing: program.known, process, now)
     }
   }
 
-  /// Compares the state with that of the first replica that knew the same changes. If there was none, compares it with
-  /// the one that the specifications define.
+  /// Checks that the replica's state equals the state first observed with the same version vector. For a new
+  /// version vector, checks the state against the reference model instead.
   private mutating func compare(_ program: borrowing Replica, _ process: Int, _ now: Instant) {
     var knowledge = Digest()
     program.known.fold(into: &knowledge)

@@ -63,7 +63,7 @@ public struct ReplicaMessage: WireMessage, Hashable {
   }
 }
 
-/// A change, or the full state, as it is stored on disk.
+/// An on-disk record that contains a delta or a full snapshot.
 public struct ReplicaRecord: StoredRecord, Hashable {
   /// The record content, boxed because storing it inline would increase the size of every effect.
   private let boxed: Boxed<Versioned<SharedObjects>>

@@ -9,18 +9,18 @@ public enum ReplicaOperation: RecordedOperation, Hashable {
   /// Adds a positive or negative amount to the PN-counter.
   case adjust(Int64)
   case add(UInt64), remove(UInt64)
-  /// Writes the register.
+  /// Writes a value to the last-writer-wins register.
   case write(UInt64)
-  /// Writes or deletes a key of the map.
+  /// Writes or deletes a key in the last-writer-wins map.
   case put(UInt64, UInt64), delete(UInt64)
   /// Adds an element to, or removes it from, the given `SharedSet`.
   case include(UInt64, in: SharedSet), exclude(UInt64, from: SharedSet)
-  /// Removes a key of the map of sets.
+  /// Removes a key and its nested set from the observed-remove map.
   case drop(UInt64)
   /// Writes the multi-value register.
   case assign(UInt64)
-  /// Inserts the character with the given number into the text, or erases a character. The index is taken modulo
-  /// the number of valid positions.
+  /// Inserts a character, identified by a number, into the text, or erases a character. The position `at` is taken
+  /// modulo the number of valid positions.
   case insert(UInt64, at: UInt64), erase(at: UInt64)
   case read
 
@@ -89,10 +89,11 @@ public enum ReplicaOperation: RecordedOperation, Hashable {
   }
 }
 
-/// A set other than the add-wins set.
+/// Identifies the set that an `include` or `exclude` operation modifies. The add-wins set uses `add` and `remove`
+/// instead.
 public enum SharedSet: Hashable, Sendable {
   case growOnly, twoPhase, removeWins
-  /// The remove-wins set under this key of the map of sets.
+  /// The remove-wins set stored under the given key in the observed-remove map.
   case nested(UInt64)
 }
 
@@ -127,8 +128,8 @@ public enum ReplicaOutcome: RecordedOutcome, Hashable {
   }
 }
 
-/// The result of a read. Covers only some objects, because the checker already compares all of them on every
-/// change.
+/// The result of reading a replica. It includes only some of the shared objects, which is sufficient because the
+/// checker verifies all of them after every change.
 public struct ReplicaReading: Hashable, Sendable {
   public let counter: UInt64
   public let balance: Int64
@@ -145,13 +146,13 @@ public struct ReplicaReading: Hashable, Sendable {
   }
 }
 
-/// A workload in which all operations are equally frequent, except reads, which are twice as frequent. It uses few
-/// elements and keys, so that replicas change the same ones concurrently.
+/// A workload that issues reads twice as often as each other kind of operation. It uses only a few elements and
+/// keys, so that replicas often make conflicting changes.
 public struct ReplicaSource: RequestSource {
   public typealias Request = ReplicaOperation
   public typealias Response = ReplicaOutcome
 
-  /// The number of different elements of the set, and of keys of the map.
+  /// The number of distinct set elements and map keys that the workload uses.
   static let names: UInt64 = 12
 
   /// The operation kinds to draw from for the selected objects. A nil entry denotes a read.

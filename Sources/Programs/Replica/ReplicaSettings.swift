@@ -11,12 +11,12 @@ public struct ReplicaSettings: Hashable, Sendable {
   public private(set) var nodes: Int
   /// The mean interval between a replica's gossip rounds.
   public internal(set) var interval: Nanoseconds
-  /// The number of peers that are sent a message in each round.
+  /// The number of peers that a replica contacts in each gossip round.
   public internal(set) var fanout: Int
   package var replication = ReplicatorSettings()
-  /// Whether replicas collect tombstones, and compress their messages.
+  /// Whether replicas garbage-collect tombstones (`collects`) and whether they compress messages (`compresses`).
   package var collects = true, compresses = false
-  /// The objects that the operations change.
+  /// The CRDT objects that the workload modifies.
   package var objects = SharedObject.standard
   /// The number of operations. Each is sent to a random replica, at a random time in the first half of the run.
   public internal(set) var operations: Int
@@ -45,28 +45,31 @@ extension ReplicaSettings: ProgramSettings {
       ReplicaSettings(nodes: nodes.count, interval: .milliseconds(500), fanout: 1, deltas: 64)
     ) {
       Key(
-        "interval", \.interval, .positiveDuration, "The mean time between two synchronization rounds of a replica.")
+        "interval", \.interval, .positiveDuration, "The mean interval between a replica's gossip rounds.")
       Key(
         "fanout", \.fanout, .fanout,
-        "The number of peers that are sent a message in each round. It must be lower than the number of nodes.")
+        "The number of peers that a replica contacts in each gossip round. Must be less than the number of nodes.")
       Key(
         "deltas", \.replication.deltas, .integer(0...10_000),
-        "The number of recent changes that a replica keeps. Peers that lack older changes have to catch up.")
+        "The number of recent deltas that a replica keeps. Peers further behind use the `catch_up` method.")
       Key(
         "catch_up", \.replication.catchUp, .word,
         "How a lagging peer catches up: `digest` sends only the difference, and `state` sends the full state."
       )
       Key("compress", \.compresses, .flag, "Whether messages of more than 256 bytes are compressed with zlib.")
-      Key("collect", \.collects, .flag, "Whether replicas discard the tombstones that all members have confirmed.")
-        .page("reference/crdt.md#garbage-collection")
+      Key(
+        "collect", \.collects, .flag, "Whether replicas garbage-collect tombstones that all replicas have received."
+      )
+      .page("reference/crdt.md#garbage-collection")
       Key(
         "evict_after", \.replication.evictAfter, Format<Nanoseconds>.positiveDuration.orNil("never"),
-        "How long a replica waits for the other members once a majority has confirmed a tombstone.")
+        "How long garbage collection waits for the remaining replicas after a majority has received a tombstone.")
       Key(
         "collect_after", \.replication.collectAfter, .positiveDuration,
-        "The age at which tombstones are discarded without confirmation. Replicas then also resend map keys that peers lack."
+        "The age at which tombstones are discarded even if some replicas have not received them. If set, replicas "
+          + "also resend map keys that their peers lack."
       ).page("reference/crdt.md#collection-by-age")
-      Key("objects", \.objects, .words("objects, such as [set, text]"), "The objects that the operations change.")
+      Key("objects", \.objects, .words("objects, such as [set, text]"), "The CRDTs that the workload modifies.")
         .page("reference/crdt.md")
       Key(
         "operations", \.operations, .integer(1...10_000),
@@ -116,8 +119,8 @@ extension ReplicaChecker: ProgramChecker {
     ]
   }
 
-  /// Returns the number of events between state samples. Computing the state visits every change on every node, so
-  /// the interval is `nodes`.
+  /// Returns the number of events between samples of the abstract cluster state. The interval equals the node
+  /// count, because each sample visits every change on every node and thus costs more in a larger cluster.
   package static func abstractionInterval(nodes: Int) -> Int { nodes }
 
   package func abstraction(_ programs: [Replica], _ conditions: [ProcessState]) -> [UInt64] {
@@ -126,13 +129,16 @@ extension ReplicaChecker: ProgramChecker {
 }
 
 extension Scenario.Measure {
-  static let tombstones = Self("tombstones", .count, "The highest tombstone count of any live replica at the end.")
-  static let collectedTombstones = Self("collected_tombstones", .count, "Tombstones that were garbage-collected.")
+  static let tombstones = Self(
+    "tombstones", .count, "The highest tombstone count of any live replica at the end of the run.")
+  static let collectedTombstones = Self(
+    "collected_tombstones", .count, "The number of garbage-collected tombstones.")
   static let evictions = Self(
     "evictions", .count,
-    "The number of times a replica collected tombstones without a member's confirmation.")
+    "The number of times a replica garbage-collected tombstones without waiting for a lagging replica.")
   static let changedByEviction = Self(
     "changed_by_eviction", .count,
-    "Elements and keys whose value garbage collection changed, because a writer was evicted or lost its disk."
+    "The number of set elements and map keys whose values changed because of garbage collection. This can happen "
+      + "if the replica that wrote them was evicted or lost its disk."
   )
 }

@@ -3,14 +3,16 @@ import FaultlinePrimitives
 import FaultlineReplication
 import FaultlineTelemetry
 
-/// A replica's spans and metrics; `SpanType` and `Metric` describe them. They do not influence what the replica does.
+/// A replica's telemetry state, which does not affect its behavior. See `SpanType` and `Metric` for the spans and
+/// metrics.
 struct ReplicaTrace: Sendable {
-  /// For each peer, the oldest parcel that it has not acknowledged. Later parcels repeat its changes, and share its span.
+  /// The trace span and send time of each peer's oldest unacknowledged delta batch. Later batches share this span,
+  /// because they retransmit the same changes.
   private var unacknowledged: [NodeID: (span: SpanKey, since: Instant)] = [:]
   private var merging: [(write: UInt64, span: SpanKey)] = []
   private var merges: UInt64 = 0
 
-  /// Returns the span under which a parcel is sent.
+  /// Records that a delta batch is being sent to `peer`, and returns its trace span.
   mutating func sending(
     _ parcel: DeltaSync<Versioned<SharedObjects>>.Parcel, to peer: NodeID, at now: Instant,
     _ effects: inout Effects<Replica>
@@ -31,7 +33,7 @@ struct ReplicaTrace: Sendable {
     effects.report(.observe(SeriesKey(.crdtSyncDuration), now - since, exemplar: span))
   }
 
-  /// Starts the span for merging a received parcel.
+  /// Starts the trace span for merging a received delta batch.
   ///
   /// - Parameter write: the write that the acknowledgment waits for.
   mutating func merged(isNew: Bool, until write: UInt64, _ effects: inout Effects<Replica>) {

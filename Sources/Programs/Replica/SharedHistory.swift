@@ -17,9 +17,11 @@ struct SharedHistory: Sendable {
     var timestamp: HybridTimestamp?
     /// The slot and value that the change writes. The value is nil for a tombstone.
     var entry: (slot: Slot, value: UInt64?)?
-    /// The indices of the changes that this change supersedes or, for a garbage collection, discards.
+    /// The indices of the earlier changes that this change supersedes. If this change is a garbage collection,
+    /// these are the changes that it discards.
     var replaced: [Int] = []
-    /// The members for which a collection did not wait.
+    /// If this change is a garbage collection, the members that it proceeded without, instead of waiting for their
+    /// confirmation.
     var evicted: [NodeID] = []
   }
 
@@ -29,7 +31,8 @@ struct SharedHistory: Sendable {
   private(set) var made = VersionVector()
   /// For each replica, the indices of its changes.
   private var indices = AscendingMap<ReplicaID, [Int]>()
-  /// The characters between which each character was inserted. Never iterated: the order would not be deterministic.
+  /// The left and right neighbors of each character at the time of its insertion. Must not be iterated, because the
+  /// order is nondeterministic.
   private var neighbors: [Unicode.Scalar: (left: Unicode.Scalar?, right: Unicode.Scalar?)] = [:]
 
   /// Appends a change, which must have its replica's next sequence number.
@@ -84,8 +87,8 @@ struct SharedHistory: Sendable {
     return found
   }
 
-  /// Returns the indices of the changes in `known` whose entry is not superseded, and the subset that is not
-  /// garbage-collected either.
+  /// Returns the indices of the surviving changes in `known`. `all` lists the changes that are not superseded, and
+  /// `remembered` also excludes garbage-collected changes.
   func left(in known: VersionVector) -> (all: [Int], remembered: [Int]) { left(among: indices(in: known)) }
 
   private func left(among indices: [Int]) -> (all: [Int], remembered: [Int]) {
@@ -101,8 +104,8 @@ struct SharedHistory: Sendable {
     return (all, all.filter { !isForgotten[$0] })
   }
 
-  /// Returns the expected values for a set of known changes. `uncollected` holds the values without garbage
-  /// collection, or nil if nothing was collected.
+  /// Returns the values that a replica must have if it knows exactly the changes in `known`. `uncollected` holds
+  /// the values that it would have without garbage collection, or nil if nothing was collected.
   func values(knowing known: VersionVector) -> (values: SharedValues, uncollected: SharedValues?) {
     let indices = indices(in: known)
     let (all, remembered) = left(among: indices)
@@ -136,12 +139,14 @@ struct SharedHistory: Sendable {
     return values
   }
 
-  /// The latest timestamp of a write in `known`.
+  /// Returns the latest timestamp of the writes covered by the version vector `known`, or nil if it covers no
+  /// writes.
   func latest(in known: VersionVector) -> HybridTimestamp? {
     indices(in: known).lazy.compactMap { changes[$0].timestamp }.max()
   }
 
-  /// Returns the first character that is duplicated or not between its original neighbors, if any.
+  /// Returns the first character that appears twice or is no longer between the characters where it was inserted.
+  /// Returns nil if there is no such character.
   func misplacedCharacter(in text: [Unicode.Scalar]) -> Unicode.Scalar? {
     let positions = Dictionary(zip(text, text.indices)) { first, _ in first }
     return text.enumerated().first { position, character in

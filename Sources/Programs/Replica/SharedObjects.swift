@@ -14,7 +14,8 @@ package enum SharedObject: String, CaseIterable, Sendable {
 
   package static let standard: [SharedObject] = [.counter, .balance, .set, .register, .map]
 
-  /// The index of the case in `allCases`. Spelled out for speed, because every slot comparison uses it.
+  /// The index of the case in `allCases`. The values are hard-coded for speed, because every comparison of two
+  /// `Slot` values uses them.
   package var number: UInt64 {
     switch self {
     case .counter: 0
@@ -31,7 +32,8 @@ package enum SharedObject: String, CaseIterable, Sendable {
     }
   }
 
-  /// The object's weight in the workload. The text gets two insertions per removal, so that it grows.
+  /// The relative frequency of operations on this object in the workload. The text object has weight 3 (two
+  /// insertions for each removal), so that it grows over time.
   var operations: Int {
     switch self {
     case .counter, .balance, .register, .growOnlySet, .multiValue: 1
@@ -41,7 +43,7 @@ package enum SharedObject: String, CaseIterable, Sendable {
   }
 }
 
-/// One object of each kind. This type is both the full state of a replica and, as a delta, a single change.
+/// A document with one CRDT of each supported kind. Represents both a replica's full state and a delta.
 package struct SharedObjects: Document {
   package var counter = GCounter()
   package var balance = PNCounter()

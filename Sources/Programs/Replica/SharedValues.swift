@@ -1,6 +1,6 @@
 import FaultlineReplication
 
-/// A part of a shared object that has a value of its own: an element, a key, a register or a character.
+/// An independently updated part of a shared object, such as a set element, map key, register or text character.
 struct Slot: Hashable, Comparable, Sendable {
   let object: SharedObject
   var key: UInt64 = 0
@@ -43,8 +43,8 @@ extension SharedSet {
 struct SharedValues: Sendable {
   var counter: UInt64 = 0
   var balance: Int64 = 0
-  /// The sorted values of each present slot. Set elements and characters map to an empty array. There are few
-  /// slots, so binary search is faster than hashing.
+  /// Maps each existing slot to its sorted values. A slot for a set element or a character has no values. A sorted
+  /// map is used because, with so few slots, binary search is faster than hashing.
   var slots = AscendingMap<Slot, [UInt64]>()
   /// The slots that have a tombstone, in ascending order.
   var tombstones: [Slot] = []

@@ -42,8 +42,8 @@ package struct AscendingMap<Key: Comparable & Hashable & Sendable, Value: Hashab
     }
   }
 
-  /// Merges `other` into this map, key by key. `combine` receives the values that the two maps have for a key, and
-  /// returns the value to keep, or nil for none.
+  /// Merges `other` into this map, key by key. For each key, `combine` receives the values from both maps, and
+  /// returns the value to keep, or nil to remove the key.
   ///
   /// - Returns: whether this map changed.
   @inlinable
@@ -80,7 +80,7 @@ package struct AscendingMap<Key: Comparable & Hashable & Sendable, Value: Hashab
 }
 
 extension AscendingMap where Value: Comparable {
-  /// The entries that `other` lacks, or for which it has a lower value.
+  /// Returns the entries whose key is missing from `other` or has a lower value in `other`.
   @inlinable
   func exceeding(_ other: AscendingMap) -> AscendingMap {
     var greater = AscendingMap()

@@ -30,9 +30,10 @@ public protocol CRDT: WireValue, Hashable {
 
   /// Garbage-collects the tombstones that `stable` also contains. The observable value does not change.
   ///
-  /// - Parameter stable: an earlier state of this replica that is causally stable: all other replicas have merged it, and this one
-  ///   has merged all changes that they made before that. `Replicator` finds such states.
-  /// - Returns: the delta, which must reach each replica before any later change of this one.
+  /// - Parameter stable: an earlier state of this replica that is causally stable. This means that every other
+  ///   replica has merged the state, and that this replica has merged all changes that the others made before they
+  ///   did so. `Replicator` finds such states.
+  /// - Returns: the delta, which must reach every other replica before any later change made by this replica.
   mutating func collect(stable: Self) -> Self
 
   /// Writes a compact digest of this state, from which another replica can compute the changes that this one lacks.
@@ -47,7 +48,7 @@ public protocol CRDT: WireValue, Hashable {
 }
 
 extension CRDT {
-  /// The result of `merge`, as a new value.
+  /// Returns the result of merging `other` into a copy of this value.
   @inlinable
   public func merged(with other: Self) -> Self {
     var merged = self
@@ -59,7 +60,8 @@ extension CRDT {
   public mutating func collect(stable: Self) -> Self { Self() }
   public var conflicts: [Conflict] { [] }
 
-  /// Writes a hash of the state as the default digest, so the difference is either empty or the full state.
+  /// Writes a hash of the state as the digest. With this default, a replica whose hash differs receives the full
+  /// state.
   public func encodeDigest(into writer: inout WireWriter) { encodeHash(into: &writer) }
 
   public func difference(fromDigest reader: inout WireReader) throws(WireError) -> Self {

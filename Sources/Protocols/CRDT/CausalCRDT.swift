@@ -47,7 +47,8 @@ extension CausalCRDT {
     context.encode(into: &writer)
   }
 
-  /// Returns a delta with the entries that the other replica has not observed and the dots of all removed entries.
+  /// Reads another replica's digest and returns a delta for that replica. The delta contains the entries that the
+  /// replica has not observed, plus the dots of all removed entries.
   @inlinable public func difference(fromDigest reader: inout WireReader) throws(WireError) -> Self {
     let isEqual = try hasHash(in: &reader)
     let otherKnown = try CausalContext.decode(from: &reader)
@@ -56,8 +57,8 @@ extension CausalCRDT {
     return Self(missing, context.subtracting(store.dots).merged(with: missing.dots))
   }
 
-  /// Returns the part of this value that would change `known` in a merge: the dots and entries that `known` lacks,
-  /// and the dots of its entries that this value removed.
+  /// Returns the delta that `known` needs to catch up with this value. The delta contains the dots and entries that
+  /// `known` lacks, plus the dots of entries that were removed here but remain in `known`.
   @inlinable package func subtracting(_ known: Self) -> Self {
     var dots = context.subtracting(known.context)
     let removed = context.subtracting(store.dots).subtracting(dots)

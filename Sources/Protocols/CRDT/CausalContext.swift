@@ -22,7 +22,7 @@ public struct CausalContext: Sendable {
 
   public var isEmpty: Bool { spans.isEmpty }
 
-  /// The dots, in ascending order.
+  /// The context's dots as per-replica ranges of sequence numbers, in ascending order.
   public var ranges: [(replica: ReplicaID, numbers: ClosedRange<UInt64>)] {
     spans.map { ($0.replica, $0.first...$0.last) }
   }

@@ -7,12 +7,12 @@ public struct GCounter: Sendable {
 
   public init() {}
 
-  /// The sum of all counts. Saturates at the highest `UInt64`.
+  /// The counter's value: the sum of all per-replica counts. Saturates at `UInt64.max`.
   public var value: UInt64 { counts.entries.reduce(0) { $0.addingSaturated($1.value) } }
 
   /// Increments the counter by `amount`.
   ///
-  /// - Returns: the delta; the bottom value if `amount` is 0.
+  /// - Returns: the delta, which is empty if `amount` is 0.
   @discardableResult
   public mutating func add(_ amount: UInt64, by replica: ReplicaID) -> GCounter {
     var delta = GCounter()
@@ -23,7 +23,7 @@ public struct GCounter: Sendable {
     return delta
   }
 
-  /// The part of this value that would change `known` in a merge.
+  /// Returns a delta with the changes in this counter that `known` lacks.
   package func subtracting(_ known: GCounter) -> GCounter {
     var delta = GCounter()
     delta.counts = counts.exceeding(known.counts)
@@ -83,7 +83,7 @@ public struct PNCounter: Sendable {
     return delta
   }
 
-  /// The part of this value that would change `known` in a merge.
+  /// Returns a delta with the changes in this counter that `known` lacks.
   package func subtracting(_ known: PNCounter) -> PNCounter {
     var delta = PNCounter()
     delta.up = up.subtracting(known.up)

@@ -8,12 +8,12 @@ import FaultlinePrimitives
 @usableFromInline package struct DeltaSync<State: CRDT>: Hashable, Sendable {
   /// A batch of merged deltas, or the full state, for one peer.
   @usableFromInline package struct Parcel: Hashable, Sendable {
-    /// The sender's incarnation. Delta numbers of other incarnations are unrelated.
+    /// The sender's incarnation. Delta sequence numbers are comparable only within one incarnation.
     @usableFromInline package let incarnation: UInt32
-    /// The number of the sender's last delta that the parcel covers.
+    /// The sequence number of the last delta included in this batch.
     @usableFromInline package let number: UInt64
-    /// The incarnation of the receiver that acknowledged all earlier deltas. Other incarnations might lack some of
-    /// them. nil if the parcel contains the sender's full state.
+    /// The incarnation of the receiver that this batch is intended for. Only that incarnation may merge the batch,
+    /// because it has all earlier deltas. The value is nil if the batch contains the sender's full state.
     @usableFromInline package let receiver: UInt32?
     @usableFromInline package let state: State
 
@@ -28,8 +28,8 @@ import FaultlinePrimitives
 
   @usableFromInline struct Entry: Hashable, Sendable {
     @usableFromInline let delta: State
-    /// The peer, in its incarnation at that time, that sent this delta; nil for a local change. A later incarnation of
-    /// the peer may have lost the delta.
+    /// The replica that sent this delta; nil for a local change. Includes the incarnation, because the sender may
+    /// lose the delta when it restarts.
     @usableFromInline let from: ReplicaID?
 
     @inlinable
@@ -41,7 +41,8 @@ import FaultlinePrimitives
 
   @usableFromInline struct Peer: Hashable, Sendable {
     @usableFromInline var incarnation: UInt32
-    /// The number of the last delta that the peer has acknowledged; nil if the peer may lack any delta.
+    /// The sequence number of the last delta that the peer acknowledged; nil if its current incarnation has
+    /// acknowledged none.
     @usableFromInline var acknowledged: UInt64?
 
     @inlinable
@@ -54,7 +55,7 @@ import FaultlinePrimitives
   @usableFromInline package let incarnation: UInt32
   @usableFromInline let capacity: Int
   @usableFromInline var entries: ContiguousArray<Entry> = []
-  /// The number of deltas so far, including those that are no longer kept.
+  /// The total number of deltas recorded, including deltas evicted from the buffer.
   @usableFromInline var count: UInt64 = 0
   @usableFromInline var peers = AscendingMap<NodeID, Peer>()
 
@@ -71,7 +72,8 @@ import FaultlinePrimitives
 
   /// Records a change of the local state.
   ///
-  /// - Parameter sender: the peer that sent the change, in its incarnation at that time; nil for a local change.
+  /// - Parameter sender: the ID and incarnation of the peer that sent the change, or nil if the change was made
+  ///   locally.
   @inlinable
   package mutating func record(_ delta: State, from sender: ReplicaID? = nil) {
     count += 1
@@ -79,7 +81,8 @@ import FaultlinePrimitives
     if entries.count > capacity { entries.removeFirst(entries.count - capacity) }
   }
 
-  /// Returns the next parcel for a peer.
+  /// Returns the deltas that `peer` has not acknowledged, merged into one batch. Falls back to the full state if
+  /// the buffered deltas are insufficient.
   ///
   /// - Parameter state: the full state of this replica.
   @inlinable
@@ -103,27 +106,28 @@ import FaultlinePrimitives
       incarnation: incarnation, number: count, receiver: known.incarnation, state: deltas.first ?? State())
   }
 
-  /// Returns a catch-up parcel for a peer's incarnation `receiver`. `difference` must contain everything that the
-  /// peer lacked at some point in that incarnation.
+  /// Returns a batch that brings a peer up to date after a digest exchange. `receiver` is the peer's incarnation,
+  /// and `difference` must contain everything that the peer lacked at some point in that incarnation.
   @inlinable
   package func parcel(completing receiver: UInt32, with difference: State) -> Parcel {
     Parcel(incarnation: incarnation, number: count, receiver: receiver, state: difference)
   }
 
-  /// Whether the peer may lack a delta, or has not been heard from.
+  /// Returns whether `peer` has yet to acknowledge the latest delta. Always true for an unknown peer.
   @inlinable
   package func mayLackDeltas(_ peer: NodeID) -> Bool { peers[peer]?.acknowledged != count }
 
-  /// Whether this replica has all earlier deltas that the parcel depends on.
+  /// Returns whether this replica has all earlier deltas that `parcel` depends on.
   @inlinable
   package func canMerge(_ parcel: Parcel) -> Bool { parcel.receiver.map { $0 == incarnation } ?? true }
 
-  /// Records that a peer has all deltas up to `number` and will not lose them within its incarnation.
+  /// Records a peer's acknowledgment of all deltas up to `number`. The acknowledgment is valid until the peer
+  /// restarts.
   ///
   /// - Parameters:
-  ///   - theirs: the incarnation of the peer that acknowledges. An earlier incarnation may have had deltas that are
-  ///     lost now.
-  ///   - ours: the incarnation of this replica to which `number` belongs.
+  ///   - theirs: the peer's incarnation when it sent the acknowledgment. Acknowledgments from earlier incarnations
+  ///     are ignored, because the peer may have lost those deltas.
+  ///   - ours: this replica's incarnation when it sent the deltas.
   @inlinable
   package mutating func acknowledge(_ number: UInt64, of ours: UInt32, by peer: NodeID, in theirs: UInt32) {
     guard ours == incarnation, number <= count else { return }
@@ -142,7 +146,7 @@ import FaultlinePrimitives
   }
 }
 
-/// The wire format of parcels. The kind of the message, which is encoded separately, says whether a parcel contains the
+/// The wire format of a `Parcel`. The separately encoded message kind indicates whether it contains deltas or the
 /// full state.
 extension DeltaSync.Parcel {
   @inlinable
@@ -156,7 +160,7 @@ extension DeltaSync.Parcel {
     state.encode(into: &writer)
   }
 
-  /// Decodes a parcel.
+  /// Decodes a batch of deltas or a full state.
   ///
   /// - Parameter isFullState: whether the parcel contains the sender's full state and therefore does not depend on
   ///   earlier parcels.

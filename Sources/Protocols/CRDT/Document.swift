@@ -6,7 +6,8 @@
 ///       static let fields: [DocumentField<Note>] = [.init("title", \.title), .init("body", \.body)]
 ///     }
 public protocol Document: CRDT {
-  /// All stored properties. A property that is missing here is not replicated. Each replica must have the same list.
+  /// The document's replicated fields. Stored properties that are not listed are not replicated. All replicas must
+  /// use the same list.
   static var fields: [DocumentField<Self>] { get }
 }
 
@@ -25,7 +26,8 @@ public final class DocumentField<Root>: Sendable {
 
   /// Creates a field for the property at `path`.
   ///
-  /// - Parameter name: the first path component of the field's conflicts.
+  /// - Parameter name: the field's name. A conflict in this field is reported with a path that starts with this
+  ///   name.
   @inlinable public init<Value: CRDT>(_ name: String, _ path: any WritableKeyPath<Root, Value> & Sendable) {
     self.name = name
     value = { $0[keyPath: path] }

@@ -3,7 +3,7 @@ import FaultlinePrimitives
 /// Identifies a replica: one incarnation of a node. A restarted node is a new replica, because it could otherwise
 /// reuse the dots of changes that it lost.
 public struct ReplicaID: Hashable, Comparable, Sendable {
-  /// The node in the upper 32 bits, the incarnation in the lower 32.
+  /// The packed ID, with the node in the upper 32 bits and the incarnation in the lower 32 bits.
   public let rawValue: UInt64
 
   /// Creates a replica ID.
@@ -35,7 +35,8 @@ extension ReplicaID: WireValue {
 /// The unique identifier of a change: the replica that made it, and a per-replica sequence number from 1 to
 /// `highest`.
 public struct Dot: Hashable, Comparable, Sendable {
-  /// The highest number that is accepted from a message. It leaves room to continue counting after a corrupted message.
+  /// The maximum sequence number accepted when decoding. Leaves headroom, so that a corrupted message cannot cause
+  /// an overflow.
   static let highest: UInt64 = 1 << 60
 
   public let replica: ReplicaID

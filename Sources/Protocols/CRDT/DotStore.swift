@@ -6,7 +6,7 @@ public protocol DotStore: WireValue, Hashable {
   var isEmpty: Bool { get }
   /// The dots of all entries.
   var dots: CausalContext { get }
-  /// The entries whose dots the context lacks.
+  /// Returns the entries whose dots are not in `context`.
   func entries(missingFrom context: CausalContext) -> Self
   /// Merges two stores. Keeps an entry if both stores contain it, or if one contains it and the other never
   /// observed it.
@@ -84,9 +84,12 @@ public struct DotMap<Key: WireValue & Comparable & Hashable, Store: DotStore>: D
     return mapped
   }
 
-  /// Returns the removed keys whose entries are all causally stable. Entries that lost to a removal must be
-  /// collected together with its tombstone, or they would be resurrected. They must also be stable, because a
-  /// replica that has not observed them could still erase only the tombstone.
+  /// Returns the entries that can be garbage-collected: those of removed keys whose entries are all causally
+  /// stable.
+  ///
+  /// Entries superseded by a removal must be collected together with the removal's tombstone, or they would become
+  /// visible again. The superseded entries must themselves be stable, because a replica that has not yet seen them
+  /// could otherwise erase the tombstone alone.
   @inlinable func garbage(stable: CausalContext, isRemoved: (Store) -> Bool) -> DotMap {
     map { isRemoved($0) && $0.entries(missingFrom: stable).isEmpty ? $0 : Store() }
   }

@@ -3,11 +3,12 @@ import FaultlinePrimitives
 /// A timestamp of a hybrid logical clock: close to the wall clock, and later than the timestamps of all events that
 /// causally precede it ("Logical physical clocks", Kulkarni et al., 2014).
 public struct HybridTimestamp: Hashable, Comparable, Sendable {
-  /// Nanoseconds since 1970: the latest wall-clock time that the replica has read or received.
+  /// The physical component: the latest wall-clock time that the replica read or received, in nanoseconds since
+  /// 1970.
   public let wall: Int64
-  /// Orders timestamps that have the same `wall`.
+  /// The logical counter, which orders timestamps that have the same `wall` value.
   public let logical: UInt32
-  /// Orders timestamps of different replicas that are otherwise equal.
+  /// The replica that issued the timestamp, used as the final tiebreaker.
   public let replica: ReplicaID
 
   public init(wall: Int64, logical: UInt32, replica: ReplicaID) {

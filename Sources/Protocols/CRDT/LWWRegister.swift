@@ -1,8 +1,7 @@
 import FaultlinePrimitives
 
-/// A register that keeps the last value written: the one with the latest hybrid timestamp, which includes the replica
-/// to break ties (Shapiro et al., specification 8). A register that was never written is empty, and merging it changes
-/// nothing.
+/// A last-writer-wins register (Shapiro et al., specification 8). The write with the latest hybrid timestamp wins,
+/// and the replica ID breaks ties. A register that was never written is empty, and merging it changes nothing.
 public struct LWWRegister<Value: WireValue & Hashable>: Sendable {
   public var written: Written?
 
@@ -24,7 +23,7 @@ public struct LWWRegister<Value: WireValue & Hashable>: Sendable {
   ///
   /// - Parameter timestamp: a timestamp from the replica's clock. The clock must have received the timestamps of
   ///   all values that the replica read.
-  /// - Returns: the delta; the bottom value if the register has a later value.
+  /// - Returns: the delta, which is empty if the register already holds a value with a later timestamp.
   @discardableResult
   @inlinable public mutating func write(_ value: Value, at timestamp: HybridTimestamp) -> LWWRegister {
     var delta = LWWRegister()

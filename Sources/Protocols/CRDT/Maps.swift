@@ -10,8 +10,8 @@ public struct ORMap<Key: WireValue & Comparable & Hashable, Value: CausalCRDT>: 
 
   @inlinable public init() {}
 
-  /// The keys with a nonempty value, in ascending order. A value that contains only tombstones counts until they
-  /// are collected.
+  /// The keys with a nonempty value, in ascending order. A key whose value contains only tombstones is included
+  /// until the tombstones are garbage-collected.
   @inlinable public var keys: [Key] { store.stores.entries.map { $0.key } }
 
   /// The value for `key`, or an empty value if the key is absent. Use `update` to modify it.
@@ -59,7 +59,7 @@ public struct ORMap<Key: WireValue & Comparable & Hashable, Value: CausalCRDT>: 
 public struct LWWMap<Key: WireValue & Comparable & Hashable, Value: WireValue & Hashable>: CausalCRDT {
   public typealias Write = LWWRegister<Value?>.Written
 
-  /// The latest writes of each key. There are several if they were concurrent.
+  /// The latest writes to each key. A key has multiple entries if it was written concurrently.
   public var store = DotMap<Key, DotValues<Write>>()
   public var context = CausalContext()
 
@@ -67,7 +67,8 @@ public struct LWWMap<Key: WireValue & Comparable & Hashable, Value: WireValue & 
 
   @inlinable public subscript(key: Key) -> Value? { Self.last(store[key])?.value }
 
-  /// The timestamp of the last write or removal of the key; nil if there was none, or if it is collected.
+  /// Returns the timestamp of the last write or removal of `key`. Returns nil if the key was never written or its
+  /// tombstone was garbage-collected.
   @inlinable public func timestamp(of key: Key) -> HybridTimestamp? { Self.last(store[key])?.at }
 
   /// The timestamp of the latest write or removal across all keys.

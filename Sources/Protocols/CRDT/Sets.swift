@@ -10,7 +10,7 @@ public struct GSet<Element: WireValue & Comparable & Hashable>: CRDT {
 
   /// Adds an element.
   ///
-  /// - Returns: the delta; the bottom value if the element is in the set already.
+  /// - Returns: the delta to send to other replicas, which is empty if the set already contains the element.
   @discardableResult
   @inlinable public mutating func add(_ element: Element) -> GSet {
     var delta = GSet()
@@ -46,7 +46,7 @@ public struct TwoPhaseSet<Element: WireValue & Comparable & Hashable>: CRDT {
 
   /// Adds an element.
   ///
-  /// - Returns: the delta; the bottom value if the element was ever added before.
+  /// - Returns: the delta, which is empty if the element was ever added before.
   @discardableResult
   @inlinable public mutating func add(_ element: Element) -> TwoPhaseSet { advance(element, from: nil, to: false) }
 
@@ -79,8 +79,9 @@ public struct TwoPhaseSet<Element: WireValue & Comparable & Hashable>: CRDT {
   }
 }
 
-/// A set in which an addition wins over a concurrent removal. It keeps no tombstones: "An optimized conflict-free
-/// replicated set", Bieniusa et al., 2012, in the form with deltas of Almeida et al., section 7.4.
+/// An observed-remove set, in which an addition wins over a concurrent removal. It needs no tombstones (Bieniusa et
+/// al., "An optimized conflict-free replicated set", 2012). This is the delta-state variant from Almeida et al.,
+/// section 7.4.
 public struct ORSet<Element: WireValue & Comparable & Hashable>: CausalCRDT {
   public var store = DotMap<Element, DotValues<Nothing>>()
   public var context = CausalContext()
@@ -100,7 +101,7 @@ public struct ORSet<Element: WireValue & Comparable & Hashable>: CausalCRDT {
     replace(element, with: Nothing(), by: replica)
   }
 
-  /// Removes the observed additions of an element.
+  /// Removes an element. Concurrent additions that this replica has not observed are preserved.
   ///
   /// - Returns: the delta; the bottom value if the element is not in the set.
   @discardableResult
@@ -110,7 +111,7 @@ public struct ORSet<Element: WireValue & Comparable & Hashable>: CausalCRDT {
 /// A set in which a removal wins over a concurrent addition (Almeida et al., section 7.4). A removal leaves a
 /// tombstone until `collect` discards it.
 public struct RemoveWinsSet<Element: WireValue & Comparable & Hashable>: CausalCRDT {
-  /// The latest operations on each element: true for an addition.
+  /// The latest operations on each element: true for an addition and false for a removal.
   public var store = DotMap<Element, DotValues<Bool>>()
   public var context = CausalContext()
 
@@ -146,6 +147,6 @@ public struct RemoveWinsSet<Element: WireValue & Comparable & Hashable>: CausalC
 }
 
 extension DotValues<Bool> {
-  /// Whether there is no removal among the entries.
+  /// Whether the element is in the set, which is the case if none of its entries is a removal.
   @inlinable var isPresent: Bool { values.entries.allSatisfy { $0.value } }
 }

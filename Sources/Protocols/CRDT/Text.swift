@@ -1,8 +1,9 @@
 /// A string that replicas edit concurrently. Indices count Unicode scalars, as in `String.unicodeScalars`.
 ///
-/// Each character has a position that never changes and that sorts between those of its neighbors at the time of its insertion, as in
-/// Logoot (Weiss, Urso and Molli, 2009). A removed character therefore leaves no tombstone, and an edit can be merged however late it
-/// arrives. Passages that two replicas type from left to right at the same place are not interleaved.
+/// Each character has an immutable position that sorts between the positions of its original neighbors, as in
+/// Logoot (Weiss, Urso and Molli, 2009). Removals therefore leave no tombstones, and an edit can be merged no
+/// matter how late it arrives. Passages that two replicas type from left to right at the same index are not
+/// interleaved.
 ///
 ///     var text = Text()
 ///     text.insert("Hello world", at: 0, by: replica)
@@ -37,7 +38,7 @@ public struct Text: CausalCRDT, CustomStringConvertible {
 
   /// Removes the characters in `range`.
   ///
-  /// - Returns: the delta; the bottom value if `range` is empty.
+  /// - Returns: the delta to send to other replicas, which is empty if `range` is empty.
   /// - Precondition: `range` is within `0..<count`.
   @discardableResult
   public mutating func remove(_ range: Range<Int>) -> Text {

@@ -2,10 +2,10 @@
 /// extensions.
 struct TextStep: Hashable, Comparable, Sendable {
   let replica: ReplicaID
-  /// The dot's sequence number, negated if the character was inserted before the replica's earlier characters at
-  /// this depth.
+  /// The sequence number of the insertion that created the character. It is negated if the character must sort
+  /// before the characters that the same replica inserted earlier at this depth of the position tree.
   let number: Int64
-  /// Whether the step denotes the gap just before the character instead of the character itself.
+  /// Whether this position component denotes the gap just before a character instead of the character itself.
   var isGap = false
 
   static func < (left: TextStep, right: TextStep) -> Bool {
@@ -13,12 +13,13 @@ struct TextStep: Hashable, Comparable, Sendable {
   }
 }
 
-/// Neighboring characters whose positions differ only in their last numbers, which are consecutive.
+/// A run of adjacent characters whose positions share a prefix and end in consecutive sequence numbers.
 struct TextRun: Hashable, Sendable {
-  /// The position prefix that all characters of the run share: every step except the last.
+  /// The prefix shared by the positions of all characters in the run. A position is a path of `TextStep` values,
+  /// and only its last step differs within a run.
   let parent: ContiguousArray<TextStep>
   let replica: ReplicaID
-  /// The number of the first character.
+  /// The sequence number of the run's first character. It may be negated; see `TextStep.number`.
   var first: Int64
   var scalars: ContiguousArray<Unicode.Scalar>
 
@@ -47,12 +48,12 @@ struct TextRun: Hashable, Sendable {
     last + 1 == next.first && replica == next.replica && parent == next.parent
   }
 
-  /// The number of characters before a position.
+  /// Returns the number of characters in this run that sort before the position `other`.
   func count(before other: TextPosition) -> Int {
     (0..<count).partitioningIndex { !position($0).lexicographicallyPrecedes(other) }
   }
 
-  /// Calls `body` with each part whose dots the context lacks, from left to right.
+  /// Calls `body` with each section of this run whose dots are not in `context`, from left to right.
   func parts(missingFrom context: CausalContext, _ body: (TextRun) -> Void) {
     guard first < 0 else {
       return context.gaps(in: span) { body(self[Int(Int64($0.first) - first)..<Int(Int64($0.last) - first + 1)]) }
@@ -81,11 +82,11 @@ struct TextPosition: RandomAccessCollection {
   /// Allocates a position for a replica's new characters between two neighbors. A nil neighbor denotes the start or
   /// end of the text.
   ///
-  /// A replica's new number is higher than all of its earlier ones. If a neighbor's position has a step of the same replica, the new
-  /// characters can therefore be its siblings, and positions do not get longer while a user types and corrects (Weidner,
-  /// "position-strings", 2023).
+  /// A position is a path in a tree, and a replica's sequence numbers only increase. If a neighbor's path already
+  /// has a step created by this replica, the new characters can therefore become siblings of that step. This keeps
+  /// positions from growing while a user types and corrects text (Weidner, "position-strings", 2023).
   ///
-  /// - Returns: the parent, and whether the numbers have to be negative.
+  /// - Returns: the position prefix for the new characters, and whether their sequence numbers must be negated.
   static func allocate(between left: TextPosition?, and right: TextPosition?, for replica: ReplicaID)
     -> (parent: ContiguousArray<TextStep>, isBefore: Bool)
   {

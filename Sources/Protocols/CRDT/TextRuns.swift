@@ -3,7 +3,8 @@ public struct TextRuns: DotStore {
   /// The runs, sorted by position. No run is empty, and contiguous runs are always coalesced.
   private(set) var runs: ContiguousArray<TextRun> = []
   private(set) var count = 0
-  /// The run of the last edit, and the index of its first character. The next edit is usually close to it.
+  /// The index of the most recently edited run and the offset of its first character. Cached because consecutive
+  /// edits are usually close together.
   private var cursor = (run: 0, start: 0)
 
   public init() {}

@@ -1,13 +1,13 @@
 import FaultlinePrimitives
 
-/// Maps each replica to the number of its changes observed without gaps ("Detection of mutual inconsistency in
-/// distributed systems", Parker et al., 1983).
+/// Records, for each replica, how many consecutive changes from that replica have been observed ("Detection of
+/// mutual inconsistency in distributed systems", Parker et al., 1983).
 public struct VersionVector: Sendable {
   @usableFromInline var counts = AscendingMap<ReplicaID, UInt64>()
 
   public init() {}
 
-  /// The number of known changes of a replica; 0 if there are none.
+  /// The number of changes observed from `replica`; 0 if there are none.
   public subscript(replica: ReplicaID) -> UInt64 {
     get { counts[replica] ?? 0 }
     set { counts[replica] = newValue == 0 ? nil : newValue }
@@ -37,7 +37,7 @@ public struct VersionVector: Sendable {
     return true
   }
 
-  /// The part of this value that would change `known` in a merge.
+  /// Returns a delta with the entries of this vector that are ahead of `known`.
   package func subtracting(_ known: VersionVector) -> VersionVector {
     var delta = VersionVector()
     delta.counts = counts.exceeding(known.counts)

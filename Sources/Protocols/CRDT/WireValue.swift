@@ -87,7 +87,7 @@ extension Optional: WireValue where Wrapped: WireValue {
   }
 }
 
-/// The value type of a map that is used as a set.
+/// An empty placeholder value, which allows a map to be used as a set of keys.
 public struct Nothing: WireValue, Hashable {
   @inlinable init() {}
 

@@ -66,7 +66,7 @@ public struct CertificateAuthority: Sendable {
   /// A trust bundle that contains only this CA's root.
   public var bundle: TrustBundle { TrustBundle(trustDomain, x509Authorities: chain.suffix(1)) }
 
-  /// A random serial number.
+  /// Returns a random, nonzero certificate serial number.
   public static func newSerial() -> UInt64 { .random(in: 1 ... .max) }
 
   /// Creates an intermediate CA with a new key, signed by this CA.
@@ -170,7 +170,7 @@ extension SigningKey {
     _ validity: Validity, _ extensions: [Certificate.Extension]
   ) throws -> [UInt8] {
     guard [validity.notBefore, validity.notAfter].allSatisfy({ $0 >= 0 && $0 < 253_402_300_800 }) else {
-      throw MalformedData("expected times from 1970 to 9999")
+      throw MalformedData("the certificate's validity period must be within the years 1970 to 9999")
     }
     let certificate = try Certificate(
       version: .v3, serialNumber: .init(serial), publicKey: subjectKey, notValidBefore: validity.notBefore.date,

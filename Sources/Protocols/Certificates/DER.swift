@@ -5,7 +5,7 @@ import FaultlineIdentity
 import SwiftASN1
 import X509
 
-/// An error thrown for data that does not conform to its format.
+/// An error thrown for a certificate, key, CRL, OCSP message or trust bundle that is invalid or cannot be parsed.
 public struct MalformedData: Error, Hashable, Sendable, CustomStringConvertible {
   public let description: String
 
@@ -34,7 +34,7 @@ struct DERFieldReader {
   init(_ node: ASN1Node) throws { rest = try node.children(.sequence)[...] }
 
   mutating func next() throws -> ASN1Node {
-    guard let node = rest.popFirst() else { throw MalformedData("a field is missing") }
+    guard let node = rest.popFirst() else { throw MalformedData("a required ASN.1 field is missing") }
     return node
   }
 
@@ -45,7 +45,9 @@ struct DERFieldReader {
   /// Reads an optional, explicitly tagged field and returns its inner value.
   mutating func explicit(_ number: UInt) throws -> ASN1Node? { try optional(.context(number))?.onlyChild() }
 
-  func end() throws { if !rest.isEmpty { throw MalformedData("unexpected trailing field") } }
+  func end() throws {
+    if !rest.isEmpty { throw MalformedData("an ASN.1 sequence has an unexpected trailing field") }
+  }
 }
 
 extension ASN1Identifier {
@@ -94,7 +96,7 @@ extension ASN1Node {
   }
 
   private var unexpected: MalformedData {
-    MalformedData("a field with the tag \(identifier.tagNumber) has an unexpected type")
+    MalformedData("an ASN.1 field with the tag \(identifier.tagNumber) has an unexpected type")
   }
 }
 
@@ -223,7 +225,7 @@ public enum PEM {
   public static func decode(_ bytes: [UInt8]) throws(MalformedData) -> [[UInt8]] {
     guard bytes.first != 0x30 else { return try split(bytes) }
     let blocks = try? PEMDocument.parseMultiple(pemString: String(decoding: bytes, as: UTF8.self))
-    guard let blocks, !blocks.isEmpty else { throw MalformedData("expected PEM or DER") }
+    guard let blocks, !blocks.isEmpty else { throw MalformedData("expected PEM or DER data") }
     return blocks.map(\.derBytes)
   }
 

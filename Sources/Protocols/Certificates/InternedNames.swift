@@ -130,15 +130,15 @@ extension Bytes {
     map { (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains($0) ? $0 + 32 : $0 }
   }
 
-  /// Returns true if the bytes form a host name. A trailing dot is rejected because it could bypass an excluded
-  /// subtree.
+  /// Returns true if the bytes form a host name. A trailing dot is rejected, because it could be used to evade a
+  /// name constraint that excludes the host's domain.
   func isHost(allowing others: String = "") -> Bool {
     let allowed = ("abcdefghijklmnopqrstuvwxyz0123456789-_." + others).utf8
     return !isEmpty && first != .dot && last != .dot && lowercased.allSatisfy(allowed.contains)
   }
 
-  /// Matches this host against a constraint. A constraint with a leading dot matches all subdomains; any other
-  /// matches exactly one host.
+  /// Returns true if this host name matches a name constraint. A constraint with a leading dot matches all
+  /// subdomains. A constraint without one matches exactly one host.
   fileprivate func isHost(in base: Bytes) -> Bool {
     (base.first == .dot ? suffix(base.count) : self).lowercased == base.lowercased
   }

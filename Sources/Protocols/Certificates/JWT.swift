@@ -26,7 +26,7 @@ extension JWTSVID {
     else { throw VerificationError(.malformed, "expected a JWT with `aud`, `exp`, and a SPIFFE ID as `sub`") }
     guard header.crit == nil, header.typ == nil || header.typ == "JWT" || header.typ == "JOSE"
     else {
-      throw VerificationError(.malformed, "expected a header without `crit`, whose `typ` is JWT or JOSE")
+      throw VerificationError(.malformed, "the JWT header must omit `crit`, and its `typ` must be JWT or JOSE")
     }
     let domain = claims.sub.trustDomain
     guard let bundle = bundles.first(where: { $0.trustDomain == domain }) else {
@@ -37,10 +37,10 @@ extension JWTSVID {
     }
     guard let keys = try? await Self.keys(PEM.encode([key], label: "PUBLIC KEY"), algorithm: header.alg ?? "")
     else {
-      throw VerificationError(.algorithm, "expected an ES, RS or PS algorithm that matches the key")
+      throw VerificationError(.algorithm, "the JWT must use an ES, RS or PS algorithm that matches the key")
     }
     guard (try? await keys.getKey().verify(bytes[2], signs: Array("\(parts[0]).\(parts[1])".utf8))) == true else {
-      throw VerificationError(.signature, "the signature is invalid")
+      throw VerificationError(.signature, "the JWT signature is invalid")
     }
     let validity = Validity(
       from: UnixTime((claims.nbf ?? 0).rounded(.up)), through: UnixTime(claims.exp.rounded(.up)) - 1)

@@ -46,12 +46,12 @@ struct OCSPRequest {
     nonce = extensions[oid: .ocspNonce]
     // RFC 9654, 2.1 limits a nonce to 128 bytes. The DER header adds 3 bytes.
     guard (1...16).contains(certificates.count), nonce?.value.count ?? 0 <= 131 else {
-      throw MalformedData("the request is too large")
+      throw MalformedData("the OCSP request is too large")
     }
   }
 
-  /// Encodes a request for one certificate. SHA-1 is used only to identify the issuer, because all responders
-  /// support it (RFC 5019, 2.1.1).
+  /// Encodes an OCSP request for one certificate. The request uses SHA-1 because all responders support it (RFC
+  /// 5019, 2.1.1). The hash serves only to identify the issuer.
   static func encode(for certificate: ParsedCertificate, issuer: ParsedCertificate, nonce: [UInt8]?) throws
     -> [UInt8]
   {
@@ -123,7 +123,9 @@ struct OCSPResponse: Sendable {
     }
 
     fields = try DERFieldReader(signed.content)
-    guard try fields.explicit(0)?.bytes(.integer) ?? [0] == [0] else { throw MalformedData("expected version 1") }
+    guard try fields.explicit(0)?.bytes(.integer) ?? [0] == [0] else {
+      throw MalformedData("expected OCSP version 1")
+    }
     responder = try fields.next().onlyChild()
     _ = try fields.next().time()
     singles = try fields.next().children(.sequence).map(Single.init)

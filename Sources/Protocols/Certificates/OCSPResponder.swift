@@ -71,7 +71,7 @@ public struct OCSPResponder: Sendable {
       0, DERValue(of: [try DERValue(ASN1ObjectIdentifier.ocspBasic), DERValue(.octetString, content: basic.bytes)]))
   }
 
-  /// Creates an unsolicited response for a DER-encoded certificate, for example for stapling.
+  /// Creates an OCSP response for a DER-encoded certificate without a client request, as needed for OCSP stapling.
   public func response(about certificate: [UInt8], _ status: Status, validity: Validity) throws -> [UInt8] {
     try respond(
       to: OCSPRequest.encode(for: ParsedCertificate(certificate), issuer: issuer, nonce: nil), validity: validity

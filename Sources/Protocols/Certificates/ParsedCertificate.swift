@@ -20,7 +20,7 @@ final class ParsedCertificate: Sendable {
   /// The serial number as the content bytes of its ASN.1 INTEGER, including the sign.
   let serial: Bytes
   let issuer, subject: DirectoryName
-  /// The issuer, subject and public key in their original encoding, which OCSP hashes.
+  /// The issuer, subject and public key in their original encoding, used to compute the hashes in OCSP messages.
   let encodedIssuer, encodedSubject, keyBits: Bytes
   let validity: Validity
   let basicConstraints: BasicConstraints?
@@ -55,7 +55,7 @@ final class ParsedCertificate: Sendable {
 
     let extensions = certificate.extensions
     guard certificate.version == .v3 || extensions.isEmpty else {
-      throw MalformedData("extensions require version 3")
+      throw MalformedData("certificate extensions require X.509 version 3")
     }
     basicConstraints = try extensions.basicConstraints
     keyUsage = try extensions.keyUsage
@@ -75,8 +75,8 @@ final class ParsedCertificate: Sendable {
     certificate.extensions.criticalOID(besides: Self.supportedExtensions)
   }
 
-  /// The size in bits of an RSA key that is too weak, or large enough to enable denial of service. Nil if the key
-  /// is acceptable.
+  /// The size in bits of the certificate's RSA key if it is outside the accepted range, or nil if the key is
+  /// acceptable. Smaller keys are too weak, and larger keys enable denial of service.
   var unacceptedKeySize: Int? {
     _RSA.Signing.PublicKey(key).map(\.keySizeInBits).flatMap { (2_048...8_192).contains($0) ? nil : $0 }
   }
@@ -87,7 +87,7 @@ final class ParsedCertificate: Sendable {
     } ?? []
   }
 
-  /// The names that name constraints apply to.
+  /// The names in this certificate that must satisfy the name constraints of its issuers.
   var constrainedNames: [Name] {
     let addresses = certificate.subject.joined().filter { $0.type == .RDNAttributeType.emailAddress }
     return alternativeNames + (subject.parts.isEmpty ? [] : [.directory(subject)])
@@ -100,7 +100,8 @@ final class ParsedCertificate: Sendable {
     return VerificationError(rule, detail, depth: depth, subject: String(name))
   }
 
-  /// Validates the SVID profile of a leaf and returns its SPIFFE ID (X509-SVID, sections 2, 4 and 5.2).
+  /// Checks that this leaf certificate is a well-formed X.509-SVID and returns its SPIFFE ID (X509-SVID, sections
+  /// 2, 4 and 5.2).
   func spiffeID() throws(VerificationError) -> SPIFFEID {
     let uris = alternativeNames.compactMap(\.uri)
     guard uris.count == 1 else {
@@ -109,7 +110,7 @@ final class ParsedCertificate: Sendable {
     let id: SPIFFEID
     do { id = try SPIFFEID(uris[0]) } catch { throw rejection(.spiffeProfile, 0, error.description) }
     guard !id.path.isEmpty else { throw rejection(.spiffeProfile, 0, "found \(id); expected an ID with a path") }
-    guard !isAuthority else { throw rejection(.spiffeProfile, 0, "the leaf is a CA") }
+    guard !isAuthority else { throw rejection(.spiffeProfile, 0, "the leaf certificate is a CA") }
     guard let keyUsage, keyUsage.digitalSignature, !keyUsage.keyCertSign, !keyUsage.cRLSign else {
       throw rejection(.spiffeProfile, 0, "expected the key usage digitalSignature, without keyCertSign and cRLSign")
     }

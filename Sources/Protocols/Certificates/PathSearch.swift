@@ -12,10 +12,11 @@ struct PathSearch {
   private let anchors: [Validator.Anchor]
   private let intermediates: ArraySlice<ParsedCertificate>
   private let validatePath: PathValidator
-  /// The remaining budget of signature checks. Mutually signed certificates would otherwise yield factorially many
-  /// paths.
+  /// The number of signature checks that the search may still perform. A limit is needed because certificates that
+  /// sign each other can form a factorial number of paths.
   private var signaturesLeft = 64
-  /// The first rejection of a complete path, and the error from the incomplete path that got closest to a root.
+  /// The errors to report if no valid path is found. `rejection` comes from the first path that reached a root.
+  /// `deadEnd` comes from the incomplete path that got closest to a root.
   private var rejection, deadEnd: VerificationError?
 
   init(
@@ -50,7 +51,7 @@ struct PathSearch {
       if try isIssuer(issuer, of: last, depth), let chain = try extend(path + [issuer]) { return chain }
     }
     if rejection == nil {
-      recordDeadEnd(last.rejection(.unknownIssuer, depth, "the issuer is in neither a bundle nor the chain"))
+      recordDeadEnd(last.rejection(.unknownIssuer, depth, "the issuer is not in a trust bundle or the chain"))
     }
     return nil
   }

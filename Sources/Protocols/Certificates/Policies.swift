@@ -6,7 +6,7 @@ import X509
 struct PolicyExtensions: Sendable {
   var policies: Set<ASN1ObjectIdentifier> = []
   var mappings: [ASN1ObjectIdentifier: Set<ASN1ObjectIdentifier>] = [:]
-  /// The number of further certificates allowed before each constraint takes effect.
+  /// The number of additional certificates that may follow in the path before each policy constraint takes effect.
   var requireExplicit = UInt.max, inhibitMapping = UInt.max, inhibitAny = UInt.max
 
   init(_ extensions: Certificate.Extensions) throws {

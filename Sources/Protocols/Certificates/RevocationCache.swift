@@ -32,12 +32,14 @@ public actor RevocationCache {
     self.fetch = fetch
   }
 
-  /// Queries a certificate's OCSP responders in order. If none knows its status, fetches the CRLs of all
-  /// distribution points.
+  /// Fetches revocation data for a certificate. Queries the certificate's OCSP responders in order, and falls back
+  /// to the CRLs of all distribution points if no responder knows the status.
   ///
   /// - Parameters:
-  ///   - given: existing evidence, such as a stapled response whose responder must be checked.
-  ///   - isResponder: true for a responder's certificate, whose own responders are not checked recursively.
+  ///   - given: revocation data that the caller already has, such as a stapled OCSP response. The certificate of
+  ///     the responder that signed it must also be checked.
+  ///   - isResponder: whether `certificate` belongs to an OCSP responder. If so, the check does not recurse
+  ///     further.
   func evidence(
     about certificate: ParsedCertificate, issuer: ParsedCertificate,
     given: RevocationEvidence = RevocationEvidence(),

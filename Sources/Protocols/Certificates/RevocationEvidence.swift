@@ -24,10 +24,11 @@ public enum RevocationStatus: Hashable, Sendable, CustomStringConvertible {
   public var isUnknown: Bool { if case .unknown = self { true } else { false } }
 }
 
-/// CRLs and OCSP responses from any source, such as a peer. The validator checks their signatures, scopes and times.
+/// CRLs and OCSP responses from any source, such as a peer. The validator checks their signatures, scopes and
+/// times.
 ///
-/// A single revocation overrides all other evidence. Unless it is a certificate hold, it applies even after the CRL
-/// or response expires.
+/// If any CRL or response reports a certificate as revoked, it overrides all other evidence. The revocation still
+/// applies after that CRL or response expires, unless it is a temporary certificate hold.
 public struct RevocationEvidence: Sendable {
   var lists: [RevocationList] = []
   var responses: [OCSPResponse] = []
@@ -71,8 +72,8 @@ public struct RevocationEvidence: Sendable {
     return status(from: ocspStatuses(certificate, signers, now) + crlStatuses(certificate, signers, now))
   }
 
-  /// Returns the delegated responders that signed a response for a certificate and need a revocation check
-  /// themselves.
+  /// Returns the delegated OCSP responders whose own certificates must be checked for revocation. Only responders
+  /// that signed a response about `certificate` are considered.
   func respondersToCheck(about certificate: ParsedCertificate, issuer: ParsedCertificate, at now: UnixTime)
     -> [ParsedCertificate]
   {
@@ -80,7 +81,8 @@ public struct RevocationEvidence: Sendable {
       .compactMap { $0.signer(for: issuer, at: now) }.filter { Self.needsCheck($0, issuer) }
   }
 
-  /// Returns true if `signer` is a delegated responder without id-pkix-ocsp-nocheck (RFC 6960, 4.2.2.2.1).
+  /// Returns whether the revocation status of the OCSP response's signer must be checked too. This applies to a
+  /// delegated responder without the id-pkix-ocsp-nocheck extension (RFC 6960, 4.2.2.2.1).
   private static func needsCheck(_ signer: ParsedCertificate, _ issuer: ParsedCertificate) -> Bool {
     signer !== issuer && signer.certificate.extensions[oid: .ocspNoCheck] == nil
   }
@@ -104,9 +106,9 @@ public struct RevocationEvidence: Sendable {
   /// Returns the status given by each OCSP response that covers a certificate.
   ///
   /// - Parameters:
-  ///   - signers: the issuer, followed by its other keys.
-  ///   - isResponder: true for a responder's certificate. Responses from responders that need a check themselves
-  ///     are then ignored.
+  ///   - signers: the issuer's certificate, followed by the certificates for the issuer's other keys.
+  ///   - isResponder: whether `certificate` belongs to an OCSP responder. If so, a response is ignored when its
+  ///     signer would need a revocation check too.
   private func ocspStatuses(
     _ certificate: ParsedCertificate, _ signers: [ParsedCertificate], _ now: UnixTime, isResponder: Bool = false
   ) -> [RevocationStatus] {

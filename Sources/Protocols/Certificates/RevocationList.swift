@@ -45,12 +45,12 @@ extension DistributionPoint {
 /// A certificate's entry in a CRL, or its status in an OCSP response.
 struct RevocationEntry: Sendable {
   let time: UnixTime
-  /// A CRLReason (RFC 5280, 5.3.1).
+  /// The encoded reason for the revocation (CRLReason in RFC 5280, 5.3.1), or nil if none is given.
   let reason: Bytes?
 
   /// True if the entry releases a certificate hold (removeFromCRL), which only a delta CRL can do.
   var isRemoval: Bool { reason == [8] }
-  /// True if the revocation is permanent, as opposed to a hold or its release.
+  /// True if the certificate is permanently revoked, rather than placed on hold or released from a hold.
   var isFinal: Bool { reason != [6] && !isRemoval }
 }
 
@@ -91,13 +91,13 @@ struct RevocationList: Sendable {
     try fields.end()
     fields = try DERFieldReader(signed.content)
     guard try fields.optional(.integer)?.bytes() ?? [1] == [1] else {
-      throw MalformedData("expected version 1 or 2")
+      throw MalformedData("expected CRL version 1 or 2")
     }
     try signed.check(repeated: fields.next())
     issuer = try DirectoryName(fields.next())
     let thisUpdate = try fields.next().time()
     guard let nextUpdate = fields.optional(.utcTime) ?? fields.optional(.generalizedTime) else {
-      throw MalformedData("nextUpdate is missing")
+      throw MalformedData("the CRL's nextUpdate is missing")
     }
     validity = Validity(from: thisUpdate, through: try nextUpdate.time())
     for entry in try fields.optional(.sequence)?.children() ?? [] {
@@ -144,7 +144,8 @@ struct RevocationList: Sendable {
     }
   }
 
-  /// Returns the reason this CRL is not validly signed by `authority`, or nil if it is.
+  /// Checks that `authority` signed this CRL and is allowed to sign CRLs. Returns an error message, or nil on
+  /// success.
   func signatureProblem(signer authority: ParsedCertificate) -> String? {
     guard authority.keyUsage?.cRLSign ?? true else { return "the issuer's key usage does not include cRLSign" }
     return signed.isSigned(by: authority.key) ? nil : "a CRL is not signed by the issuer's key"

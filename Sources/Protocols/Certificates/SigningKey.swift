@@ -9,7 +9,7 @@ import X509
 public struct SigningKey: Sendable, CustomStringConvertible, CustomReflectable {
   package let key: P256.Signing.PrivateKey
 
-  /// Generates a key.
+  /// Generates a random P-256 private key.
   public init() { key = P256.Signing.PrivateKey() }
 
   /// Parses a DER-encoded key in PKCS #8 or SEC 1 format.

@@ -8,7 +8,8 @@ import _CryptoExtras
 extension TrustBundle {
   /// Parses a JWK set (SPIFFE Trust Domain and Bundle, section 4). Keys with an unknown type or use are ignored.
   ///
-  /// - Parameter assumedUse: the default for keys without a `use` field. The Workload API may omit `jwt-svid`.
+  /// - Parameter assumedUse: the use to assume for keys without a `use` field. This is needed because the Workload
+  ///   API may omit the field from `jwt-svid` keys.
   public init(_ trustDomain: TrustDomain, json: [UInt8], assumedUse: String? = nil) throws(MalformedData) {
     guard let set = try? JSONDecoder().decode(KeySet.self, from: Data(json)) else {
       throw MalformedData("expected a JWK set")
@@ -19,7 +20,7 @@ extension TrustBundle {
       case "x509-svid": if let root = key.x5c?.first { x509Authorities.append(Array(root)) }
       case "jwt-svid":
         guard let name = key.kid, let der = try? key.der else {
-          throw MalformedData("a JWT key has no `kid`, or is invalid")
+          throw MalformedData("a JWT key in the trust bundle is invalid or has no `kid`")
         }
         jwtAuthorities[name] = Array(der)
       default: break
@@ -74,7 +75,7 @@ private struct WebKey: Codable {
     }
     let point = Data(key.subjectPublicKeyInfoBytes.dropFirst())
     guard let curve = [64: "P-256", 96: "P-384", 132: "P-521"][point.count] else {
-      throw MalformedData("a key is neither EC nor RSA")
+      throw MalformedData("a key in the trust bundle is neither EC nor RSA")
     }
     kty = "EC"
     crv = curve

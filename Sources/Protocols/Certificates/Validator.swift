@@ -30,7 +30,7 @@ public struct Validator: Sendable {
     case pkix
   }
 
-  /// The purpose that every extended key usage extension in the path must allow.
+  /// The intended use of a certificate. Every extended key usage extension in the certification path must allow it.
   public enum Purpose: String, CaseIterable, Sendable, Codable { case any, client, server }
 
   typealias Anchor = (certificate: ParsedCertificate, trustDomain: TrustDomain)
@@ -105,8 +105,8 @@ public struct Validator: Sendable {
 
   // MARK: RFC 5280
 
-  /// Checks a path with verified signatures, from the root down. The root's validity and constraints are enforced
-  /// too.
+  /// Applies the RFC 5280 validation rules to a certification path whose signatures are already verified, from the
+  /// root down. The root's validity period and constraints are also enforced.
   private func check(_ path: [ParsedCertificate], at now: UnixTime) throws(VerificationError) {
     var policies = PolicyState()
     for (depth, certificate) in path.enumerated().reversed() {

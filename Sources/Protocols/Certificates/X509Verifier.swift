@@ -5,7 +5,8 @@ import Synchronization
 /// Converts a simulation's SVIDs, roots, CRLs and OCSP responses into real DER objects and verifies them with
 /// `Validator`.
 ///
-/// Keys and signatures are random, but only the violated rule is returned, so the run stays deterministic.
+/// The generated keys and signatures are random. The run still stays deterministic, because the simulation learns
+/// only which rule, if any, was violated.
 package final class X509Verifier: SVIDVerifier {
   private struct Issuer: Hashable {
     let root: Root
@@ -17,7 +18,8 @@ package final class X509Verifier: SVIDVerifier {
     let root: Root
   }
 
-  /// A cache of the generated objects, so that each SVID is issued only once.
+  /// A cache of the generated CAs, certificate chains, validators and revocation data, so that each SVID is issued
+  /// only once.
   private struct Store {
     let domain = try! TrustDomain("faultline.test")
     var issuers: [Issuer: CertificateAuthority] = [:]

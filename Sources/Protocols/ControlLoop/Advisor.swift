@@ -5,10 +5,10 @@ import FaultlinePrimitives
 public enum Arrangement: String, Hashable, Sendable, CaseIterable {
   /// Each node has its own loop.
   case node
-  /// One node in each region is the `Supervisor` for that region.
+  /// Each region has one node that acts as its `Supervisor`.
   case region
   /// Each node has its own loop, which consults the regional advisor before a disruptive remediation. The central
-  /// node takes over if the regional advisor does not respond or detects a storm.
+  /// node takes over if the regional advisor detects an incident storm or does not respond.
   case hierarchy
   /// One node is the `Supervisor` for all nodes.
   case central
@@ -37,8 +37,9 @@ public struct StormRule: Hashable, Sendable {
 
 /// A request to an `Advisor` to choose a remediation for an incident.
 public struct Question: Hashable, Sendable {
-  /// The number of requests sent to one advisor before falling back to the next. The next advisor is unaware of an
-  /// ongoing storm, so a single lost message must not trigger the fallback.
+  /// The number of requests sent to one advisor before falling back to the next. A single lost message must not
+  /// cause a fallback, because the next advisor would not know about an ongoing storm (many nodes needing
+  /// remediation at once).
   public static let attempts: UInt8 = 3
 
   public let asker: NodeID
@@ -47,7 +48,7 @@ public struct Question: Hashable, Sendable {
   public let number: UInt8
   public let cause: Cause
   public let subject: NodeID
-  /// The candidate remediations, in the order of the `RulePlanner` rules. Never empty.
+  /// The candidate remediations, in the order in which `RulePlanner` lists them. Never empty.
   public let remedies: [Remedy]
   /// The measurements of the requesting node, set by the program that runs the loop.
   public var situation = Situation()
@@ -68,11 +69,11 @@ public struct Question: Hashable, Sendable {
 /// An advisor's response to a `Question`.
 public enum Advice: Hashable, Sendable {
   case act(Remedy)
-  /// Ask the next advisor.
+  /// The requesting node must ask the next advisor in the hierarchy.
   case escalate
   /// Every candidate remediation would be harmful. Retry after the given delay.
   case wait(Nanoseconds)
-  /// Remediation is paused because a storm affects `nodes` nodes. Retry after the given delay.
+  /// Remediation is paused because an incident storm affects `nodes` nodes. Retry after the given delay.
   case pause(Nanoseconds, nodes: Int)
 }
 
@@ -106,7 +107,7 @@ public struct Advisor: Sendable {
   private struct AffectedNode: Hashable, Sendable {
     let node: NodeID
     var until: Instant
-    /// Whether the node is part of a storm that was reported to an operator.
+    /// Whether the node is part of an incident storm that was reported to an operator.
     var isReported = false
   }
 
@@ -116,7 +117,7 @@ public struct Advisor: Sendable {
 
   /// The pending observations, sorted by due time.
   private var observations: ContiguousArray<(observation: NodeObservation, due: Instant)> = []
-  /// The policy instance, including its state; nil until the first call.
+  /// The policy instance, including its state; nil until the policy is first called.
   private var policy: Policy?
   /// The first error that the policy threw. The policy is not called again after an error.
   public private(set) var failure: String?

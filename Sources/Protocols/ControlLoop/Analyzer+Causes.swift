@@ -22,9 +22,9 @@ extension Analyzer {
     return diagnoses
   }
 
-  /// Decides whether the node's own work explains the CPU load. The decision has hysteresis: it is reversed only
-  /// when the node's own fraction of the load falls 10 percentage points below `ownShare`. A missing reading keeps
-  /// the previous decision.
+  /// Decides whether the node's own work explains its high CPU load. To avoid flapping, a positive decision is
+  /// reversed only when the node's own fraction of the load falls 10 percentage points below `ownShare`. If a
+  /// reading is missing, the previous decision stands.
   private mutating func explainLoad(_ analysis: inout AnalysisState) {
     let id = analysis.analysisContext.id
     guard analysis.own(.cpu) else {
@@ -115,8 +115,8 @@ private struct AnalysisState {
   let settings: LoopSettings
   let analysisContext: AnalysisContext
   var diagnoses: [Diagnosis] = []
-  /// The confirmed symptoms: a bit set of this node's metrics, the affected links, and the dead peers. Both lists
-  /// are sorted.
+  /// A bit set of this node's metrics that have a confirmed symptom. The other confirmed symptoms are in the sorted
+  /// lists `links` (affected links) and `dead` (dead peers).
   private(set) var ownMetrics: UInt8 = 0
   private(set) var links: [Series] = []
   private(set) var dead: [NodeID] = []
@@ -166,7 +166,8 @@ private struct AnalysisState {
   /// Whether the link to this neighbor has a confirmed symptom.
   func hasSymptom(_ peer: NodeID) -> Bool { links.contains { $0.subject == peer } }
 
-  /// Whether the reading is about a link in a known state: the reading is fresh, or the link has a symptom.
+  /// Returns whether the reading describes a link whose state is known. The state is known if the link has a recent
+  /// sample or a confirmed symptom.
   func counts(_ reading: Reading) -> Bool {
     isLink(reading) && (analysisContext.isFresh(reading) || hasSymptom(reading.series.subject))
   }
@@ -185,7 +186,7 @@ private struct AnalysisState {
     diagnoses.append(Diagnosis(cause: cause, subject: subject, severity: severity, symptoms: series))
   }
 
-  /// The severity of the worst of these symptoms, from 1 to 1,000,000 ppm.
+  /// Returns the highest severity among the given series, from 1 to 1,000,000 ppm.
   func severity(_ series: [Series]) -> Int64 {
     var worst: Int64 = 1
     for one in series {

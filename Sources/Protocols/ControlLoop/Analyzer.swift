@@ -1,9 +1,9 @@
 import FaultlinePrimitives
 
-/// The inputs of an analysis other than the readings.
+/// The information that the analyzer needs in addition to the metric readings.
 struct AnalysisContext {
   let id: NodeID
-  /// The time of the analysis, or of the sample.
+  /// The time of the analysis. When a single sample is checked, this is the sample's timestamp.
   let at: Instant
   /// The age at which a sample counts as missing.
   let staleAfter: Nanoseconds
@@ -20,14 +20,14 @@ public struct Analyzer: Hashable, Sendable {
   struct Symptom: Hashable, Sendable {
     let series: Series
     var isConfirmed = false
-    /// The number of consecutive samples that would change `isConfirmed`: above the limit before the symptom is
-    /// confirmed, clearly below it afterwards.
+    /// The number of consecutive samples that count toward changing `isConfirmed`. For an unconfirmed symptom,
+    /// these are samples above the limit. For a confirmed symptom, they are samples clearly below it.
     var run: UInt8 = 0
   }
 
   /// The confirmed and unconfirmed symptoms, sorted by series.
   var symptoms: ContiguousArray<Symptom> = []
-  /// Whether the node's own work explains the CPU load; nil if the load is not a symptom.
+  /// Whether the node's own work explains its high CPU load; nil if the CPU load is not a confirmed symptom.
   var isExplained: Bool?
   var recovery = Recovery()
 
@@ -94,8 +94,8 @@ public struct Analyzer: Hashable, Sendable {
 
 /// Decides when a node that is out of service has recovered.
 struct Recovery: Hashable, Sendable {
-  /// The maximum number of relapses counted. Each relapse doubles the required healthy period, up to a factor of
-  /// 2³.
+  /// The cap on the relapse count. Each time a symptom returns, the time that the metric must stay healthy doubles,
+  /// so this cap limits the increase to a factor of 8.
   static let maxRelapses: UInt8 = 3
 
   private(set) var isOut = false
@@ -134,6 +134,6 @@ struct Recovery: Hashable, Sendable {
 }
 
 extension Instant? {
-  /// The time relative to `now`, for a digest.
+  /// Encodes the time relative to `now` as an integer for use in a state digest.
   func folded(at now: Instant) -> UInt64 { map { ($0 - now).folded } ?? UInt64(bitPattern: .min) }
 }

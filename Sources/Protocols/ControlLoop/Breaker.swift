@@ -16,7 +16,7 @@ struct Breaker: Hashable, Sendable {
 
   var isNew: Bool { state == .closed(failures: 0) }
 
-  /// Whether an action may begin.
+  /// Returns whether the circuit breaker allows an action to start.
   ///
   /// - Parameter isRunning: whether another action with this remediation is running.
   mutating func admits(isRunning: Bool, at now: Instant) -> Bool {

@@ -1,16 +1,17 @@
-/// The anomaly detection method used in addition to a metric's threshold. Control charts compare samples with the
-/// baseline of their series, so they detect smaller changes, including harmless ones.
+/// The anomaly detection method used in addition to a metric's threshold. The control chart methods, such as
+/// `ewma`, compare each sample with the baseline of its series. They detect smaller changes than a threshold does,
+/// including harmless ones.
 public enum ChangeDetector: String, Hashable, Sendable, CaseIterable {
-  /// Uses only the threshold.
+  /// Compares samples only with the metric's threshold, without a control chart.
   case threshold
-  /// Signals when the exponentially weighted moving average (λ = 1/4) is 3 of its standard deviations above the
-  /// mean (Roberts, "Control chart tests based on geometric moving averages", 1959).
+  /// Signals a change when the exponentially weighted moving average (λ = 1/4) exceeds the mean by three standard
+  /// deviations of that average (Roberts, "Control chart tests based on geometric moving averages", 1959).
   case ewma
-  /// Signals when the cumulative sum of the excess over k = σ/2 exceeds h = 5σ (Page, "Continuous inspection
-  /// schemes", 1954).
+  /// Signals a change when the cumulative sum of the deviations from the mean exceeds h = 5σ. An allowance of k =
+  /// σ/2 is subtracted from each deviation (Page, "Continuous inspection schemes", 1954).
   case cusum
 
-  /// Returns the highest value that the latest sample can have without triggering the control chart.
+  /// Returns the threshold above which this detector treats the latest sample of `reading` as a change.
   func limit(of reading: Reading) -> Int64 {
     let sigma = Self.sigma(of: reading)
     return switch self {
@@ -20,8 +21,8 @@ public enum ChangeDetector: String, Hashable, Sendable, CaseIterable {
     }
   }
 
-  /// Returns the chart statistic including the latest sample. The statistic is capped at the control limit, so that
-  /// the signal stops promptly after a long fault.
+  /// Returns the control chart's statistic, updated with the latest sample. The statistic is capped at the control
+  /// limit, so that the detector stops signaling soon after a long fault ends.
   func drift(after reading: Reading) -> Int64 {
     guard self != .threshold, reading.learned > 0 else { return 0 }
     let excess = reading.value - reading.mean

@@ -58,8 +58,8 @@ extension ControlLoop {
     act(open(Diagnosis(cause, subject), at: now, &effects), remedy, at: now)
   }
 
-  /// Ends the incidents of finished commands. An incident with a revocable remediation stays open until the policy
-  /// revokes it.
+  /// Ends the incidents that were opened for a policy's commands, once those commands have finished. If an
+  /// incident's remediation is still in effect, the incident stays open until the policy revokes the remediation.
   mutating func closeFinishedCommands(at now: Instant, _ effects: inout Outbox<LoopEffect>) {
     for index in incidents.indices.reversed() {
       switch incidents[index].state {

@@ -118,7 +118,7 @@ extension ControlLoop {
 
   // MARK: Verify
 
-  /// Verifies all incidents. Returns those that need a remediation, the most severe first.
+  /// Verifies all incidents. Returns the incidents that need a remediation, most severe first.
   private mutating func verify(
     at now: Instant, _ context: LoopContext, _ effects: inout Outbox<LoopEffect>
   ) -> [Incident] {
@@ -155,8 +155,8 @@ extension ControlLoop {
     return unresolved
   }
 
-  /// Cancels the action if none of its incidents is diagnosed anymore and no attempt is in progress. Returns whether
-  /// it was canceled.
+  /// Cancels an action if the problems that it addresses are no longer diagnosed, unless an attempt is in progress.
+  /// Returns whether the action was canceled.
   private mutating func cancelIfUnneeded(_ ticket: Ticket, _ effects: inout Outbox<LoopEffect>) -> Bool {
     guard !incidents.contains(where: { $0.state == .acting(ticket) && $0.isDiagnosed }),
       executor.cancel(ticket, &effects)
@@ -167,7 +167,7 @@ extension ControlLoop {
     return true
   }
 
-  /// Reopens an exhausted incident for one more pass through its remediations.
+  /// Reopens an incident that ran out of remediations, so that each remediation is tried once more.
   private mutating func reopen(_ index: Int) {
     guard case .exhausted = incidents[index].state else { return }
     incidents[index].state = .open
@@ -309,7 +309,8 @@ extension ControlLoop {
     effects.append(.report(.handedOver(incidents[index].id, reason)))
   }
 
-  /// The index of the incident; nil if it is not in the state `open`. The planner's decision is ignored in that case.
+  /// Returns the index of the incident, or nil if it is not in the `open` state. Planner decisions apply only to
+  /// open incidents.
   func openIncident(_ id: Incident.ID) -> Int? { incidents.firstIndex { $0.id == id && $0.state == .open } }
 
   // MARK: Mode and timer
@@ -327,7 +328,7 @@ extension ControlLoop {
     return incidents.contains { $0.isCritical } ? .critical : .degraded
   }
 
-  /// Sets the timer if the next due time changed.
+  /// Reschedules the loop's timer if the earliest deadline changed.
   mutating func setTimer(at now: Instant, _ effects: inout Outbox<LoopEffect>) {
     var next = executor.nextWake
     for moment in [planAt, analyzer.recovery.nextCheck] { next = earlier(next, moment) }
@@ -350,8 +351,8 @@ extension Incident {
     return cause == .recovered
   }
 
-  /// Whether an action is pending or an earlier action may still take effect. The wait is bounded, so two incidents
-  /// cannot deadlock.
+  /// Whether an action for this incident is pending, or an earlier action may still take effect. This is true only
+  /// for a limited time, so two incidents that wait for each other cannot deadlock.
   func isBeingHandled(at now: Instant) -> Bool {
     switch state {
     case .open: nextQuestion == nil || !isReported

@@ -26,9 +26,9 @@ public struct ControlLoop<Planner: Planning>: Sendable {
 
   var nextIncident = Incident.ID(0)
   var nextTicket = Ticket(0)
-  /// The number of consecutive incidents closed without an undetected fault.
+  /// The number of incidents closed since the last undetected fault or threshold increase.
   var closedWithoutMiss = 0
-  /// When the planner asked to be called again.
+  /// The time at which the planner must be called again.
   var planAt: Instant?
   /// When the timer is set to fire; nil if it is not set.
   public internal(set) var nextWake: Instant?
@@ -118,7 +118,8 @@ public struct ControlLoop<Planner: Planning>: Sendable {
     runPhases(at: now, context, &effects)
   }
 
-  /// Adds a remediation that an earlier incarnation of this node applied to itself to the planner's history.
+  /// Restores an entry of the planner's history: a remediation that this node applied to itself before it
+  /// restarted.
   public mutating func remember(_ remedy: Remedy, at moment: Instant) {
     planner.ended(remedy, id, .done, shared.value, at: moment)
   }
@@ -133,8 +134,8 @@ public struct ControlLoop<Planner: Planning>: Sendable {
 
   // MARK: Knowledge
 
-  /// Counts a closed incident. After every 20 incidents without an undetected fault, raises lowered thresholds by 2
-  /// % of their defaults, up to the defaults.
+  /// Records that an incident was closed. Each time 20 incidents close without a fault being missed, any detection
+  /// threshold that was lowered earlier is raised by 2% of its default value, up to that default.
   mutating func countClosedIncident(_ effects: inout Outbox<LoopEffect>) {
     closedWithoutMiss += 1
     guard closedWithoutMiss >= 20 else { return }
@@ -154,7 +155,8 @@ public struct ControlLoop<Planner: Planning>: Sendable {
   /// Returns the cause that a running action addresses, or nil if the action has ended.
   public func cause(of ticket: Ticket) -> Cause? { incidents.first { $0.state == .acting(ticket) }?.cause }
 
-  /// Returns `question` with the node's situation filled in, including the failure rate of the question's subject.
+  /// Returns `question` with the node's measurements filled in, including the failure rate of the question's
+  /// subject.
   public func question(_ question: Question, in situation: Situation) -> Question {
     var question = question
     question.situation = situation
@@ -164,7 +166,7 @@ public struct ControlLoop<Planner: Planning>: Sendable {
     return question
   }
 
-  /// Whether a cycle has nothing to do.
+  /// Whether the loop is idle: it has no incidents, symptoms, actions or pending timer.
   var isQuiet: Bool { incidents.isEmpty && analyzer.isQuiet && executor.isIdle && nextWake == nil }
 
   func analysisContext(at now: Instant) -> AnalysisContext {

@@ -7,9 +7,9 @@ public enum Cause: UInt8, Hashable, Sendable, CaseIterable {
   /// This node's CPU is busy with something other than the node's own work.
   case runaway
   case memoryPressure
-  /// A link loses messages from a neighbor, which is the subject.
+  /// The link from a neighbor drops messages. The neighbor is the subject of the diagnosis.
   case linkLoss
-  /// A link to a neighbor is slow. The neighbor is the subject.
+  /// The link to a neighbor is slow. The neighbor is the subject of the diagnosis.
   case linkLatency
   /// At least half of this node's links, and at least two, are lossy or slow. The fault is therefore in the node and
   /// not in the links.
@@ -22,7 +22,7 @@ public enum Cause: UInt8, Hashable, Sendable, CaseIterable {
   case expiryNear
   /// This node's identity is revoked.
   case revocation
-  /// A peer (the subject) presented a forged identity or another node's identity.
+  /// A peer presented a forged identity or another node's identity. That peer is the subject of the diagnosis.
   case trustViolation
   /// Calls to an upstream node (the subject) fail or are too slow.
   case upstreamFailure
@@ -41,7 +41,7 @@ public enum Cause: UInt8, Hashable, Sendable, CaseIterable {
     .nameServiceFailure, .diskPressure,
   ]
 
-  /// The snake_case name of the cause, as used in files.
+  /// The snake_case name of the cause, for machine-readable input and output.
   public var word: String {
     switch self {
     case .nodeDegraded: "node_degraded"
@@ -84,12 +84,13 @@ public enum Remedy: UInt8, Hashable, Sendable, CaseIterable {
   case release
   /// Identity remediations: renew this node's SVID, re-attest this node, or revoke the SVID that a peer presented.
   case renew, reattest, revoke
-  /// Puts a spare node into service, or turns this node back into a spare.
+  /// Scaling remediations: `scaleUp` puts a spare node into service, and `scaleDown` turns this node back into a
+  /// spare.
   case scaleUp, scaleDown
   case clearCache
   /// Degrades gracefully: this node stops waiting for the failing dependency (the subject).
   case degrade
-  /// Redirects this node's calls to the other upstream nodes.
+  /// Redirects this node's calls from a failing upstream node to the other upstream nodes.
   case reweight
 
   /// The name of the remediation in scenarios and reports.
@@ -139,10 +140,12 @@ public struct RemedySet: OptionSet, Hashable, Sendable {
 /// A cause found by the Analyze phase, and the node that it concerns.
 public struct Diagnosis: Hashable, Sendable {
   public let cause: Cause
-  /// The observed node, a peer, the other end of a link, or a dependency.
+  /// The node that the diagnosis concerns. May be the observed node itself, a peer, a link's remote end or a
+  /// dependency.
   public let subject: NodeID
-  /// The severity, from 1 to 1,000,000 ppm: the position of the worst symptom between its limit and the worst
-  /// possible value. For `nodeDegraded`, at least the fraction of affected links.
+  /// The severity, from 1 to 1,000,000 ppm. It measures how far the worst symptom has moved from its limit toward
+  /// its worst possible value. For `nodeDegraded`, the severity is at least the fraction of links that are
+  /// affected.
   let severity: Int64
   /// The series that led to the diagnosis, in ascending order; empty for `recovered`.
   let symptoms: [Series]
@@ -164,10 +167,10 @@ extension Diagnosis {
 
 /// The health of a node, derived from its incidents.
 public enum Mode: UInt8, Hashable, Sendable, CaseIterable {
-  /// There is no incident.
+  /// The node has no open incidents.
   case healthy
   case degraded
-  /// An incident that is not contained has a severity of 500,000 ppm or more, or has the cause `nodeDown`,
+  /// At least one uncontained incident is severe: its severity is 500,000 ppm or more, or its cause is `nodeDown`,
   /// `nodeDegraded` or `memoryPressure`.
   case critical
   /// The remediations are applied, and only their verification remains.

@@ -6,7 +6,7 @@ public struct ActionResult: Hashable, Sendable {
   public let remedy: Remedy
   public let subject: NodeID
   public let outcome: ActionOutcome
-  /// When the first attempt began.
+  /// The start time of the action's first attempt.
   public let began: Instant
 }
 
@@ -14,7 +14,7 @@ public struct ActionResult: Hashable, Sendable {
 public struct Executor: Hashable, Sendable {
   struct Action: Hashable, Sendable {
     enum Phase: Hashable, Sendable {
-      /// The rate limit or a breaker prevents the action from starting.
+      /// The rate limit or a circuit breaker prevents the action from starting.
       case blocked
       case trying(UInt8)
       case waiting(after: UInt8, until: Instant)
@@ -35,17 +35,17 @@ public struct Executor: Hashable, Sendable {
   private var actions: ContiguousArray<Action> = []
   /// The start times of the most recent actions, at most `rateLimit` entries.
   private var starts: ContiguousArray<Instant> = []
-  /// The breakers that are not in their initial state, in the order in which their latest actions ended.
+  /// The circuit breakers that are not in their initial state, least recently updated first.
   private var breakers: ContiguousArray<Breaker> = []
-  /// The earliest time at which a blocked action may start; nil if no action is blocked, or if blocked actions only
-  /// wait for a running action.
+  /// The earliest time at which a blocked action may start. It is nil if no action is blocked, or if all blocked
+  /// actions are waiting for another action to finish rather than for a specific time.
   private var blockedUntil: Instant?
 
   public init() {}
 
   public var isIdle: Bool { actions.isEmpty }
 
-  /// The next time at which `advance` has something to do even if no event occurs.
+  /// The time at which `advance` must be called next, even if no event occurs.
   public var nextWake: Instant? {
     var next = blockedUntil
     for action in actions {
@@ -58,7 +58,8 @@ public struct Executor: Hashable, Sendable {
     return next
   }
 
-  /// The action that applies this remediation to this subject, whether it is running or waiting; nil if there is none.
+  /// Returns the ticket of the running or queued action that applies `remedy` to `subject`, or nil if there is
+  /// none.
   func ticket(_ remedy: Remedy, _ subject: NodeID) -> Ticket? {
     actions.first { $0.remedy == remedy && $0.subject == subject }?.ticket
   }
@@ -133,8 +134,8 @@ public struct Executor: Hashable, Sendable {
 
   // MARK: Results
 
-  /// Handles the outcome of an attempt. Outcomes of any but the current attempt are ignored. Returns the action's
-  /// result if the action ended.
+  /// Handles the outcome of an action's current attempt, and ignores stale outcomes. Returns the action's result if
+  /// the action ended.
   public mutating func completed(
     _ ticket: Ticket, attempt: Int, _ outcome: ActionOutcome, at now: Instant, _ settings: LoopSettings,
     _ effects: inout Outbox<LoopEffect>
@@ -165,7 +166,8 @@ public struct Executor: Hashable, Sendable {
     return true
   }
 
-  /// Cancels all actions, including attempts in progress. The breakers do not count them.
+  /// Cancels all actions, including attempts in progress. The circuit breakers do not count cancellations as
+  /// failures.
   mutating func cancelAll(_ effects: inout Outbox<LoopEffect>) {
     for action in actions where !action.isBlocked {
       effects.append(.report(.ended(action.ticket, action.remedy, action.subject, .failed, for: action.incident)))

@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 
-/// Learned thresholds in ppm of their defaults, from 900,000 to 1,000,000. They can make a node more sensitive than the
-/// defaults, but never less.
+/// The learned detection thresholds, in ppm of their default values (900,000 to 1,000,000). Learning can only make
+/// detection more sensitive.
 public struct Thresholds: Hashable, Sendable {
   public static let range: ClosedRange<Int64> = 900_000...1_000_000
 
@@ -47,7 +47,8 @@ public struct Experience: Hashable, Sendable {
   public struct Record: Hashable, Sendable {
     public var tries: Int64
     public var successes: Int64
-    /// The time from the first attempt to verification, in ms, summed over all successes.
+    /// The total time that all successful remediations took, in milliseconds. Each is measured from the first
+    /// attempt until its effect was verified.
     public var milliseconds: Int64
 
     public init(tries: Int64 = 0, successes: Int64 = 0, milliseconds: Int64 = 0) {
@@ -96,11 +97,12 @@ public struct LoopContext: Hashable, Sendable {
   public var isDecider: Bool
   /// Whether this node is failed over or quarantined.
   public var isOutOfService: Bool
-  /// The peers that are out of service, in any order. Only used by the decider.
+  /// The peers that are out of service, in any order. Used only if `isDecider` is true.
   public var outOfService: [NodeID]
-  /// Which of `scaleUp` and `clearCache` are possible now.
+  /// The optional remediations (`scaleUp` and `clearCache`) that are currently available.
   public var possible: RemedySet = []
-  /// Whether this node is out of service while the nodes in service are overloaded.
+  /// Whether this node's capacity is needed: the node is out of service, and the nodes that are in service are
+  /// overloaded.
   public var isNeeded = false
 
   public init(

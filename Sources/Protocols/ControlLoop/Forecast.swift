@@ -4,7 +4,8 @@ import FaultlinePrimitives
 /// information that is available locally on the node.
 public struct Situation: Hashable, Sendable {
   public enum Quantity: Int, CaseIterable, Sendable {
-    /// The request arrival rate per 1,000 s, and the CPU time per request in µs.
+    /// `arrivals` is the number of requests that arrive per 1,000 seconds. `work` is the CPU time per request, in
+    /// microseconds.
     case arrivals, work
     /// The fraction of the CPU that other processes use, in ppm.
     case foreignLoad
@@ -13,14 +14,14 @@ public struct Situation: Hashable, Sendable {
     /// Memory usage, in ppm of the memory limit: the total, the baseline that a restart does not free, the usage
     /// per request, the cache size, and the growth per second that requests do not explain.
     case memory, idleMemory, requestMemory, cacheMemory, memoryGrowth
-    /// The fraction of requests that fail because of the subject, if that is a dependency, in ppm.
+    /// The fraction of requests that fail because of the diagnosed dependency, in ppm.
     case failures
     /// The number of nodes in service.
     case servingNodes
     /// The assumed duration of a restart, in µs.
     case restartTime
-    /// The number of requests and responses that the node forwards for other nodes per 1,000 s, and how long routes
-    /// keep using the node after it crashes, in µs.
+    /// `forwarded` is the number of requests and responses that the node forwards for other nodes per 1,000 s.
+    /// `rerouteTime` is how long traffic is still routed through the node after it crashes, in µs.
     case forwarded, rerouteTime
     /// The fraction of the CPU that is in use, in ppm.
     case cpu
@@ -37,8 +38,8 @@ public struct Situation: Hashable, Sendable {
     case absentShare
     /// Whether removing this node would partition the mesh: 1,000,000 ppm if so, otherwise 0.
     case cutVertex
-    /// The fraction of requests that the node's median link drops or delays, minus twice the typical value among
-    /// its neighbors, in ppm.
+    /// How much worse the node's links are than its neighbors' links, in ppm. This is the fraction of requests that
+    /// the node's median link drops or delays, minus twice the typical fraction for its neighbors.
     case linkExcess
   }
 
@@ -52,7 +53,7 @@ public struct Situation: Hashable, Sendable {
     set { values[quantity.rawValue] = min(max(newValue, 0), 1 << 40) }
   }
 
-  /// A quantity in natural units: requests, seconds, requests per second, or a share from 0 to 1.
+  /// Returns a quantity in its natural unit: requests, seconds, requests per second, or a fraction from 0 to 1.
   public func value(_ quantity: Quantity) -> Double {
     switch quantity {
     case .backlog, .admitted, .servingNodes: Double(self[quantity])
@@ -71,11 +72,11 @@ public struct Situation: Hashable, Sendable {
 /// cannot know whether a remediation will fix the cause, so both outcomes are simulated and weighted by the past
 /// success rate.
 package struct Forecast {
-  /// Losses that differ by at most this amount are treated as equal.
+  /// Two predicted request loss rates are treated as equal if they differ by at most this amount.
   static let tolerance = 0.01
   private static let step = 0.1, horizon = 60.0
-  /// The time for a coordinator group decision to reach the nodes, in seconds. Measured as 0.06 to 0.15 s in
-  /// `scenarios/mesh`.
+  /// The assumed time for a coordinator group decision to reach the nodes, in seconds. The value is rounded up from
+  /// the 0.06 to 0.15 s measured in `scenarios/mesh`.
   private static let decision = 0.2
   /// The cost of a degraded response, as a fraction of the cost of a lost request.
   private static let degradation = 0.25
@@ -90,7 +91,7 @@ package struct Forecast {
     self.settings = settings
   }
 
-  /// Returns the expected number of lost requests, as a fraction of the requests for the subject's keys.
+  /// Returns the fraction of requests expected to be lost, among the requests for keys owned by the affected node.
   ///
   /// - Parameter remedy: the remediation to simulate, or nil for no action.
   package func loss(after remedy: Remedy?) -> Double {

@@ -1,6 +1,7 @@
 @_exported import FaultlinePrimitives
 
-/// A replacement for phases of the control loop. A type adopts `RemedyPlanner`, `FaultAnalyzer`, both, or `LoopController`.
+/// A custom policy that replaces one or more phases of the control loop. Adopt `RemedyPlanner` to replace planning,
+/// `FaultAnalyzer` to replace analysis, or both. Adopt `LoopController` to replace the entire loop.
 ///
 /// Each node that runs a loop has its own copy of the policy, and gets a fresh copy when it restarts. A run is
 /// deterministic only if the policy's results depend solely on its arguments and its own state. If the policy
@@ -37,8 +38,8 @@ extension RemedyPlanner {
 
 /// A policy that replaces the Analyze phase.
 public protocol FaultAnalyzer: HealingPolicy {
-  /// Returns all current faults. Called once per cycle for each node. An incident stays open as long as its fault
-  /// is returned.
+  /// Diagnoses the faults that are currently present. Called once per cycle for each node. An incident stays open
+  /// as long as this method keeps returning its diagnosis.
   mutating func analyze(_ observation: NodeObservation, _ context: inout PolicyContext) throws -> [Diagnosis]
 }
 
@@ -71,13 +72,13 @@ public struct PolicyContext: Sendable {
 public struct NodeObservation: Hashable, Sendable {
   /// The observed node.
   public let node: NodeID
-  /// The measurements of the node itself.
+  /// The node's own load and resource measurements.
   public var situation = Situation()
-  /// All fresh measurements, which include those of the node's links and dependencies, and the liveness of dead peers.
+  /// All current readings, including link metrics, dependency metrics and the liveness of dead peers.
   public let readings: [Reading]
   /// Whether the node is failed over or quarantined.
   public let isOutOfService: Bool
-  /// The remediations that are running, or stay in effect until they are revoked.
+  /// The remediations that are currently running or still in effect.
   public let active: [Command]
 }
 
@@ -85,7 +86,7 @@ public struct NodeObservation: Hashable, Sendable {
 public struct Command: Hashable, Sendable {
   /// The remediation to apply or revoke.
   public let remedy: Remedy
-  /// The observed node, a peer, the other end of a link, or a dependency.
+  /// The target of the remediation. May be the observed node itself, a peer, a link's remote end or a dependency.
   public let subject: NodeID
   /// Whether the command revokes the remediation instead of applying it.
   public let revokes: Bool
@@ -113,7 +114,8 @@ public struct PolicyError: Error, CustomStringConvertible {
   public init(_ description: String) { self.description = description }
 }
 
-/// A `HealingPolicy` with the phases that it replaces. Policies with the same name are equal.
+/// A `HealingPolicy`, together with the control loop phases whose built-in logic it replaces. Policies with the
+/// same name are equal.
 public struct Policy: Hashable, Sendable {
   public enum Phase: String, Sendable, CaseIterable { case plan, analysis, loop }
 

@@ -36,15 +36,15 @@ public struct Incident: Hashable, Sendable {
 
   /// The escalation level: the number of remediations that failed or were ineffective.
   public internal(set) var level = 0
-  /// The number of completed passes through the remediations.
+  /// The number of completed passes through the list of candidate remediations.
   public internal(set) var round = 0
-  /// The remediations tried in the current pass.
+  /// The remediations already tried in the current pass through the candidates.
   public internal(set) var tried: RemedySet = []
   /// The remediations that the caller rejected as not applicable.
   public internal(set) var refused: RemedySet = []
   /// The revocable remediations that have been applied and not revoked.
   public internal(set) var inForce: RemedySet = []
-  /// The remediation that was chosen last.
+  /// The most recently chosen remediation.
   public internal(set) var remedy: Remedy?
   /// Whether an action was completed for this incident.
   public internal(set) var hasActed = false

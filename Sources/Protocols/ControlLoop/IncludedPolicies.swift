@@ -5,10 +5,11 @@ extension Policy {
   public static let rules = Policy(FirstRemedy(name: "rules"))
   /// Chooses the mildest untried remediation that the measurements justify.
   public static let guarded = Policy(Guarded())
-  /// Chooses the justified remediation with the best past success rate and speed, and occasionally explores a
-  /// random one.
+  /// Chooses the remediation in `Question.justifiedRemedies` with the best past success rate and speed.
+  /// Occasionally chooses at random, to explore alternatives.
   public static let experience = Policy(ByExperience())
-  /// Chooses the justified remediation that loses the fewest requests in a `Forecast`.
+  /// A policy that runs a `Forecast` for each remediation in `Question.justifiedRemedies`, and chooses the one with
+  /// the fewest predicted lost requests.
   public static let whatIf = Policy(WhatIf())
 
   package static let included = [none, rules, guarded, experience, whatIf]
@@ -51,7 +52,8 @@ private struct ByExperience: RemedyPlanner {
 private struct WhatIf: RemedyPlanner {
   let name = "what_if"
 
-  /// Returns the time to simulate each candidate plus the no-action case, or zero if there is no choice to make.
+  /// Returns the time needed to simulate each candidate remediation and the option of doing nothing. Returns zero
+  /// if there is no choice to make.
   func time(toAnswer question: Question, _ settings: LoopSettings) -> Nanoseconds {
     let count = question.justifiedRemedies.count
     return count > 1 ? settings.simulationTime * Int64(count + 1) : .zero
@@ -74,11 +76,12 @@ private struct WhatIf: RemedyPlanner {
 }
 
 extension Question {
-  /// The offered remediations that cannot cost much more than the fault itself, in their original order.
+  /// The candidate remediations, in their original order, without those that could do much more harm than the fault
+  /// itself.
   ///
-  /// A symptom alone never justifies a costly remediation. Requests must be affected, and a node leaves service
-  /// only if the other nodes have capacity for its keys. Envoy's outlier detection and Kubernetes disruption
-  /// budgets limit remediation for the same reason.
+  /// A symptom alone never justifies a costly remediation: the fault must also affect requests. In addition, a node
+  /// is taken out of service only if the other nodes have capacity for its keys. Envoy's outlier detection and
+  /// Kubernetes disruption budgets apply similar limits.
   public var justifiedRemedies: [Remedy] {
     guard situation.isMeasured else { return remedies }
     return remedies.filter { remedy in
@@ -99,7 +102,7 @@ extension Question {
     situation.value(.latency) > situation.value(.timeout) / 2 || situation.value(.unserved) > 0.05
   }
 
-  /// Whether the CPU capacity left to the node can serve less than half of its requests.
+  /// Whether other processes use so much CPU that the node can serve less than half of its requests.
   private var isStarved: Bool {
     2 * (1 - situation.value(.foreignLoad)) < situation.value(.arrivals) * situation.value(.work)
   }
@@ -118,8 +121,8 @@ extension Question {
     }
   }
 
-  /// The maximum projected peer load at which the peers may take over a node's keys. The cheaper the fault and the
-  /// more nodes are already out of service, the more headroom is reserved for additional traffic and faults.
+  /// The maximum projected CPU utilization at which peers may take over a node's keys. The limit is lower for less
+  /// harmful faults and when more nodes are out of service, to leave headroom for additional traffic and faults.
   private var maxPeerLoad: Double {
     switch cause {
     case .nodeDown: 0.9

@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 
 /// The status report that a node sends to the `Supervisor` that runs its loop. Except for `samples` and
-/// `forgotten`, each status contains the full state, so a lost status is superseded by the next one.
+/// `forgotten`, each report contains the full state, so a lost report is superseded by the next one.
 public struct NodeStatus: Hashable, Sendable {
   /// A sample value in the metric's unit. Has no timestamp, because the clocks of different nodes are not
   /// comparable.
@@ -16,15 +16,15 @@ public struct NodeStatus: Hashable, Sendable {
   }
 
   public var stamp = SequenceStamp()
-  /// Identifies the session by the stamp of its first status. A session starts when the node starts or switches
-  /// supervisors.
+  /// The session ID, which is the sequence stamp of the session's first status report. A session starts when the
+  /// node starts or switches supervisors.
   public var session = SequenceStamp()
-  /// The measurements since the last status, and the series that have ended since then.
+  /// The samples taken since the last status report. `forgotten` lists the series that were removed in that period.
   public var samples: [Value] = []
   public var forgotten: [Series] = []
   /// The Boolean series whose current value is 0, such as the liveness of dead peers.
   public var failing: [Series] = []
-  /// The node's loop context. Its `experience` is empty, because the supervisor uses its own.
+  /// The node's loop context. Its `experience` field is empty, because the supervisor fills it in locally.
   public var context = LoopContext()
   /// The version of the coordinator group's state on which `context.isOutOfService` is based. Set by the caller.
   public var version: UInt64 = 0
@@ -32,18 +32,18 @@ public struct NodeStatus: Hashable, Sendable {
   public var situation: Situation?
   /// How long ago the node restarted itself, for each restart that counts toward the `RemedyLimit`.
   public var restarts: [Nanoseconds] = []
-  /// The stamp of the last directive from this supervisor that the node applied, and that directive's actions with
-  /// their outcomes so far.
+  /// The sequence stamp of the last directive that the node applied from this supervisor. `actions` lists that
+  /// directive's actions and their outcomes so far.
   public var applied: SequenceStamp?
   public var actions: [Directive.Action] = []
 
   public init() {}
 }
 
-/// The complete desired state that a `Supervisor` sends to a node. Duplicate and lost directives are therefore
-/// harmless.
+/// A message from a `Supervisor` that tells a node which actions to run. Each directive contains the complete
+/// desired state, so duplicate and lost directives are harmless.
 public struct Directive: Hashable, Sendable {
-  /// One attempt of an action.
+  /// A single attempt to apply a remediation.
   public struct Action: Hashable, Sendable {
     public let ticket: Ticket
     public let attempt: UInt8
@@ -67,8 +67,8 @@ public struct Directive: Hashable, Sendable {
   }
 
   public var stamp = SequenceStamp()
-  /// The session that the directive belongs to. The node ignores directives from earlier sessions, so it never
-  /// repeats a restart.
+  /// The session that the directive belongs to. The node ignores directives from earlier sessions, so a stale
+  /// directive cannot restart it a second time.
   public var session = SequenceStamp()
   /// The sampling interval. Must be positive.
   public var interval: Nanoseconds
@@ -93,17 +93,17 @@ public struct SequenceStamp: Hashable, Comparable, Sendable {
   }
 }
 
-/// Replaces the `ControlLoop` on a node whose loop runs on a `Supervisor`. A pure state machine that forwards
-/// measurements and translates directives into the effects that a local loop would emit. The agent makes no
-/// decisions.
+/// A pure state machine that takes the place of a node's `ControlLoop` when a remote `Supervisor` runs the loop.
+/// The agent makes no decisions: it forwards measurements to the supervisor, and translates the supervisor's
+/// directives into the effects that a local loop would emit.
 public struct LoopAgent: Sendable {
-  /// The latest measurements, for the node's own metrics.
+  /// The latest readings, kept locally so that the node can report them as metrics.
   public private(set) var monitor = Monitor()
-  /// The next status to send.
+  /// The next status report to send to the supervisor.
   private var status = NodeStatus()
   private var hasChanges = false
   private var restarts: [Instant] = []
-  /// The supervisor to which the last status was sent.
+  /// The supervisor to which the last status report was sent.
   private var supervisor: NodeID?
   private var directedInterval: Nanoseconds
   private let criticalInterval: Nanoseconds
@@ -114,8 +114,8 @@ public struct LoopAgent: Sendable {
     criticalInterval = settings.criticalInterval
   }
 
-  /// The time until the next cycle. Shortened while a Boolean metric is failing, so that a lost status is replaced
-  /// quickly.
+  /// The time until the next cycle. Shortened while a Boolean metric is failing, so that a lost status report is
+  /// replaced quickly.
   public var interval: Nanoseconds {
     status.failing.isEmpty ? directedInterval : min(directedInterval, criticalInterval)
   }
@@ -166,8 +166,8 @@ public struct LoopAgent: Sendable {
     hasChanges = true
   }
 
-  /// Returns the status to send, or nil if nothing changed. After this call, only directives from `supervisor` are
-  /// applied.
+  /// Returns the status report to send, or nil if nothing changed. After this call, only directives from
+  /// `supervisor` are applied.
   public mutating func nextStatus(for supervisor: NodeID, at now: Instant) -> NodeStatus? {
     guard exchange(&hasChanges, with: false) || supervisor != self.supervisor else { return nil }
     status.stamp.number &+= 1
@@ -189,7 +189,7 @@ public struct LoopAgent: Sendable {
   /// Emits the effects that bring the node into the directive's desired state.
   public mutating func receive(_ directive: Directive, from source: NodeID, _ effects: inout Outbox<LoopEffect>) {
     guard source == supervisor else { return }
-    // Acknowledges every directive, because the last status may have been lost.
+    // Acknowledges every directive, because the last status report may have been lost.
     hasChanges = true
     guard directive.session == status.session else { return }
     if let applied = status.applied, directive.stamp <= applied { return }

@@ -26,13 +26,14 @@ public enum LoopEffect: Hashable, Sendable {
   case revoke(Remedy, NodeID)
   /// The action timed out, and the caller must abort it.
   case abandon(Ticket)
-  /// The host must call `wake` once this time has passed. There is only one timer, and setting it again replaces it.
+  /// The caller must call `wake` after the given delay. The loop has a single timer, so this replaces any earlier
+  /// deadline.
   case setTimer(after: Nanoseconds)
   /// The caller must send the question to an `Advisor` and pass the response to `advised`. Either message may be
   /// lost.
   case ask(Question)
-  /// The caller must add the node's situation to the observation, send it to an `Advisor`, and pass the response to
-  /// `decided`.
+  /// The caller must fill in the observation's `situation`, send the observation to an `Advisor`, and pass the
+  /// response to `decided`.
   case consult(NodeObservation)
   case report(Report)
 }
@@ -46,20 +47,21 @@ public enum Report: Hashable, Sendable {
   case closed(Incident.ID, Cause, NodeID, after: Nanoseconds)
   /// The fault persists but is mitigated.
   case contained(Incident.ID, Cause, NodeID, after: Nanoseconds)
-  /// The incident ends without having been resolved, because another one explains its symptoms, or because this node is
+  /// The incident ended unresolved, either because another incident explains its symptoms or because this node is
   /// no longer responsible for it.
   case withdrawn(Incident.ID, Cause, NodeID)
   case began(Ticket, Remedy, NodeID, for: Incident.ID)
   case ended(Ticket, Remedy, NodeID, ActionOutcome, for: Incident.ID)
-  /// Whether a remediation was effective for a cause, and the time from the first attempt to verification. Counts
-  /// as one attempt in `Experience`.
+  /// Reports whether a remediation was effective against a cause. `took` is the time from the first attempt until
+  /// verification. `Experience` counts each such report as one attempt.
   case checked(Cause, Remedy, success: Bool, took: Nanoseconds)
-  /// A remediation failed or was ineffective.
+  /// The incident was escalated to the given level, because a remediation failed or was ineffective.
   case escalated(Incident.ID, level: Int)
   /// The incident needs an operator's attention and stays open. Reported once per incident.
   case handedOver(Incident.ID, HandOver)
   case changedMode(Mode)
-  /// A learned threshold changed. The new value is in ppm of the default, from 900,000 to 1,000,000.
+  /// The learned threshold of a metric changed. The new value is given in parts per million of the default
+  /// threshold, and ranges from 900,000 to 1,000,000.
   case threshold(Metric, ppmOfDefault: Int64)
 }
 
@@ -71,7 +73,7 @@ public enum HandOver: Hashable, Sendable {
   case harmful
   /// Three advisors in a row did not respond.
   case unanswered
-  /// The subject reached the `RemedyLimit` for disruptive remediations.
+  /// The affected node reached the `RemedyLimit` for disruptive remediations.
   case limit
   /// The given number of nodes need a disruptive remediation at the same time.
   case storm(nodes: Int)

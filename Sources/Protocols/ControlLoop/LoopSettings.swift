@@ -1,6 +1,7 @@
 import FaultlinePrimitives
 
-/// Absolute limits of metrics; nil for a metric that has none.
+/// The absolute thresholds above which metrics count as abnormal. A nil value means that the metric has no absolute
+/// threshold.
 public struct LoopLimits: Hashable, Sendable {
   /// The limits for CPU, memory and queue utilization and for packet loss, in ppm.
   public var cpu: Int64? = 900_000
@@ -25,48 +26,50 @@ public struct LoopLimits: Hashable, Sendable {
   }
 }
 
-/// The control loop settings, shared by all nodes of a group. Fractions are in ppm. Defaults without a cited source
-/// are taken from an earlier system.
+/// The control loop settings, shared by all nodes of a group. Fractions are in parts per million (ppm). Unless a
+/// source is cited, a default value was carried over from an earlier self-healing system.
 public struct LoopSettings: Hashable, Sendable {
-  /// The time between cycles in each mode. At most `criticalInterval` while a threshold breach awaits confirmation.
+  /// The interval between control loop cycles, with one setting for each health mode. While a threshold breach
+  /// awaits confirmation, the interval is capped at `criticalInterval`.
   public package(set) var healthyInterval = Nanoseconds.seconds(60)
   public package(set) var degradedInterval = Nanoseconds.seconds(15)
   public package(set) var criticalInterval = Nanoseconds.seconds(3)
   public package(set) var recoveringInterval = Nanoseconds.seconds(5)
-  /// The minimum age of a stale sample.
+  /// The minimum age at which a sample can be considered stale.
   public let staleFloor = Nanoseconds.seconds(5)
-  /// The number of intervals of the current mode after which a sample is stale.
+  /// The number of cycle intervals after which a sample is considered stale.
   public let staleIntervals = 3
 
   /// The metric limits, before scaling by the learned thresholds.
   public package(set) var limits = LoopLimits()
   public package(set) var detector = ChangeDetector.threshold
-  /// A symptom ends when the value is below this fraction of its limit.
+  /// A symptom clears when its metric falls below this fraction of the limit, in parts per million.
   public let endShare: Int64 = 900_000
-  /// The number of consecutive samples that begin or end a symptom.
+  /// The number of consecutive samples required to confirm or clear a symptom.
   public let confirmations = 2
-  /// The adaptive latency limit is at least the mean plus this many mean deviations. The adaptive limit applies
-  /// only if no absolute limit is set.
+  /// How far the adaptive latency limit must be above the mean latency, as a multiple of the mean deviation. The
+  /// adaptive limit applies only if no absolute limit is set.
   public let latencyDeviations = 6
-  /// The adaptive latency limit is at least the mean times this factor.
+  /// The minimum ratio of the adaptive latency limit to the mean latency.
   public let latencyFactor = 4
-  /// The adaptive latency limit is at least the mean plus this margin.
+  /// The minimum margin between the mean latency and the adaptive latency limit.
   public let latencyMargin = Nanoseconds.milliseconds(50)
-  /// The number of samples that are needed for a valid mean.
+  /// The number of samples required before the baseline of a series is used.
   public let baselineSamples = 5
-  /// The minimum fraction of the CPU load, in ppm, that the node's own work must cause to rule out a runaway.
+  /// The minimum fraction of the CPU load, in ppm, that must come from the node's own work. If the fraction is
+  /// lower, a runaway process is suspected.
   public let ownShare: Int64 = 600_000
   /// How long a node that is out of service must be healthy to count as recovered. Each relapse doubles this time, up
   /// to eight times the original.
   public package(set) var healthyPeriod = Nanoseconds.seconds(10)
-  /// A node has relapsed if it is out of service again within this time.
+  /// If a node leaves service again within this time after returning to service, this counts as a relapse.
   public let relapseWindow = Nanoseconds.seconds(300)
 
   /// The remediations that are allowed.
   public package(set) var remedies = RemedySet.all
   /// The minimum time between the end of a remediation and its next use on the same subject.
   public package(set) var cooldown = Nanoseconds.seconds(30)
-  /// The maximum number of passes through the remediations.
+  /// The maximum number of passes through an incident's candidate remediations.
   public let rounds = 2
   public package(set) var policy = Policy.rules
   /// The virtual time that the policy takes for each decision.
@@ -88,12 +91,12 @@ public struct LoopSettings: Hashable, Sendable {
   public package(set) var storm: StormRule?
   /// How long the loop waits for a completed action to take effect before it escalates.
   public package(set) var remedyTimeout = Nanoseconds.seconds(15)
-  /// The delay before an exhausted incident is retried.
+  /// The delay before the loop retries an incident that ran out of remediations.
   public let retryExhausted = Nanoseconds.seconds(120)
   /// The minimum request success rate at which a node's service counts as recovered, in ppm.
   public let serviceTarget: Int64 = 950_000
 
-  /// The maximum number of attempts of one action.
+  /// The maximum number of attempts per action.
   public package(set) var tries = 3
   /// The base retry delay. The actual delay is this value times the number of failed attempts.
   public let retryWait = Nanoseconds.seconds(1)
@@ -102,16 +105,16 @@ public struct LoopSettings: Hashable, Sendable {
   /// The maximum number of actions that may begin within `rateWindow`.
   public package(set) var rateLimit = 10
   public let rateWindow = Nanoseconds.seconds(60)
-  /// The number of consecutive failed actions that open a remediation's breaker.
+  /// The number of consecutive failed actions that open a remediation's circuit breaker.
   public let breakerFailures = 5
-  /// The time after which an open breaker becomes half-open.
+  /// The time after which an open circuit breaker becomes half-open.
   public let breakerOpen = Nanoseconds.seconds(60)
-  /// The number of consecutive successful actions that close a half-open breaker.
+  /// The number of consecutive successful actions that close a half-open circuit breaker.
   public let breakerSuccesses = 2
 
   public static let standard = LoopSettings()
 
-  /// The time between two cycles in this mode.
+  /// Returns the time between loop cycles in the given mode.
   public func interval(_ mode: Mode) -> Nanoseconds {
     switch mode {
     case .healthy: healthyInterval
@@ -124,8 +127,8 @@ public struct LoopSettings: Hashable, Sendable {
   /// The age at which a sample counts as missing.
   public func staleAfter(_ mode: Mode) -> Nanoseconds { max(interval(mode) * Int64(staleIntervals), staleFloor) }
 
-  /// The highest value that is not a symptom; nil if the metric has no limit, or if there are too few samples to derive
-  /// one.
+  /// Returns the threshold above which the reading counts as abnormal. Returns nil if the metric has no limit or
+  /// there are too few samples to derive one.
   public func limit(of reading: Reading, _ thresholds: Thresholds) -> Int64? {
     let metric = reading.series.metric
     guard let base = limits[metric] ?? (metric == .latency ? adaptiveLimit(reading) : nil) else { return nil }

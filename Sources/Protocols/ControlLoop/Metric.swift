@@ -15,24 +15,27 @@ public enum Metric: UInt8, Hashable, Sendable, CaseIterable {
   case latency
   /// The packet loss rate on the link from a neighbor, in ppm.
   case loss
-  /// Whether a peer is alive: 1 if it is, 0 if it is dead. Reported when it changes, and therefore never stale.
+  /// Whether a peer is alive: 1 if it is, 0 if it is dead. The value is reported whenever it changes, so the latest
+  /// sample never becomes stale.
   case liveness
-  /// The fraction of requests, made or served by this node, that succeeded in time, in ppm.
+  /// The fraction of this node's requests that succeeded in time, in ppm. Covers both the requests that the node
+  /// made and those that it served.
   case service
-  /// 0 if this node's SVID is about to expire or has expired, otherwise 1.
+  /// Whether this node's SVID is valid: 0 if it expired or is about to expire, otherwise 1.
   case validity
-  /// 0 if this node's identity is revoked, otherwise 1.
+  /// Whether this node is attested: 0 if its identity is revoked, otherwise 1.
   case attestation
-  /// 0 if a peer presented a forged identity or another node's identity, otherwise 1.
+  /// Whether a peer is trusted: 0 if it presented a forged identity or another node's identity, otherwise 1.
   case trust
-  /// The fraction of calls to the subject that failed or were too slow, in ppm. For `disk`, the calls are syncs and
-  /// the subject is this node.
+  /// The fraction of calls to a dependency that failed or were too slow, in ppm. For `disk`, the calls are this
+  /// node's disk syncs.
   case upstream, nameService, disk
-  /// 0 if this node is a spare that is in service and not needed, otherwise 1.
+  /// Whether this node is needed. The value is 0 for a spare node that is in service but no longer needed, and 1
+  /// otherwise.
   case demand
 
-  /// Whether the metric is Boolean (1 or 0) and reported only when it changes. A single sample of 0 is a symptom
-  /// and never becomes stale.
+  /// Whether the metric is Boolean (1 or 0) and reported only when it changes. For such a metric, a single sample
+  /// of 0 counts as a symptom, and the sample does not expire.
   var isCondition: Bool {
     switch self {
     case .liveness, .validity, .attestation, .trust, .demand: true
@@ -54,7 +57,7 @@ public enum Metric: UInt8, Hashable, Sendable, CaseIterable {
     }
   }
 
-  /// The highest value that is stored. Samples are clamped to the range from 0 to this value.
+  /// The maximum value of the metric. Samples are clamped to the range from 0 to this value.
   public var ceiling: Int64 {
     switch self {
     case .latency: 1_000_000_000_000
@@ -63,7 +66,8 @@ public enum Metric: UInt8, Hashable, Sendable, CaseIterable {
     }
   }
 
-  /// Whether the metric has a threshold that is learned, and that a `ChangeDetector` can lower.
+  /// Whether the metric has an adaptive threshold. The control loop learns such a threshold over time, and a
+  /// `ChangeDetector` can lower it.
   public var hasThreshold: Bool {
     switch self {
     case .cpu, .memory, .queue, .latency, .loss: true
@@ -75,7 +79,7 @@ public enum Metric: UInt8, Hashable, Sendable, CaseIterable {
 /// Identifies a time series: one metric of one subject.
 public struct Series: Hashable, Comparable, Sendable {
   public let metric: Metric
-  /// This node, the neighbor at the other end of a link, or a peer.
+  /// The node that the metric describes: the local node, a link's remote end or a peer.
   public let subject: NodeID
 
   @inlinable
@@ -111,8 +115,8 @@ public struct SymptomObservation: Hashable, Sendable {
   public let series: Series
   /// The measured value, in the metric's unit.
   public let value: Int64
-  /// The threshold above which the value is a symptom. When an incident closes, this may instead be the lower
-  /// threshold at which the symptom clears.
+  /// The threshold above which the value counts as a symptom. In the report for a closed incident, this may instead
+  /// be the lower threshold that the value had to fall below.
   public let limit: Int64
 
   public init(_ series: Series, _ value: Int64, limit: Int64) {
@@ -128,15 +132,18 @@ public struct Reading: Hashable, Sendable {
   /// The value of the latest sample, in the metric's unit.
   public internal(set) var value: Int64
   public internal(set) var at: Instant
-  /// The time between the previous sample and this one; zero for the first.
+  /// The time between the last two samples; zero if there is only one sample.
   public internal(set) var gap: Nanoseconds = .zero
-  /// The moving average of normal samples, with a weight of 1/8. Only for metrics with a threshold.
+  /// The exponential moving average of the samples that were considered normal. Each new sample has a weight of
+  /// 1/8. Maintained only for metrics that have a threshold.
   public internal(set) var mean: Int64 = 0
-  /// The moving average of the distance of normal samples from the mean, with a weight of 1/8.
+  /// The exponential moving average of how far normal samples deviate from the mean. Each new sample has a weight
+  /// of 1/8.
   public internal(set) var deviation: Int64 = 0
-  /// The number of samples in the mean, up to 255.
+  /// The number of samples that have contributed to `mean`, capped at 255.
   public internal(set) var learned: UInt8 = 0
-  /// The `ChangeDetector` statistic over the samples before the latest one, relative to the mean.
+  /// The running statistic that `ChangeDetector` uses to measure how far the samples have drifted from the mean. It
+  /// does not include the latest sample.
   var drift: Int64 = 0
 
   public init(_ sample: Sample) {

@@ -2,7 +2,7 @@ import FaultlinePrimitives
 
 /// The Monitor phase: stores samples without evaluating them.
 public struct Monitor: Hashable, Sendable {
-  /// The readings of all known series, in ascending order.
+  /// The current reading of each known series, sorted by series.
   public private(set) var readings: ContiguousArray<Reading> = []
 
   public func reading(of series: Series) -> Reading? {
@@ -24,8 +24,8 @@ public struct Monitor: Hashable, Sendable {
     return reading
   }
 
-  /// Adds the latest sample of the series, which must be normal, to its baseline. A Boolean series is removed
-  /// instead.
+  /// Adds the latest sample of a series to the series' baseline. The sample must not be abnormal. A Boolean series
+  /// has no baseline, so its reading is removed instead.
   mutating func learn(_ series: Series) {
     let index = index(of: series)
     guard isKnown(series, at: index) else { return }
@@ -42,7 +42,7 @@ public struct Monitor: Hashable, Sendable {
     index < readings.count && readings[index].series == series
   }
 
-  /// The index of the first reading of this series or a later one.
+  /// Returns the index of `series` in `readings`, or its insertion index if it is absent.
   private func index(of series: Series) -> Int {
     readings.indices.partitioningIndex { readings[$0].series >= series }
   }

@@ -124,7 +124,8 @@ public struct RulePlanner: Planning, Hashable {
     }
   }
 
-  /// Returns the untried remediations of the current pass, or those of the next pass if none are left.
+  /// Returns the remediations not yet tried for the incident. If all have been tried and the settings allow
+  /// repeating them, returns all of them again.
   private func candidates(for incident: Incident, _ context: LoopContext, _ settings: LoopSettings) -> [Remedy] {
     // An out-of-service node returns to service regardless of the policy.
     guard settings.policy != .none || !incident.cause.isFault else { return [] }
@@ -149,7 +150,8 @@ public struct RulePlanner: Planning, Hashable {
     cooldowns.append(Cooldown(remedy: remedy, subject: subject, end: now + settings.cooldown))
   }
 
-  /// Replaces the recorded restarts of a node that count toward the `RemedyLimit`.
+  /// Replaces the recorded restart times of `node` with `moments`. These restarts count toward the rate limit
+  /// `limit`.
   mutating func count(restarts moments: [Instant], of node: NodeID, _ limit: RemedyLimit) {
     counted.removeAll { $0.remedy == .restart && $0.subject == node }
     counted += moments.map { Cooldown(remedy: .restart, subject: node, end: $0 + limit.window) }

@@ -13,21 +13,23 @@ public struct Supervisor: Sendable {
     case report(Report, of: NodeID)
   }
 
-  /// The retransmission interval for a directive that is unacknowledged or has an action without an outcome.
+  /// The interval at which a directive is resent until it is acknowledged and the outcomes of its actions are
+  /// known.
   static let resendTime = Nanoseconds.seconds(1)
 
   private struct Member: Sendable {
     var loop: StandardLoop
-    /// The latest status, and when it arrived.
+    /// The node's latest status report and its arrival time.
     var status: NodeStatus
     var lastStatusAt: Instant
     var directive: Directive
     var resendAt: Instant?
-    /// When the node's incidents are withdrawn unless a status arrives; nil if there is nothing to withdraw or to send.
+    /// The deadline for the node's next status report. If the node misses it, the supervisor withdraws the node's
+    /// incidents. The value is nil if there is nothing to withdraw or resend.
     var withdrawalDeadline: Instant?
 
-    /// Whether the node's status is overdue. Its loop is then paused, because the node may have switched
-    /// supervisors.
+    /// Returns whether the node's status report is overdue. The node's loop is paused in that case, because the
+    /// node may have switched supervisors.
     func isSilent(at time: Instant) -> Bool { time - lastStatusAt > loop.interval + Supervisor.resendTime }
 
     var loopWake: Instant? { loop.nextWake.flatMap { isSilent(at: $0) ? nil : $0 } }
@@ -36,7 +38,7 @@ public struct Supervisor: Sendable {
 
   private let incarnation: UInt32
   private let settings: Boxed<LoopSettings>
-  /// The nodes that have sent a status, sorted by ID.
+  /// The nodes that have sent a status report, sorted by ID.
   private var members: ContiguousArray<Member> = []
   private var advisor = Advisor()
   private var effects = Outbox<LoopEffect>()
@@ -54,7 +56,7 @@ public struct Supervisor: Sendable {
   /// The first error that the policy threw.
   public var policyFailure: String? { advisor.failure }
 
-  /// Returns the control loop for `node`, or nil if the node never sent a status.
+  /// Returns the control loop for `node`, or nil if the node never sent a status report.
   public func loop(of node: NodeID) -> StandardLoop? {
     let index = index(of: node)
     return index < members.count && members[index].loop.id == node ? members[index].loop : nil
@@ -64,7 +66,7 @@ public struct Supervisor: Sendable {
 
   // MARK: Events
 
-  /// Runs a cycle for the node. A status that is not newer than the last one is ignored.
+  /// Handles a node's status report by running one cycle of its loop. Stale and duplicate reports are ignored.
   public mutating func receive(
     _ status: NodeStatus, from node: NodeID, _ experience: Experience, at now: Instant,
     _ outputs: inout Outbox<Output>
@@ -208,7 +210,7 @@ public struct Supervisor: Sendable {
 }
 
 extension ControlLoop {
-  /// Records the measurements in a status, timestamped with its arrival time.
+  /// Records the measurements in a status report, timestamped with its arrival time.
   fileprivate mutating func observe(_ status: NodeStatus, at now: Instant) {
     for series in status.forgotten { forget(series) }
     for sample in status.samples { observe(Sample(sample.series, sample.value, at: now)) }

@@ -3,9 +3,9 @@ import FaultlinePrimitives
 /// A summary of the readings that the Verify phase uses to evaluate an incident.
 struct IncidentEvidence {
   enum Service {
-    /// There is no fresh reading.
+    /// There is no recent reading of the request success rate.
     case unmeasured
-    /// The latest reading is older than the action.
+    /// The request success rate has not been measured since the last action completed.
     case pending
     case good
     case bad
@@ -13,27 +13,27 @@ struct IncidentEvidence {
 
   /// Whether at least one of the incident's series is a confirmed symptom.
   var hasSymptom = false
-  /// Whether one of the incident's series is still a confirmed symptom after a sample taken since the action.
+  /// Whether a sample taken after the last action shows that one of the incident's symptoms persists.
   var isBreaching = false
-  /// Whether samples taken since the action show that none of the incident's series is a symptom.
+  /// Whether samples taken after the last action show that all of the incident's symptoms cleared.
   var isClear = true
   var service = Service.unmeasured
-  /// Whether another incident that is being handled on this node may explain the poor service level.
+  /// Whether the node's poor service level may be explained by a different incident that is still being handled.
   var hasOtherCause = false
 
   var isServiceBad: Bool { service == .bad && !hasOtherCause }
 }
 
 enum IncidentVerdict {
-  /// There is nothing to decide yet.
+  /// The incident stays in its current state for now.
   case wait
   /// The incident needs a remediation.
   case act
-  /// The last action was ineffective.
+  /// The last remediation action was ineffective, so the incident must be escalated.
   case escalate
   /// The fault persists but is mitigated.
   case contain
-  /// The fault is gone.
+  /// The fault is gone, so the incident can be closed.
   case close
   /// Another incident explains the symptoms, or this node is no longer responsible for the incident.
   case withdraw
@@ -77,8 +77,8 @@ extension Incident {
     }
   }
 
-  /// Whether the node's service has recovered. If no action was completed, the symptoms alone decide. A node that is
-  /// out of service has no service to measure.
+  /// Returns whether the node is serving requests normally again. The check is skipped and returns true if no
+  /// remediation has completed, no remediation is left to try, or the node is out of service.
   private func isServiceRestored(_ evidence: IncidentEvidence, _ context: LoopContext) -> Bool {
     if !hasActed || context.isOutOfService { return true }
     if case .exhausted = state { return true }

@@ -17,12 +17,13 @@ public struct WorkloadSelector: TextValue {
   }
 }
 
-/// Grants a SPIFFE ID to the workloads of one agent that match all of the entry's selectors.
+/// A registration entry, which grants a SPIFFE ID to workloads. A workload qualifies if it runs under the entry's
+/// agent and matches all of the entry's selectors.
 public struct RegistrationEntry: Hashable, Sendable, Codable {
   /// The entry's unique name. If empty on creation, the server assigns one.
   public var name = ""
   public var id: SPIFFEID
-  /// The agent that may provide this ID to workloads.
+  /// The SPIFFE ID of the agent that may deliver this entry's SVIDs to workloads.
   public var parent: SPIFFEID
   public var selectors: [WorkloadSelector]
   /// The X.509-SVID and JWT-SVID lifetimes in seconds; 0 selects the server's default.
@@ -30,7 +31,7 @@ public struct RegistrationEntry: Hashable, Sendable, Codable {
   public var dnsNames: [String] = []
   /// The other trust domains whose bundles the workloads receive.
   public var federatesWith: [TrustDomain] = []
-  /// Whether the holder of the ID may administer the server.
+  /// Whether workloads with this entry's SPIFFE ID may administer the server.
   public var isAdmin = false
   /// The time at which the entry expires, or 0 if it never does.
   public var expiry: UnixTime = 0
@@ -66,14 +67,14 @@ public struct AttestedAgent: Hashable, Sendable, Codable {
 /// The server-side state of one node attestation attempt.
 package struct NodeAttestation: Hashable, Sendable {
   package enum Method: String, CaseIterable, Sendable {
-    /// A single-use secret.
+    /// Attestation with a single-use secret token.
     case joinToken = "join_token"
     /// Proof of possession of the private key for a pre-provisioned node certificate.
     case x509pop
 
     /// Returns the SPIFFE ID of an agent that attests with this method.
     ///
-    /// - Parameter claim: the token, or the fingerprint of the certificate.
+    /// - Parameter claim: the join token, or the fingerprint of the certificate.
     package func agentID(_ claim: String, in domain: TrustDomain) throws(InvalidName) -> SPIFFEID {
       try SPIFFEID(domain, path: "/spire/agent/\(rawValue)/\(claim)")
     }
@@ -82,7 +83,7 @@ package struct NodeAttestation: Hashable, Sendable {
   package enum State: Hashable, Sendable {
     /// The node must sign the nonce before the deadline.
     case challenged(nonce: [UInt8], until: UnixTime)
-    /// The exchange is complete, and the registry decides whether to admit the node.
+    /// The attestation handshake is complete. `IdentityRegistry` still decides whether to admit the node.
     case complete
     case failed
   }
@@ -97,7 +98,7 @@ package struct NodeAttestation: Hashable, Sendable {
   /// Starts an attestation. With `x509pop`, the node has 30 s to sign `nonce`.
   ///
   /// - Parameters:
-  ///   - claim: the token, or the fingerprint of a certificate whose chain the caller has validated.
+  ///   - claim: the join token, or the fingerprint of a certificate whose chain the caller has validated.
   ///   - key: the public key for the requested SVID.
   package init(_ method: Method, claim: String, key: [UInt8], nonce: [UInt8], at now: UnixTime) {
     self.method = method

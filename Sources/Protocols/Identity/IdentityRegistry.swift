@@ -15,8 +15,8 @@ public struct RegistryError: Error, Hashable, Sendable, CustomStringConvertible 
   }
 }
 
-/// The server state of a trust domain: entries, agents, issued SVIDs and federation data. Simulated servers
-/// replicate this value, and the embedded server persists it.
+/// The SPIRE server state for a trust domain: registration entries, agents, issued SVIDs and federation data.
+/// Simulated servers replicate this value, and the embedded server persists it.
 package struct IdentityRegistry: Hashable, Sendable, Codable {
   package struct Issued: Hashable, Sendable, Codable {
     package let serial: UInt64
@@ -38,10 +38,10 @@ package struct IdentityRegistry: Hashable, Sendable, Codable {
   /// The parent ID of each entry, keyed by entry name.
   private var parents: [String: SPIFFEID] = [:]
   package private(set) var agents: [SPIFFEID: AttestedAgent] = [:]
-  /// The certificate fingerprint that each node key first attested with.
+  /// Maps each node's public key to the fingerprint of the certificate used in its first attestation.
   private var fingerprints: [[UInt8]: String] = [:]
   private var tokens: [String: JoinToken] = [:]
-  /// The unrevoked SVIDs, keyed by the holder ID under which they can be revoked.
+  /// The issued SVIDs that are not revoked, keyed by the SPIFFE ID of their holder.
   private var issued: [SPIFFEID: [Issued]] = [:]
   /// The revoked SVIDs, in order of revocation.
   package private(set) var revoked: [Issued] = []
@@ -56,17 +56,18 @@ package struct IdentityRegistry: Hashable, Sendable, Codable {
 
   package func entry(named name: String) throws(RegistryError) -> RegistrationEntry {
     guard let parent = parents[name], let entry = entriesByParent[parent]?.first(where: { $0.name == name }) else {
-      throw RegistryError(.notFound, "entry \(name) not found")
+      throw RegistryError(.notFound, "registration entry \(name) not found")
     }
     return entry
   }
 
-  /// Returns the unexpired entries whose parent is `agent`.
+  /// Returns the unexpired registration entries whose parent is `agent`.
   package func entries(of agent: SPIFFEID, at now: UnixTime) -> [RegistrationEntry] {
     entriesByParent[agent, default: []].filter { $0.isActive(at: now) }
   }
 
-  /// Returns the agent's entries that match a workload, which must have all of an entry's selectors.
+  /// Returns the agent's registration entries that match a workload. An entry matches if `selectors` contains all
+  /// of the entry's selectors.
   package func entries(of agent: SPIFFEID, matching selectors: [WorkloadSelector], at now: UnixTime)
     -> [RegistrationEntry]
   {
@@ -75,7 +76,7 @@ package struct IdentityRegistry: Hashable, Sendable, Codable {
 
   package mutating func create(_ entry: RegistrationEntry) throws(RegistryError) {
     guard parents[entry.name] == nil else {
-      throw RegistryError(.alreadyExists, "entry \(entry.name) already exists")
+      throw RegistryError(.alreadyExists, "registration entry \(entry.name) already exists")
     }
     try check(entry)
     parents[entry.name] = entry.parent
@@ -107,11 +108,13 @@ package struct IdentityRegistry: Hashable, Sendable, Codable {
   private func check(_ entry: RegistrationEntry) throws(RegistryError) {
     try checkWorkloadID(entry.id)
     guard entry.parent.trustDomain == trustDomain else {
-      throw RegistryError(.invalidArgument, "found the parent \(entry.parent); expected one in \(trustDomain)")
+      throw RegistryError(.invalidArgument, "found the parent \(entry.parent); expected an ID in \(trustDomain)")
     }
-    guard !entry.selectors.isEmpty else { throw RegistryError(.invalidArgument, "expected at least one selector") }
+    guard !entry.selectors.isEmpty else {
+      throw RegistryError(.invalidArgument, "a registration entry requires at least one selector")
+    }
     guard min(entry.x509Lifetime, entry.jwtLifetime) >= 0 else {
-      throw RegistryError(.invalidArgument, "a lifetime must not be negative")
+      throw RegistryError(.invalidArgument, "an SVID lifetime must not be negative")
     }
     if let unknown = entry.federatesWith.first(where: { federatedBundles[$0] == nil }) {
       throw RegistryError(.invalidArgument, "no trust bundle for \(unknown)")
@@ -120,7 +123,8 @@ package struct IdentityRegistry: Hashable, Sendable, Codable {
       $0.name != entry.name && $0.id == entry.id && Set($0.selectors) == Set(entry.selectors)
     }
     if let similar {
-      throw RegistryError(.alreadyExists, "the entry \(similar.name) has the same ID, parent and selectors")
+      throw RegistryError(
+        .alreadyExists, "registration entry \(similar.name) has the same ID, parent and selectors")
     }
   }
 
@@ -152,7 +156,7 @@ package struct IdentityRegistry: Hashable, Sendable, Codable {
     return id
   }
 
-  /// Evicts or bans an agent, and revokes its own SVIDs and those of its workloads.
+  /// Evicts or bans an agent, and revokes the SVIDs issued to the agent and its workloads.
   package mutating func evict(_ agent: SPIFFEID, bans: Bool, at now: UnixTime) throws(RegistryError) {
     guard agents[agent] != nil else { throw RegistryError(.notFound, "agent \(agent) not found") }
     if bans { agents[agent]?.isBanned = true } else { agents[agent] = nil }
@@ -190,14 +194,15 @@ package struct IdentityRegistry: Hashable, Sendable, Codable {
     }
     if let known = federatedBundles[bundle.trustDomain], bundle.sequence < known.sequence {
       throw RegistryError(
-        .failedPrecondition, "found the sequence number \(bundle.sequence); expected at least \(known.sequence)")
+        .failedPrecondition,
+        "found the bundle sequence number \(bundle.sequence); expected at least \(known.sequence)")
     }
     federatedBundles[bundle.trustDomain] = bundle
   }
 
   package mutating func removeBundle(of domain: TrustDomain) throws(RegistryError) {
     if let entry = entries.first(where: { $0.federatesWith.contains(domain) }) {
-      throw RegistryError(.failedPrecondition, "the entry \(entry.name) federates with \(domain)")
+      throw RegistryError(.failedPrecondition, "registration entry \(entry.name) federates with \(domain)")
     }
     guard federatedBundles.removeValue(forKey: domain) != nil else {
       throw RegistryError(.notFound, "no trust bundle for \(domain)")

@@ -4,17 +4,17 @@ import FaultlinePrimitives
 package struct RenewalPolicy: Hashable, Sendable {
   /// The maximum fraction of an SVID's lifetime that elapses before renewal.
   package var fraction = Ratio(1, 2)
-  /// The fraction of the lifetime by which a renewal may be early, so that SVIDs of the same age are not renewed
-  /// simultaneously.
+  /// How early a renewal may happen, as a fraction of the SVID's lifetime. This jitter keeps SVIDs of the same age
+  /// from being renewed simultaneously.
   package var jitter = Ratio(1, 10)
 
   package init() {}
 
-  /// Returns the window in which the holder picks a renewal time. The window is based on the certificate's actual
-  /// lifetime, which may be shorter than requested.
+  /// Returns the time range from which an SVID's holder picks its renewal time. The range is based on the
+  /// certificate's actual lifetime, which may be shorter than requested.
   ///
-  /// - Parameter now: the time the holder received the SVID. The holder keeps it for at least 5% of its lifetime,
-  ///   because a clock that is far ahead would make every new SVID due immediately.
+  /// - Parameter now: the time the holder received the SVID. The holder keeps an SVID for at least 5% of its
+  ///   lifetime. Otherwise, a holder whose clock is far ahead would renew every new SVID immediately.
   package func window(for validity: Validity, receivedAt now: UnixTime) -> ClosedRange<UnixTime> {
     func part(_ ratio: Ratio) -> Int64 { Int64(Double(max(0, validity.lifetime)) * ratio.double) }
     let soonest = now + max(1, validity.lifetime / 20)
@@ -34,26 +34,26 @@ package struct Root: Hashable, Sendable, Codable {
   }
 }
 
-/// The roots in a trust domain's bundle and their rotation schedule.
+/// The root CAs in a trust domain's bundle and their rotation schedule.
 ///
 /// As in SPIRE (pkg/server/ca/manager), the next root is published at 1/2 of the active root's lifetime and
 /// activated at 5/6. A root is removed from the bundle when it expires.
 package struct RootSchedule: Hashable, Sendable, Codable {
-  /// The roots in the bundle, oldest first.
+  /// The root CAs in the trust bundle, oldest first.
   package private(set) var roots: [Root]
-  /// The root that signs new SVIDs.
+  /// The root CA that signs new SVIDs.
   package private(set) var active: Root
-  /// The sequence number of the bundle.
+  /// The trust bundle's sequence number, which increases whenever its root CAs change.
   package private(set) var sequence: UInt64 = 1
-  /// The time the newest root becomes active, or nil if it already is.
+  /// The time at which the newest root CA starts signing SVIDs, or nil if it is already active.
   private var activation: UnixTime?
   /// The time at which roots older than the active one are removed even if they have not expired.
   private var retirement: UnixTime?
-  /// The lifetime of new roots, in seconds.
+  /// The lifetime of new root certificates, in seconds.
   package var lifetime: Int64
   private let backdate: Int64
 
-  /// Creates a schedule with one active root.
+  /// Creates a rotation schedule with one active root CA.
   ///
   /// - Parameter backdate: how many seconds before issuance a certificate becomes valid, to tolerate clock skew.
   package init(lifetime: Int64, backdate: Int64, at now: UnixTime) {
@@ -89,7 +89,7 @@ package struct RootSchedule: Hashable, Sendable, Codable {
     return self != before
   }
 
-  /// Publishes a new root.
+  /// Adds a new root CA to the trust bundle, and schedules its activation and the removal of older roots.
   package mutating func prepare(at now: UnixTime, activation: UnixTime, retirement: UnixTime?) {
     roots.append(Root(roots[roots.count - 1].number + 1, Validity(from: now - backdate, through: now + lifetime)))
     self.activation = activation

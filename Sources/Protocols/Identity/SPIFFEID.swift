@@ -42,7 +42,7 @@ public struct SPIFFEID: TextValue {
   /// domain, a port, a query or percent-encoding.
   public init(_ text: String) throws(InvalidName) {
     guard text.utf8.starts(with: Self.scheme.utf8) else {
-      throw InvalidName(text, expected: "an ID that begins with \(Self.scheme)")
+      throw InvalidName(text, expected: "a SPIFFE ID that begins with \(Self.scheme)")
     }
     let rest = text.utf8.dropFirst(Self.scheme.utf8.count)
     let slash = rest.firstIndex(of: UInt8(ascii: "/")) ?? rest.endIndex
@@ -67,7 +67,7 @@ public struct SPIFFEID: TextValue {
       }
     }
     guard Self.scheme.utf8.count + trustDomain.description.utf8.count + path.utf8.count <= 2_048 else {
-      throw InvalidName(path, expected: "an ID of at most 2,048 bytes")
+      throw InvalidName(path, expected: "a SPIFFE ID of at most 2,048 bytes")
     }
     self.init(checked: trustDomain, path)
   }

@@ -1,4 +1,4 @@
-/// Whole seconds since 1970 in UTC, the resolution of certificates and tokens.
+/// A time in whole seconds since the Unix epoch. Certificates and tokens use this resolution.
 public typealias UnixTime = Int64
 
 /// The validity period of a certificate, CRL or OCSP response. Both bounds are inclusive (RFC 5280, 4.1.2.5).
@@ -76,7 +76,8 @@ public struct TrustBundle: Hashable, Sendable, Codable {
   public var x509Authorities: [[UInt8]]
   /// The JWT public keys as DER-encoded SubjectPublicKeyInfo, by key ID.
   public var jwtAuthorities: [String: [UInt8]]
-  /// The sequence number, which increases with every change, or 0 if the publisher provides none.
+  /// The bundle's sequence number, which increases with every change. The value is 0 if the publisher provides
+  /// none.
   public var sequence: UInt64
   /// The suggested refresh interval in seconds, or 0 if the publisher provides none.
   public var refreshHint: Int64

@@ -5,13 +5,13 @@ extension Membership {
   public enum Timer: UInt8, Hashable, Sendable, CaseIterable {
     /// A protocol period is over and the next one begins.
     case period
-    /// The probe of this period was not acknowledged in time.
+    /// The current protocol period's probe was not acknowledged in time.
     case probeTimeout
     /// The earliest suspicion timeout expired.
     case suspicion
   }
 
-  /// How a member learned of the status of another.
+  /// How a member learned about another member's status.
   public enum UpdateSource: UInt8, Hashable, Sendable {
     /// This member's own probe failed, or its own suspicion timeout expired.
     case own
@@ -23,7 +23,7 @@ extension Membership {
   /// order.
   public enum Action: Hashable, Sendable {
     case send(Message, to: NodeID)
-    /// The caller must call `fired` once this time has passed on a monotonic clock, and never earlier.
+    /// The caller must call `fired` after the given delay on a monotonic clock, and never earlier.
     case setTimer(Timer, after: Nanoseconds)
     case cancelTimer(Timer)
     case suspected(NodeID, UpdateSource)

@@ -8,9 +8,9 @@ package struct Dissemination: Hashable, Sendable {
     package fileprivate(set) var sends: UInt16
   }
 
-  /// The pending updates, sorted by descending `sends`. Updates with equal `sends` form a class, in FIFO order. The
-  /// next update to send is the first of the last class. Incrementing its count in place makes it the last of the
-  /// preceding class, so no sorting is needed.
+  /// The pending updates, sorted by descending send count (`sends`). Updates with the same count form a group, in
+  /// FIFO order. The next update to send is the first one in the last group. Incrementing its count in place keeps
+  /// the array sorted, because it borders the groups with higher counts.
   package private(set) var items: ContiguousArray<Item> = []
 
   package init() {}
@@ -19,15 +19,15 @@ package struct Dissemination: Hashable, Sendable {
 
   /// Adds an update, replacing any pending update about the same member.
   ///
-  /// - Parameter first: whether to send it before all other updates that were never sent.
+  /// - Parameter first: whether to send the update before all other unsent updates.
   package mutating func add(_ update: Membership.Update, first: Bool) {
     if let index = items.firstIndex(where: { $0.update.node == update.node }) { items.remove(at: index) }
     let index = first ? start(ofClass: 0, before: items.count) : items.count
     items.insert(Item(update: update, sends: 0), at: index)
   }
 
-  /// Appends up to `room` updates, those with the fewest sends first, and counts them as sent. Removes updates that
-  /// have been sent `limit` times.
+  /// Appends up to `capacity` pending updates to `updates`, least-sent first, and increments their send counts.
+  /// Removes updates that have been sent `limit` times.
   ///
   /// - Parameter updates: the updates of one message. A second update about the same member counts as sent and uses
   ///   capacity, but is not appended.
@@ -50,7 +50,8 @@ package struct Dissemination: Hashable, Sendable {
     if rest == items.count { items = [] } else if rest > 0 { items.removeSubrange(..<rest) }
   }
 
-  /// The first index below `end` with an update that was sent at most `sends` times; `end` if there is none.
+  /// Returns the index of the first update before `end` that has been sent at most `sends` times, or `end` if there
+  /// is none.
   private func start(ofClass sends: UInt16, before end: Int) -> Int {
     (0..<end).partitioningIndex { items[$0].sends <= sends }
   }

@@ -1,7 +1,8 @@
 import FaultlinePrimitives
 
-/// The failure detector: one probe in each period, and indirect probes by proxies if it is not acknowledged in time
-/// (section 3.1); the selection of targets (sections 3.1 and 4.3); and Lifeguard's local health.
+/// The SWIM failure detector. Sends one probe per period and falls back to indirect probes through proxies on
+/// timeout (section 3.1). Also implements target selection (sections 3.1 and 4.3) and Lifeguard's local health
+/// score.
 extension Membership {
   // MARK: Periods
 
@@ -22,8 +23,8 @@ extension Membership {
     if settings.deadContactInterval > 0 { contactDead(&draws, &actions) }
   }
 
-  /// Handles a probe timeout by asking proxies to probe the target, which they may reach even if this member
-  /// cannot.
+  /// Handles a probe timeout by asking other members to probe the target. Those members may be able to reach the
+  /// target even if this member cannot.
   mutating func startIndirectProbes(_ draws: inout some DrawSource, _ actions: inout Outbox<Action>) {
     guard let probe, !probe.isIndirect, roster.claim(about: probe.target).status != .dead else { return }
     self.probe?.isIndirect = true
@@ -42,8 +43,8 @@ extension Membership {
     if !probe.isIndirect { actions.append(.cancelTimer(.probeTimeout)) }
   }
 
-  /// Every `deadContactInterval` periods, pings a random member that is considered dead. If that member is alive, it
-  /// refutes its death, and its ack carries the refutation. Another one is then pinged in the next period.
+  /// Pings a random member that is considered dead, once every `deadContactInterval` periods. If that member is
+  /// alive, its ack carries a refutation, and another dead member is pinged in the next period.
   private mutating func contactDead(_ draws: inout some DrawSource, _ actions: inout Outbox<Action>) {
     sinceDeadContact = min(sinceDeadContact + 1, settings.deadContactInterval)
     guard sinceDeadContact == settings.deadContactInterval, roster.dead > 0,
@@ -83,11 +84,11 @@ extension Membership {
     }
   }
 
-  /// The other member at index `rank`, with this member left out of the count.
+  /// Returns the member at index `rank` in the list of all members except this one.
   private func other(_ rank: UInt32) -> NodeID { NodeID(rank < id.rawValue ? rank : rank + 1) }
 
-  /// Draws up to `settings.proxies` different members that are not considered dead, without this one and the target,
-  /// and returns them in the order in which they were drawn.
+  /// Randomly selects up to `settings.proxies` distinct proxies for an indirect probe, and returns them in
+  /// selection order. Excludes this member, the target and dead members.
   ///
   /// - Precondition: the target is not considered dead.
   private func drawProxies(for target: NodeID, _ draws: inout some DrawSource) -> ContiguousArray<NodeID> {

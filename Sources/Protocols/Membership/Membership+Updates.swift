@@ -1,6 +1,6 @@
 import FaultlinePrimitives
 
-/// Dissemination by piggybacking (section 4.1), and suspicions and their refutation (section 4.2).
+/// Implements piggybacked dissemination (SWIM section 4.1) and the suspicion mechanism (section 4.2).
 extension Membership {
   // MARK: Learning
 
@@ -30,7 +30,8 @@ extension Membership {
     }
   }
 
-  /// Handles a claim about this member itself.
+  /// Handles an update about the local member. If the update declares the member suspect or dead, refutes the
+  /// claim.
   private mutating func handleClaimAboutSelf(_ update: Update, _ actions: inout Outbox<Action>) {
     guard update.status != .alive else {
       // The incarnation dates from before a restart, which this member does not remember.
@@ -97,7 +98,7 @@ extension Membership {
 
   // MARK: Sending
 
-  /// Sends the next message of the probe that `message` belongs to.
+  /// Sends a follow-up to `message` as part of the same probe, reusing its sequence number, initiator and target.
   mutating func send(
     _ form: Message.Form, in message: Message, to receiver: NodeID, correcting claims: [Update] = [],
     _ actions: inout Outbox<Action>

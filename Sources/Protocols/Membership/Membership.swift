@@ -6,16 +6,16 @@ import FaultlinePrimitives
 /// A pure state machine: each method handles one event at the given time of the member's monotonic clock, and appends
 /// actions. The caller executes the actions in order, and fires the timers that it was asked to set.
 ///
-/// The group is fixed. It has `members` members, numbered from 0, which all begin alive in incarnation 0. A member
-/// stores only deviations from that, and the updates that it must still gossip.
+/// The group has a fixed number of members, numbered from 0, which all start out alive in incarnation 0. Each
+/// member stores only the deviations from this initial state, and the updates that it must still gossip.
 public struct Membership: Hashable, Sendable {
   public let id: NodeID
   /// The number of members in the group, this one included.
   public let members: Int
   public let settings: Settings
 
-  /// This member's own incarnation, in the sense of the paper: a counter that only grows while the process runs. After
-  /// a restart it begins at 0, and the member learns the earlier value from the others.
+  /// This member's incarnation number, as defined in the SWIM paper. It never decreases while the process runs.
+  /// After a restart it begins at 0, and the member learns its earlier value from the other members.
   public internal(set) var incarnation: UInt32 = 0
   var roster = Roster()
   var pendingUpdates = Dissemination()
@@ -26,16 +26,16 @@ public struct Membership: Hashable, Sendable {
 
   /// The number of the current protocol period.
   var sequence: UInt32 = 0
-  /// The probe of this period, until it is acknowledged.
+  /// The current protocol period's probe; nil once it is acknowledged.
   var probe: Probe?
-  /// The order of the current pass in round-robin selection.
+  /// The order in which members are probed in the current round-robin pass.
   var pass: Permutation?
   /// The number of members already visited in the current round-robin pass.
   var turn: UInt32 = 0
   /// Lifeguard's local health score: 0 is healthy, and higher is worse.
   var health = 0
-  /// The number of periods since a dead member was last pinged. Capped at `deadContactInterval`, which triggers the
-  /// next ping.
+  /// The number of protocol periods since this member last pinged a dead member. When the count reaches
+  /// `deadContactInterval`, it stops increasing and another ping is due.
   var sinceDeadContact = 0
 
   struct Probe: Hashable, Sendable {
@@ -57,7 +57,7 @@ public struct Membership: Hashable, Sendable {
   /// - Parameters:
   ///   - id: this member's number, below `members`.
   ///   - members: the number of members in the group, from 1 to 2³² − 1.
-  /// - Precondition: both are in range.
+  /// - Precondition: `id` and `members` are within these ranges.
   public init(id: NodeID, members: Int, settings: Settings = .standard) {
     precondition((1...Int(UInt32.max)).contains(members), "a group must have 1 to 2^32 - 1 members")
     precondition(id.index < members, "the node must be a member of the group")

@@ -6,18 +6,18 @@ extension Membership {
   public struct Message: Hashable, Sendable {
     public enum Form: UInt8, Hashable, Sendable, CaseIterable {
       case ping, ack
-      /// The paper's ping-req: asks the receiver to ping the target.
+      /// A request that the receiver ping the target on the initiator's behalf (ping-req in the SWIM paper).
       case pingRequest
     }
 
     public let form: Form
-    /// The number of the initiator's protocol period.
+    /// The sequence number of the protocol period in which the initiator started the probe.
     public let sequence: UInt32
     /// The member that started the probe.
     public let initiator: NodeID
     /// The member that is probed.
     public let target: NodeID
-    /// The piggybacked updates (section 4.1), at most 255.
+    /// The piggybacked membership updates (SWIM section 4.1), at most 255.
     public let updates: [Update]
 
     public init(_ form: Form, sequence: UInt32, initiator: NodeID, target: NodeID, updates: [Update] = []) {

@@ -14,8 +14,8 @@ package struct Permutation: Hashable, Sendable {
     self.key = key
   }
 
-  /// Maps each position below `count` to a different value below `count`. On average this takes at most four
-  /// applications of the network. If `count` is below 64, it can take up to 128, which is one or two microseconds.
+  /// Returns the element at `position` in the permutation. On average, this takes at most four passes through the
+  /// Feistel network. If `count` is below 64, it can take up to 128 passes (1–2 µs).
   package subscript(position: UInt32) -> UInt32 {
     guard count > 1 else { return 0 }
     // At least four bits for each half: with fewer, some permutations are noticeably more likely than others.

@@ -2,8 +2,8 @@ import FaultlinePrimitives
 
 /// A member's view of the other members. Stores only deviations from the initial state (alive in incarnation 0).
 package struct Roster: Hashable, Sendable {
-  /// The deviations, in ascending order of nodes. A record can be replaced but is never removed, because no claim that
-  /// overrides another one is equal to the initial state.
+  /// The records of members that are no longer in their initial state, sorted by node ID. Records are replaced but
+  /// never removed, because a member cannot return to its initial state.
   package private(set) var records: ContiguousArray<Membership.Update> = []
   package private(set) var suspects = 0
   package private(set) var dead = 0
@@ -18,8 +18,8 @@ package struct Roster: Hashable, Sendable {
     return records[index]
   }
 
-  /// Stores the claim if it overrides the current record. Returns the previous status if it was stored, otherwise
-  /// nil.
+  /// Stores `update` if it overrides the member's current record. Returns the member's previous status, or nil if
+  /// the update was ignored.
   package mutating func take(_ update: Membership.Update) -> Membership.Status? {
     let index = index(of: update.node)
     let isKnown = index < records.count && records[index].node == update.node
@@ -39,14 +39,14 @@ package struct Roster: Hashable, Sendable {
     }
   }
 
-  /// The index of the first record about this node or a later one.
+  /// Returns the index of the record for `node`, or its insertion index if there is no record.
   private func index(of node: NodeID) -> Int {
     records.indices.partitioningIndex { records[$0].node >= node }
   }
 
   // MARK: Selection
 
-  /// The member at index `rank`, from 0, among those that are neither dead nor in `excluded`.
+  /// Returns the member at the zero-based index `rank`, skipping dead members and the members in `excluded`.
   ///
   /// - Parameter excluded: the members to skip. Must be sorted and must not contain dead members.
   package func member(ranked rank: Int, without excluded: ContiguousArray<NodeID>) -> NodeID {
@@ -70,7 +70,7 @@ package struct Roster: Hashable, Sendable {
     return NodeID(candidate)
   }
 
-  /// The dead member at index `rank`, from 0; nil if there are not enough.
+  /// Returns the dead member at the zero-based index `rank`, or nil if `rank` is out of range.
   package func deadMember(ranked rank: Int) -> NodeID? {
     records.lazy.filter { $0.status == .dead }.dropFirst(rank).first?.node
   }

@@ -12,11 +12,13 @@ extension Membership {
 
   /// The formula for the suspicion timeout in a group of n members with suspicion multiplier m.
   public enum SuspicionFormula: String, Hashable, Sendable, CaseIterable {
-    /// The timeout is m × ⌈log₂(n + 1)⌉ periods.
+    /// The suspicion timeout is m × ⌈log₂(n + 1)⌉ protocol periods, where m is `suspicionMultiplier` and n is the
+    /// number of members.
     case swim
-    /// The timeout is between m × max(1, log₁₀ n) periods and six times that. Each independent confirmation
-    /// shortens it, and m − 2 confirmations reduce it to the minimum (Lifeguard, section IV.B, with the constants
-    /// of hashicorp/memberlist).
+    /// For n members and suspicion multiplier m, the minimum suspicion timeout is m × max(1, log₁₀ n) protocol
+    /// periods. The timeout starts at six times the minimum and shrinks with each independent confirmation,
+    /// reaching the minimum after m − 2 confirmations (Lifeguard, section IV.B, with the constants of
+    /// hashicorp/memberlist).
     case memberlist
   }
 
@@ -27,7 +29,7 @@ extension Membership {
     /// How long a member waits for an ack before it starts indirect probes. Must be less than the period, and
     /// should be less than a third of it, so that an indirect ack can still arrive in time.
     public package(set) var probeTimeout = Nanoseconds.milliseconds(200)
-    /// The number of proxies that are asked to probe a target, the paper's k.
+    /// The number of members asked to probe a target indirectly (k in the SWIM paper).
     public package(set) var proxies = 3
     public package(set) var suspicionFormula = SuspicionFormula.swim
     /// The multiplier for the suspicion timeout. If 0, a failed probe declares the target dead immediately, as in
@@ -41,17 +43,17 @@ extension Membership {
     public let lambda = 3
     /// The maximum number of updates in one message, at most 255.
     public let updatesPerMessage = 8
-    /// The highest local health score. While a member's own probes fail, its period and its probe timeout grow by a
-    /// factor of up to 1 + this (Dadgar, Phillips and Currey, "Lifeguard", arXiv 1707.00788, section IV.A). 0 is plain
-    /// SWIM.
+    /// The maximum Lifeguard local health score; 0 disables the mechanism. While a member's probes fail, its
+    /// protocol period and probe timeout grow by a factor of up to `1 + localHealthLimit` (Dadgar, Phillips and
+    /// Currey, "Lifeguard", arXiv 1707.00788, section IV.A).
     public package(set) var localHealthLimit = 0
-    /// The number of periods between pings to members considered dead, which reconnect the two sides of a healed
-    /// partition. 0 disables these pings. Not part of the SWIM paper.
+    /// The number of protocol periods between pings to members that are considered dead, or 0 to disable these
+    /// pings. They let the two sides of a partition find each other after it heals. This is an extension to SWIM.
     public package(set) var deadContactInterval = 0
 
     public static let standard = Settings()
 
-    /// How long a suspicion lasts in a group of `members`.
+    /// Returns how long a member stays suspect before it is declared dead, for the given group size.
     ///
     /// - Parameter confirmations: the number of independent confirmations of the suspicion. The default gives the
     ///   minimum timeout.
@@ -72,7 +74,7 @@ extension Membership {
       suspicionFormula == .swim || members < suspicionMultiplier ? 0 : max(0, suspicionMultiplier - 2)
     }
 
-    /// The number of messages in which one member sends an update, in a group of `members`.
+    /// Returns the number of times that each member transmits an update, for the given group size.
     public func transmissions(members: Int) -> Int { max(1, lambda * Self.ceilingOfLog2(members)) }
 
     /// Returns ⌈log₂ `number`⌉. `number` must be at least 1.

@@ -1,7 +1,8 @@
 import FaultlinePrimitives
 
 extension Membership {
-  /// The known state of a member. Within one incarnation, a later case overrides an earlier one.
+  /// The known state of a member. If two updates have the same incarnation number, the status declared later in
+  /// this enum takes precedence.
   public enum Status: UInt8, Hashable, Sendable, CaseIterable {
     case alive
     /// A probe of the member failed, but the member still has time to refute the suspicion.
@@ -10,12 +11,12 @@ extension Membership {
     case dead
   }
 
-  /// A claim about one member, as it is stored and sent (sections 4.1 and 4.2).
+  /// A membership update: a claim that a member is alive, suspect or dead (SWIM sections 4.1 and 4.2).
   public struct Update: Hashable, Sendable {
     public let node: NodeID
     public let status: Status
-    /// The index of `accuser` plus one, or 0 for none. Sized to fit in the struct's padding, because each member
-    /// stores many claims.
+    /// The index of `accuser` plus one, or 0 if there is no accuser. This compact form fits in the struct's
+    /// padding, which saves memory because each member stores many updates.
     private var accuserCode: UInt16 = 0
     /// The member's incarnation number. Only the member itself increments it, to refute claims about earlier
     /// incarnations.
@@ -31,20 +32,19 @@ extension Membership {
     /// timeout, and only for the first 65,535 members.
     public var accuser: NodeID? { accuserCode == 0 ? nil : NodeID(UInt32(accuserCode - 1)) }
 
-    /// Returns a copy of this claim with the given accuser.
+    /// Returns a copy of this update with `accuser` set to `member`.
     public func accused(by member: NodeID?) -> Update {
       var update = self
       update.accuserCode = member.flatMap { UInt16(exactly: $0.index + 1) } ?? 0
       return update
     }
 
-    /// Whether this claim replaces `held`, which is about the same member. A higher incarnation wins, and within one
-    /// incarnation the more severe status. Two claims never override each other, so all members that receive the same
-    /// claims, in any order, end up with the same one.
+    /// Returns whether this update supersedes `current`, which must describe the same member. The higher
+    /// incarnation wins. Within one incarnation, the more severe status wins. Members that receive the same updates
+    /// therefore converge, regardless of delivery order.
     ///
-    /// These are the rules of section 4.2, except for Confirm, which is final there: the member would have to rejoin
-    /// under another name. Here it comes back with a higher incarnation, which overrides an earlier Confirm and is not
-    /// overridden by it.
+    /// This follows SWIM section 4.2, with one exception. In the paper, Confirm is final, and a member must rejoin
+    /// under a new name. Here, a dead member can rejoin with a higher incarnation.
     public func overrides(_ current: Update) -> Bool {
       incarnation != current.incarnation
         ? incarnation > current.incarnation : status.rawValue > current.status.rawValue

@@ -11,14 +11,15 @@ import Foundation
 /// tracing.
 package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController, @unchecked Sendable {
   package let name: String
-  /// The number of failed requests so far; nil if feedback is disabled.
+  /// The number of failed client requests so far, which is sent to the policy as feedback; nil if feedback is
+  /// disabled.
   package var failedRequests: Int?
   private let command: PolicyCommand
   private let nodes: [String]
   /// The policy process, started on the first call.
   private var process: ChildProcess?
-  /// A watchdog that kills the policy process if this process dies. A busy policy would not notice EOF on its
-  /// standard input.
+  /// A watchdog that kills the policy process if Faultline dies. It is needed because a busy policy would not
+  /// notice that its standard input was closed.
   private var reaper: ChildProcess?
   private var lastResponse = ""
   /// The last parsed response. Cached because most responses equal the previous one, and parsing takes 10 % of a
@@ -176,7 +177,7 @@ package final class ExternalPolicy: RemedyPlanner, FaultAnalyzer, LoopController
     case .timedOut:
       process.end()
       throw PolicyError(
-        "did not respond within \(Units.text(command.timeout)) of real time; expected one flushed line per request"
+        "did not respond within \(Units.text(command.timeout)) of real time; it must write and flush one line per request"
       )
     }
     guard let response = parsed?.text == lastResponse ? parsed?.value : try? Value(json: Array(lastResponse.utf8))

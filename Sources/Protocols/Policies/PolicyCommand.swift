@@ -6,24 +6,25 @@ import FaultlineSystem
 package struct PolicyCommand: Hashable, Sendable {
   package var words: [String] = []
   package var replaces: [Policy.Phase] = [.plan]
-  /// The wall-clock timeout for each response.
+  /// The wall-clock timeout for each response from the policy program.
   package var timeout = Nanoseconds.seconds(10)
   /// Whether each request includes the mesh-wide count of failed client requests, which no single node knows.
   package var hasFeedback = false
 
   package static let keys = Section(
-    "An external program that reads JSON lines and responds to each with one line.", PolicyCommand()
+    "An external program that acts as the healing policy. It writes one line per JSON request.", PolicyCommand()
   ) {
-    Key("command", \.words, .command, "The program and its arguments, such as `[python3, planner.py]`.").required
+    Key("command", \.words, .command, "The policy's command line, such as `[python3, planner.py]`.").required
     Key(
       "replaces", \.replaces, .phases,
-      "The phases that the program replaces: `plan`, `analysis`, `[analysis, plan]` or the whole `loop`.")
+      "Which control loop phases the policy replaces: `plan`, `analysis`, `[analysis, plan]`, or `loop` for all.")
     Key(
       "timeout", \.timeout, .duration(.milliseconds(1) ... .seconds(86_400)),
-      "The wall-clock timeout for each response.")
+      "The wall-clock timeout for each response from the policy program.")
     Key(
       "feedback", \.hasFeedback, .flag,
-      "Whether each line includes the mesh-wide count of failed requests. For training only: no node knows this count."
+      "Whether the policy receives the mesh-wide count of failed client requests. Intended for training only, "
+        + "because no single node knows this count."
     )
   }
 }

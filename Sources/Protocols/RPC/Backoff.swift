@@ -9,13 +9,15 @@ import FaultlinePrimitives
 public struct Backoff: Hashable, Sendable {
   /// The upper bound of the first delay.
   public package(set) var initial: Nanoseconds
-  /// The factor by which the bound grows with each failure, in thousandths.
+  /// The factor by which the delay's upper bound grows with each failure, in thousandths.
   public package(set) var factorThousandths: UInt32
   /// The maximum delay.
   public package(set) var longest: Nanoseconds
-  /// The fraction of the bound that is randomized.
+  /// The fraction of each delay that is randomized.
   public package(set) var jitter: Ratio
 
+  /// Creates a backoff policy.
+  ///
   /// - Precondition: `.zero < initial <= longest <= Distribution.longest`, and the factor is between 1 and 100.
   public init(initial: Nanoseconds, factorThousandths: UInt32, longest: Nanoseconds, jitter: Ratio) {
     precondition(initial > .zero && initial <= longest && longest <= Distribution.longest)
@@ -26,9 +28,9 @@ public struct Backoff: Hashable, Sendable {
     self.jitter = jitter
   }
 
-  /// The distribution of the next delay.
+  /// Returns the distribution of the delay before the next retry.
   ///
-  /// - Parameter failures: the number of consecutive failures that caused a backoff before the latest failure.
+  /// - Parameter failures: the number of consecutive backoffs so far. Pass 0 after the first failure.
   public func pause(after failures: UInt32) -> Distribution {
     let bound = self.bound(after: failures)
     let (high, low) = UInt64(bound.count).multipliedFullWidth(by: jitter.numerator)

@@ -52,9 +52,9 @@ public struct Call: Hashable, Sendable {
   /// The 1-based number of the current attempt, or 0 before the first attempt.
   public private(set) var attempt: UInt32 = 0
   public private(set) var phase = Phase.waiting
-  /// When to stop waiting for the current attempt's response, or to begin the next attempt.
+  /// The time at which the current attempt times out or the backoff delay ends.
   public private(set) var due: Instant
-  /// Whether any attempt may have changed something, or may still do so.
+  /// Whether any attempt may have taken effect on the server, or may still take effect.
   public private(set) var isUncertain = false
   /// The number of consecutive rejections since the last backoff.
   private var rejections: UInt8 = 0
@@ -78,7 +78,7 @@ public struct Call: Hashable, Sendable {
     due = now + policy.attemptTimeout
   }
 
-  /// Whether the attempt with this number is the current one and still waits for its response.
+  /// Returns whether the given attempt is the current one and is still waiting for its response.
   public func isInFlight(_ attempt: UInt32) -> Bool { attempt == self.attempt && phase == .inFlight }
 
   /// Records that the current attempt failed, and returns what to do next.

@@ -18,13 +18,15 @@ public struct CallPolicy: Hashable, Sendable {
   /// The maximum number of attempts of a call; nil if only its deadline limits them.
   public var attempts: UInt32?
   public var repeats: RetryMode
-  /// True if the network never duplicates messages. Otherwise, a server that rejected an attempt may later accept a
-  /// duplicate of it.
+  /// Whether the network delivers each message at most once. If false, a server that rejected an attempt may later
+  /// accept a duplicate of it.
   public var deliversOnce: Bool
   /// The number of consecutive rejections after which the client backs off instead of following a redirect. This
   /// prevents a busy loop between two servers that redirect to each other.
   public static let redirects = 3
 
+  /// Creates a retry policy.
+  ///
   /// - Precondition: `attemptTimeout` is above zero, and `attempts` is at least one.
   public init(
     attemptTimeout: Nanoseconds, backoff: Backoff = .callDefault, attempts: UInt32? = nil,
@@ -39,7 +41,7 @@ public struct CallPolicy: Hashable, Sendable {
     self.deliversOnce = deliversOnce
   }
 
-  /// The default attempt timeout for a call with this overall timeout: a quarter of it, at most 250 ms.
+  /// Returns the default per-attempt timeout: a quarter of the overall `timeout`, capped at 250 ms.
   public static func attemptTimeout(within timeout: Nanoseconds) -> Nanoseconds {
     max(min(timeout / 4, .milliseconds(250)), Nanoseconds(1))
   }

@@ -4,7 +4,7 @@ import FaultlinePrimitives
 /// During the backoff, sends fail at once, like calls on a gRPC channel in TRANSIENT_FAILURE.
 public struct DialState: Hashable, Sendable {
   public enum State: UInt8, Hashable, Sendable {
-    /// The next send may connect.
+    /// No failure is pending and no backoff is active, so the next send may open a connection.
     case idle
     /// A connection attempt is in progress and will fail.
     case failing
@@ -13,17 +13,17 @@ public struct DialState: Hashable, Sendable {
 
   /// When the connection was or will be ready to send.
   public private(set) var readyAt = Instant.zero
-  /// When the sender learns that its last connection attempt has failed; zero after a success.
+  /// The time at which the sender learns that its last connection attempt failed; zero if the attempt succeeded.
   public private(set) var failsAt = Instant.zero
   private var backoffEnd = Instant.zero
-  /// The number of consecutive failures.
+  /// The number of consecutive failed connection attempts.
   public private(set) var failures: UInt32 = 0
 
   public init() {}
 
   public func state(at now: Instant) -> State { now < failsAt ? .failing : now < backoffEnd ? .backingOff : .idle }
 
-  /// Records that either side establishes the connection at `time`.
+  /// Records that the connection is established at `time`, regardless of which side initiated it.
   public mutating func succeed(at time: Instant) {
     readyAt = time
     failsAt = .zero

@@ -1,6 +1,6 @@
 import FaultlinePrimitives
 
-/// The sequence number of a write. Increases until the server restarts.
+/// The sequence number of a disk write. The numbering starts over when the server restarts.
 public typealias WriteNumber = UInt64
 
 /// The sequence number of a read. Increases across server restarts.
@@ -10,16 +10,16 @@ public typealias ReadTicket = UInt64
 public enum Action: Hashable, Sendable {
   /// Send a message. If `after` is set, the message depends on that write and must wait until it is durable.
   case send(Message, to: NodeID, after: WriteNumber?)
-  /// Store the term and the vote, replacing earlier ones.
+  /// Store the term and the vote, replacing the previously stored values.
   case save(HardState)
-  /// Append these entries to the stored log, the first one at `first`.
+  /// Append `count` entries, starting at index `first`, to the stored log.
   case append(first: LogIndex, count: Int)
   /// Remove the stored entries after this index.
   case truncate(after: LogIndex)
   /// Store this snapshot, replacing the earlier one.
   case saveSnapshot(Snapshot)
-  /// Remove the stored entries up to this index, which a durable snapshot covers. If the log becomes empty, it
-  /// continues at the next index.
+  /// Remove the stored entries up to and including this index, because a durable snapshot now covers them. If this
+  /// empties the log, the next entry appended has the following index.
   case discard(upTo: LogIndex)
   /// Validate a snapshot received from the leader. The program must immediately call `accept` if it can decode the
   /// snapshot, or `reject` otherwise, and must keep its current state.
@@ -38,7 +38,7 @@ public enum Action: Hashable, Sendable {
   case commit(upTo: LogIndex)
   /// Reads up to this ticket may be served once the state machine has applied the log up to the given index.
   case readable(upTo: ReadTicket, at: LogIndex)
-  /// Reads up to this ticket failed without reading anything.
+  /// The pending reads up to and including this ticket cannot be served and must fail.
   case unreadable(upTo: ReadTicket)
   case becamePreCandidate
   case becameCandidate
@@ -64,8 +64,8 @@ public struct HardState: Hashable, Sendable {
 /// the server still knows about it after a crash.
 public enum DataLoss: UInt8, Hashable, Sendable, CaseIterable {
   case nothing
-  /// Log entries were lost that the server may have acknowledged. The server grants no votes until the leader has
-  /// learned of the loss and resent all committed entries.
+  /// The server lost log entries that it may have acknowledged. It grants no votes until the leader has learned of
+  /// the loss and resent all committed entries.
   case entries
   /// The term and the vote were lost. The server could contradict its earlier votes or acknowledgments, so it never
   /// counts toward a quorum again under this ID.
@@ -77,7 +77,7 @@ public enum Role: UInt8, Hashable, Sendable {
   /// A server that runs a pre-vote to check whether it could win an election before it enters a new term.
   case preCandidate
 
-  /// The role's name in the literature.
+  /// The role's conventional name, such as "pre-candidate".
   public var name: StaticString {
     switch self {
     case .follower: "follower"
@@ -93,7 +93,7 @@ public enum Proposal: Hashable, Sendable {
   /// The command was appended at this index in the current term. It may or may not be committed later.
   case accepted(LogIndex)
   case notLeader
-  /// Too many entries are uncommitted.
+  /// The request is rejected because the leader has too many uncommitted entries.
   case overloaded
 }
 

@@ -32,7 +32,7 @@ public struct Configuration: Hashable, Sendable {
 
   public var isJoint: Bool { !outgoing.isEmpty }
 
-  /// Whether no change is in progress.
+  /// Whether the membership is stable, with no change in progress.
   public var isSettled: Bool { outgoing.isEmpty && next.isEmpty }
 
   /// All members, in ascending order.
@@ -45,9 +45,9 @@ public struct Configuration: Hashable, Sendable {
 
   // MARK: Changes
 
-  /// Returns the first configuration of a change, or nil if nothing would change. Joining servers start as
-  /// learners. If no server joins, the result is the joint configuration; if the voters are unchanged, it is the
-  /// final one.
+  /// Returns the configuration that starts a membership change, or nil if nothing would change. If servers are
+  /// joining, this configuration adds them as learners. Otherwise it is the joint configuration, or the final
+  /// configuration if the voters stay the same.
   ///
   /// - Throws: `MembershipRefusal` if the change is not possible.
   func beginning(_ change: MembershipChange) throws(MembershipRefusal) -> Configuration? {
@@ -82,7 +82,8 @@ public struct Configuration: Hashable, Sendable {
   /// The learners that must catch up before the pending change can continue.
   var joining: [NodeID] { next.filter { !voters.contains($0) } }
 
-  /// The joint configuration of the pending change. Departing servers do not become learners.
+  /// The joint configuration of the pending membership change, with both the old and the new voters. Voters that
+  /// are being removed are not added to the learners.
   var joint: Configuration {
     Configuration(voters: next, outgoing: voters, learners: learners.filter { !next.contains($0) })
   }
@@ -93,7 +94,8 @@ public struct Configuration: Hashable, Sendable {
 
 /// A requested membership change.
 public enum MembershipChange: Hashable, Sendable {
-  /// Makes the servers in `adding` voters, makes those in `learning` learners, and removes those in `removing`.
+  /// Adds the servers in `adding` as voters, adds the servers in `learning` as learners, and removes the servers in
+  /// `removing`.
   case become(adding: [NodeID] = [], learning: [NodeID] = [], removing: [NodeID] = [])
   /// Cancels a change that is waiting for learners to catch up. They remain learners.
   case abandon
@@ -102,14 +104,14 @@ public enum MembershipChange: Hashable, Sendable {
 /// Why a membership change cannot begin.
 public enum MembershipRefusal: Error, Hashable, Sendable {
   case notLeader
-  /// The leader has not committed an entry of its term yet, and does not know whether an earlier change is complete
-  /// (Ongaro, "bug in single-server membership changes", raft-dev, 2015).
+  /// The leader has not yet committed an entry in its current term, so it cannot tell whether an earlier membership
+  /// change is complete (Ongaro, "bug in single-server membership changes", raft-dev, 2015).
   case tooEarly
-  /// Another change is in progress.
+  /// Another membership change is in progress.
   case underWay
   case namedTwice(NodeID)
   case notAMember(NodeID)
-  /// A voter cannot become a learner.
+  /// The node cannot be made a learner, because it is already a voter.
   case isAVoter(NodeID)
   case noVoterLeft
   /// The group would have more than 1,024 members.

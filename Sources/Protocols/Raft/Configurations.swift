@@ -1,7 +1,8 @@
 import FaultlinePrimitives
 
-/// The configuration history of a log: the group's initial configuration and those stored in entries. The latest
-/// configuration is active from when it is appended until it is truncated (section 6).
+/// The history of a group's configurations: the initial one, followed by those stored in log entries. The latest
+/// configuration takes effect as soon as its entry is appended, and is reverted if that entry is truncated (section
+/// 6).
 struct Configurations: Hashable, Sendable {
   struct IndexedConfiguration: Hashable, Sendable {
     let index: LogIndex
@@ -49,7 +50,8 @@ struct Configurations: Hashable, Sendable {
     history.removeFirst(first)
   }
 
-  /// Discards the history and restarts it from a snapshot's index and configuration.
+  /// Replaces the configuration history with the configuration of a snapshot that ends at `index`. Pass nil to
+  /// revert to the initial configuration.
   mutating func reset(to index: LogIndex, _ configuration: Configuration?) {
     history = configuration.map { [IndexedConfiguration(index: index, configuration: $0)] } ?? []
   }

@@ -1,6 +1,6 @@
 import FaultlinePrimitives
 
-/// A term number; 0 is before the first election.
+/// A Raft term number. The term is 0 before the first election.
 public typealias Term = UInt64
 /// A 1-based position in the log; 0 is the position before the first entry.
 public typealias LogIndex = UInt64
@@ -11,6 +11,8 @@ public typealias LogIndex = UInt64
 public struct Entry: Hashable, @unchecked Sendable {
   @usableFromInline let storage: EntryStorage
 
+  /// Creates an entry that carries a command.
+  ///
   /// - Parameter command: opaque bytes; empty for the no-op with which a leader's term begins.
   public init(term: Term, command: [UInt8]) { self.init(term: term, command: command, isConfiguration: false) }
 

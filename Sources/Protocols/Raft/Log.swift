@@ -4,8 +4,8 @@
 /// Entries are stored in fixed-size segments, so a growing log is never reallocated, and a copy shares all but the
 /// last segment. Terms never decrease along a log and are run-length encoded.
 public struct Log: Hashable, Sendable {
-  /// The completed segments. The last segment, which may also be full, is kept in `tail` because only it is
-  /// mutated.
+  /// All segments except the last. The last segment is the only one that is mutated, so it is kept in `tail`, even
+  /// when it is full.
   private var full: ContiguousArray<ContiguousArray<Entry>> = []
   private var tail: ContiguousArray<Entry> = []
   /// The base-2 logarithm of the segment size.
@@ -20,6 +20,8 @@ public struct Log: Hashable, Sendable {
   /// The fingerprint of the last entry; nil if there is none after `base`.
   public private(set) var lastFingerprint: UInt64?
 
+  /// Creates a log that contains `entries`.
+  ///
   /// - Parameter segment: the number of entries per segment, 1 to 65,536; rounded up to a power of two.
   public init(_ entries: ContiguousArray<Entry> = [], segment: Int = 1024) {
     precondition((1...65_536).contains(segment), "a log segment must hold 1 to 65,536 entries")
@@ -35,6 +37,8 @@ public struct Log: Hashable, Sendable {
     return terms.term(at: index)
   }
 
+  /// Accesses the entry at `index`.
+  ///
   /// - Precondition: `base + 1...lastIndex` contains `index`.
   public subscript(index: LogIndex) -> Entry {
     // Yields the entry in place, because a copy would retain it.
@@ -75,7 +79,7 @@ public struct Log: Hashable, Sendable {
     terms.append(lastTerm, at: lastIndex)
   }
 
-  /// Removes everything after `index`.
+  /// Removes all entries after `index`.
   public mutating func truncate(after index: LogIndex) {
     // Entries that a snapshot covers are never truncated.
     let index = max(index, base)
@@ -108,7 +112,8 @@ public struct Log: Hashable, Sendable {
     start += whole << shift
   }
 
-  /// Empties the log, which then continues after an entry with this index and term.
+  /// Removes all entries, and resets the log as if it had been compacted up to the given index and term. The next
+  /// entry is appended at `index + 1`.
   public mutating func reset(to index: LogIndex, term: Term) {
     full = []
     tail = []
@@ -169,7 +174,8 @@ public struct Log: Hashable, Sendable {
     }
   }
 
-  /// The first index of the entries that share the term at `index`. After a compaction the term may have begun earlier.
+  /// Returns the index of the first entry that has the same term as the entry at `index`. If the log was compacted,
+  /// the term may have begun before the returned index.
   public func firstIndexOfTerm(at index: LogIndex) -> LogIndex {
     index == 0 ? 0 : terms.runs[terms.runIndex(of: index)].first
   }
@@ -187,7 +193,7 @@ public struct Log: Hashable, Sendable {
     ContiguousArray((ContiguousArray(full.joined()) + tail).dropFirst(Int(base) - start))
   }
 
-  /// Logs are equal if their entries are, whatever the segment size.
+  /// Returns whether two logs contain the same entries, regardless of their segment sizes.
   public static func == (left: Log, right: Log) -> Bool {
     left.lastIndex == right.lastIndex && left.base == right.base && left.terms == right.terms
       && left.entries == right.entries

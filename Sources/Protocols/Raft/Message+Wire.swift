@@ -32,7 +32,7 @@ extension Message {
     }
   }
 
-  /// Exactly the number of bytes that `encode` writes.
+  /// Returns the exact number of bytes that `encode` writes.
   public func wireSize(hints: Bool = true) -> Int {
     switch self {
     case .requestVote: 24

@@ -4,8 +4,9 @@ public enum Message: Hashable, Sendable {
   case voteReply(VoteReply)
   case appendEntries(AppendEntries)
   case appendReply(AppendReply)
-  /// A follower's request for the index that it must apply before serving reads (dissertation, 6.4). `ticket` is
-  /// the latest read that the request covers. A server never reuses a ticket, even after a restart.
+  /// A follower's request for the log index up to which it must apply entries before serving reads (dissertation,
+  /// 6.4). `ticket` identifies the latest read that the request covers. A server never reuses a ticket, even after
+  /// a restart.
   case readIndex(term: Term, ticket: ReadTicket)
   /// The response to `readIndex`. `index` is nil if the responder is not the leader or has too many pending reads.
   case readIndexReply(term: Term, ticket: ReadTicket, index: LogIndex?)
@@ -33,7 +34,8 @@ public enum Message: Hashable, Sendable {
     return .appendReply(AppendReply(term: reply.term, stamp: reply.stamp, result: reply.result.withoutHint))
   }
 
-  /// Whether the message carries a term that its sender has not entered: a pre-vote request, or a granted pre-vote.
+  /// Whether the message carries a term that its sender has not entered yet. This is true for pre-vote requests and
+  /// for responses that grant a pre-vote.
   var termIsHypothetical: Bool {
     switch self {
     case .requestVote(let message): message.isPreVote
@@ -91,7 +93,8 @@ public struct AppendEntries: Hashable, Sendable {
   /// when the round began.
   public var round: UInt64 { stamp.round }
 
-  /// The incarnation in which the receiver reported lost entries to the leader, or 0 if it reported none.
+  /// If the receiver told the leader that it lost log entries, the receiver's incarnation number at that time;
+  /// otherwise 0.
   public var repairedIncarnation: UInt64 { stamp.incarnation }
 }
 
@@ -107,18 +110,22 @@ extension AppendEntries {
   }
 }
 
-/// A heartbeat round, an incarnation and a data loss kind, packed into one word to keep messages cheap to move.
+/// Message metadata: a heartbeat round, an incarnation number and a `DataLoss` value. They are packed into one
+/// 64-bit word to keep messages small in memory.
 public struct Stamp: Hashable, Sendable {
   public let rawValue: UInt64
 
-  /// Decodes a stamp. Returns nil if its data loss bits are invalid.
+  /// Creates a stamp from its packed representation. Returns nil if the top two bits are not a valid `DataLoss`
+  /// value.
   public init?(rawValue: UInt64) {
     guard DataLoss(rawValue: UInt8(rawValue >> 62)) != nil else { return nil }
     self.rawValue = rawValue
   }
 
-  /// - Precondition: `round` is below 2⁴⁰ (one heartbeat per millisecond for thirty years), and `incarnation` is
-  ///   below 2²².
+  /// Packs the given values into a stamp.
+  ///
+  /// - Precondition: `round` is below 2⁴⁰, which is enough for one heartbeat per millisecond for thirty years, and
+  ///   `incarnation` is below 2²².
   init(round: UInt64, incarnation: UInt64, lost: DataLoss = .nothing) {
     precondition(round < 1 << 40 && incarnation < 1 << 22, "round or incarnation out of range")
     rawValue = round | incarnation << 40 | UInt64(lost.rawValue) << 62
@@ -131,11 +138,12 @@ public struct Stamp: Hashable, Sendable {
 
 public struct AppendReply: Hashable, Sendable {
   public enum Result: Hashable, Sendable {
-    /// The log is durable and equal to the leader's up to this index.
+    /// The follower's log is durable and matches the leader's log up to this index.
     case matched(LogIndex)
-    /// The log has no entry at `previous` with the term of the request. `conflictTerm` is the term of the entry there,
-    /// or 0 if the log is shorter; `conflictIndex` is the first index of that term, or the one after the log's end
-    /// (section 5.3, the optimization at its end).
+    /// The follower's log has no entry at `previous` with the requested term. `conflictTerm` is the term of the
+    /// conflicting entry, and `conflictIndex` is the first index of that term. If the log is too short,
+    /// `conflictTerm` is 0 and `conflictIndex` is the last index plus 1 (see the optimization at the end of section
+    /// 5.3).
     case rejected(previous: LogIndex, conflictTerm: Term, conflictIndex: LogIndex)
     /// The request's term is out of date.
     case stale
@@ -174,7 +182,7 @@ public struct InstallSnapshot: Hashable, Sendable {
   public var offset: UInt64
   public var chunk: [UInt8]
 
-  /// The leader's current round.
+  /// The leader's current heartbeat round.
   public var round: UInt64 { stamp.round }
 }
 
@@ -198,7 +206,7 @@ public struct SnapshotReply: Hashable, Sendable {
 
   public var term: Term
   public private(set) var stamp: Stamp
-  /// The last index of the snapshot.
+  /// The index of the last log entry that the snapshot covers.
   public var lastIndex: LogIndex
   public var result: Result
 

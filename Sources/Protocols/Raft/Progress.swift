@@ -4,38 +4,41 @@ import FaultlinePrimitives
 /// data, and the time of the last response.
 public struct Progress: Hashable, Sendable {
   public enum Mode: UInt8, Hashable, Sendable {
-    /// The leader does not know where the logs differ, and sends one AppendEntries at a time.
+    /// The leader does not yet know where the follower's log diverges from its own, so it sends one AppendEntries
+    /// at a time.
     case probe
-    /// The follower has the entry before `next`, or will have it: entries are pipelined.
+    /// The leader pipelines entries to the follower, because the follower either has the entry before `next` or is
+    /// about to receive it.
     case replicate
     /// The follower needs entries that are no longer in the leader's log, and is sent a snapshot.
     case snapshot
   }
 
   public private(set) var mode = Mode.probe
-  /// The first entry to send.
+  /// The index of the next entry to send to the follower.
   public private(set) var next: LogIndex
-  /// The last entry that is known to be durable on the follower.
+  /// The index of the last entry that is known to be durable on the follower.
   public private(set) var match: LogIndex
-  /// Bytes of commands that were sent and not acknowledged.
+  /// The total size in bytes of the commands that were sent but not yet acknowledged.
   public private(set) var bytesInFlight = 0
-  /// The last index of the outstanding probe or snapshot, or 0 if there is none.
+  /// The last log index covered by the probe or snapshot that awaits the follower's response, or 0 if none is
+  /// outstanding.
   private(set) var probed: LogIndex = 0
   /// The number of full heartbeat rounds after which an outstanding probe is considered lost.
   private static let probeRoundLimit: UInt8 = 2
-  /// Heartbeat rounds since the probe was sent.
+  /// The number of heartbeat rounds since the outstanding probe was sent.
   private(set) var probeRounds: UInt8 = 0
-  /// The leader's round in which the probe was sent.
+  /// The heartbeat round in which the outstanding probe was sent.
   private(set) var probedInRound: UInt64 = 0
   /// The latest heartbeat round that the follower responded to.
   public internal(set) var round: UInt64 = 0
-  /// The time of the follower's last response, initially the time of the election. For the leader's own progress,
-  /// the last time its disk was idle or completed a write.
+  /// The time of the follower's last response, initially the time of the election. In the leader's own `Progress`,
+  /// this is the last time that its disk was idle or completed a write.
   public internal(set) var heardAt: Instant
   /// The latest follower incarnation that responded, or 0 before the first response.
   public private(set) var incarnation: UInt64 = 0
-  /// The leader's round when `match` or `incarnation` last changed. A response to a later round is newer than those
-  /// values, so it overrides them if they conflict.
+  /// The heartbeat round in which `match` or `incarnation` last changed. If a response to a later round contradicts
+  /// these values, the response takes precedence because it is more recent.
   var learnedInRound: UInt64 = 0
   /// The data loss that the follower reported in its last response.
   public private(set) var lost = DataLoss.nothing
@@ -58,7 +61,7 @@ public struct Progress: Hashable, Sendable {
     }
   }
 
-  /// How many entries may be sent in the next message.
+  /// Returns the maximum number of entries that the next message may carry.
   public func maxBatchSize(_ limits: Limits) -> Int {
     guard mode == .replicate else { return limits.entriesPerMessage }
     return min(limits.entriesPerMessage, limits.entriesInFlight - Int(entriesInFlight))
@@ -77,9 +80,9 @@ public struct Progress: Hashable, Sendable {
     }
   }
 
-  /// Records a response to a message of `round`. If that message was sent after a probe that is still outstanding,
-  /// the probe or its response was lost, because connections preserve message order. With datagrams the probe may
-  /// only be delayed, but followers ignore duplicate probes.
+  /// Records the follower's response to a message sent in heartbeat round `round`. If an earlier probe is still
+  /// unanswered, it is treated as lost, because connections deliver messages in order. With datagrams, the probe
+  /// may merely be delayed, but resending it is harmless because followers ignore duplicates.
   public mutating func answered(round: UInt64) {
     if mode == .probe, round > probedInRound { probed = 0 }
   }
@@ -94,8 +97,8 @@ public struct Progress: Hashable, Sendable {
   /// Records that the follower stored the log up to `index`. Returns true if `match` advanced.
   ///
   /// - Parameters:
-  ///   - bytes: the size of the commands after the previous `match`, up to `index`.
-  ///   - base: the last compacted entry. A follower that has it can continue with entries.
+  ///   - bytes: the total size of the commands in the newly acknowledged entries.
+  ///   - base: the index of the leader's last compacted entry. A follower that has this entry needs no snapshot.
   public mutating func acknowledge(upTo index: LogIndex, bytes: Int = 0, base: LogIndex = .max) -> Bool {
     let isNew = index > match
     if isNew { match = index }
@@ -139,14 +142,15 @@ public struct Progress: Hashable, Sendable {
     return true
   }
 
-  /// The match index that counts toward a quorum. Always 0 for a server that lost its vote, because it may have
-  /// acknowledged conflicting entries before.
+  /// The match index to use when computing a quorum. It is 0 if the server's disk lost its record of voting,
+  /// because such a server may have acknowledged conflicting entries before the loss.
   var quorumMatch: LogIndex { lost == .vote ? 0 : match }
 
-  /// Records the incarnation of a response. Returns false if the response comes from an earlier incarnation. If the
-  /// follower restarted and lost entries, its earlier acknowledgments are discarded.
+  /// Records the follower's incarnation as reported in a response. Returns false if the response comes from an
+  /// earlier incarnation. If the follower restarted and lost entries, its earlier acknowledgments are discarded.
   ///
-  /// The incarnation number decreases when a follower is restored from a backup.
+  /// A lower incarnation number does not always mean an earlier incarnation, because the number decreases when a
+  /// follower is restored from a backup.
   mutating func accepts(_ stamp: Stamp, in round: UInt64) -> Bool {
     guard stamp.incarnation >= incarnation || stamp.round > learnedInRound else { return false }
     if stamp.incarnation != incarnation, stamp.lost != .nothing {

@@ -2,10 +2,10 @@ import FaultlinePrimitives
 
 /// Computes majorities among the members of a group, which are identified by their indices.
 public struct Quorum: Hashable, Sendable {
-  /// A set of voters that decides by majority. A joint configuration has two.
+  /// A set of voters that decides by majority. A joint configuration has two such sets, one old and one new.
   private struct VoterSet: Hashable, Sendable {
     let count: Int
-    /// The voters' member indices, or nil for the common case of `0..<count`.
+    /// The indices of the voters in the member list, or nil in the common case where the indices are `0..<count`.
     let memberIndices: [Int]?
 
     var majority: Int { Quorum.majority(of: count) }
@@ -36,9 +36,11 @@ public struct Quorum: Hashable, Sendable {
   }
 
   private let incoming: VoterSet
-  /// The old voters while the configuration is joint.
+  /// The voters of the old configuration during joint consensus; nil at all other times.
   private let outgoing: VoterSet?
 
+  /// Creates the quorum for a configuration.
+  ///
   /// - Parameter members: the members of the configuration, in ascending order.
   public init(_ configuration: Configuration, among members: [NodeID]) {
     func voterSet(_ voters: [NodeID]) -> VoterSet {
@@ -49,12 +51,12 @@ public struct Quorum: Hashable, Sendable {
     outgoing = configuration.isJoint ? voterSet(configuration.outgoing) : nil
   }
 
-  /// The smallest number of voters such that any two such sets overlap: ⌊n/2⌋ + 1.
+  /// Returns the size of the smallest majority among n voters: ⌊n/2⌋ + 1.
   @inlinable
   public static func majority(of voters: Int) -> Int { voters / 2 + 1 }
 
-  /// The highest value that a majority has reached; in a joint configuration, a majority of the old and of the new
-  /// voters.
+  /// Returns the highest value, such as a match index, that a majority has reached. A joint configuration requires
+  /// a majority of both the old and the new voters.
   ///
   /// - Parameter reached: the value of the member at an index.
   public func reached(_ reached: (Int) -> UInt64) -> UInt64 {
@@ -64,7 +66,8 @@ public struct Quorum: Hashable, Sendable {
     return min(incoming.reached(reached), outgoing.reached(reached))
   }
 
-  /// Whether a majority agrees; in a joint configuration, a majority of the old and of the new voters.
+  /// Returns whether `agrees` is true for a majority. A joint configuration requires a majority of both the old and
+  /// the new voters.
   public func isMet(_ agrees: (Int) -> Bool) -> Bool {
     incoming.count > 0 && incoming.isMet(agrees) && outgoing?.isMet(agrees) ?? true
   }
@@ -85,7 +88,7 @@ public struct VoteTally: Hashable, Sendable {
 
   var rejectionCount: Int { votes.count { $0 == false } }
 
-  /// Moves the votes to the indices of a new list of members.
+  /// Reindexes the recorded votes after the member list changes.
   mutating func move(from before: [NodeID], to after: [NodeID]) {
     // This is the usual case when a server starts, and the search below is slow in a large group.
     guard before != after else { return }

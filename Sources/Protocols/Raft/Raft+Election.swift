@@ -19,6 +19,8 @@ extension Raft {
     if let position { count(voteOf: position, granted: true, now, &actions) }
   }
 
+  /// Starts an election: enters the next term as a candidate and requests votes.
+  ///
   /// - Parameter isLeadershipTransfer: whether the leader requested this election.
   mutating func campaign(isLeadershipTransfer: Bool = false, _ now: Instant, _ actions: inout Outbox<Action>) {
     state = HardState(term: term + 1, vote: id, lost: state.lost)
@@ -35,8 +37,8 @@ extension Raft {
     for voter in otherVoters { actions.append(.send(.requestVote(request), to: voter, after: writes.latest)) }
   }
 
-  /// Resends the vote request to a voter that could not decode it. The older wire version has no leadership
-  /// transfer flag.
+  /// Resends the vote request to a voter that could not decode it. The new request omits the leadership transfer
+  /// flag, because older wire versions do not support it.
   mutating func repeatVoteRequest(to voter: NodeID, _ actions: inout Outbox<Action>) {
     guard configuration.isVoter(voter) else { return }
     let isPreVote = role == .preCandidate
@@ -54,7 +56,8 @@ extension Raft {
     return .uniform(low * (1 << Int64(rejections)), high * (1 << Int64(rejections)))
   }
 
-  /// Counts elections in which at least half of the others rejected this server. Rejected pre-votes do not count.
+  /// Updates the count of consecutive elections in which at least half of the other members rejected this server.
+  /// Rejected pre-votes do not count.
   mutating func countRejections() {
     switch role {
     // Ten doublings make the timeout a thousand times as long, which is enough.
@@ -186,9 +189,9 @@ extension Raft {
     return latest
   }
 
-  /// Whether the leader can still commit entries. Its own disk counts like a follower's reply: if the disk hangs, the
-  /// leader needs a majority of the other voters. The only voter of a group never steps down, because no other server
-  /// could take over.
+  /// Whether the leader has heard from a majority recently, and can therefore still commit entries. The leader
+  /// counts toward that majority only while its own disk completes writes. Always true for the sole voter of a
+  /// group, because no other server could take over.
   func hasActiveQuorum(_ now: Instant) -> Bool {
     isOnlyVoter || quorum.isMet { now - progress[$0].heardAt < rules.timing.minElectionTimeout }
   }

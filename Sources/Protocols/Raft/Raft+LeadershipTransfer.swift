@@ -33,7 +33,7 @@ extension Raft {
     flush(&actions)
   }
 
-  /// The responsive voter with the longest log; the first one if there are several.
+  /// Returns the responsive voter with the longest log. Ties go to the lowest node ID.
   private func bestSuccessor(_ now: Instant) -> NodeID? {
     var best: (node: NodeID, match: LogIndex)?
     for peer in peers where configuration.voters.contains(members[peer]) && isResponsive(peer, now) {
@@ -85,7 +85,7 @@ public enum LeadershipTransferRefusal: Error, Hashable, Sendable {
     case .notLeader: "the server does not lead"
     case .underWay: "a leadership transfer is already in progress"
     case .notAVoter(let node): "\(node.name) is no voter"
-    case .unresponsive(let node): "\(node.name) does not answer, or is not whole"
+    case .unresponsive(let node): "\(node.name) is unresponsive or has lost acknowledged data"
     case .noOtherVoter: "there is no other voter that answers"
     }
   }

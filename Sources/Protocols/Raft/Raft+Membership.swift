@@ -5,14 +5,16 @@ extension Raft {
   /// The active configuration: the last one in the log, whether or not it is committed.
   public var configuration: Configuration { configurations.latest }
 
-  /// Whether this server may campaign: it is a voter, or will become one, in a configuration that may be active. A
-  /// configuration that it has appended may still be removed from the log, and others may have one that it lacks. The
-  /// group may need this server because its log may be the longest (dissertation, 4.2.2).
+  /// Whether this server may start an election. It must be a current or future voter in the last committed
+  /// configuration or in any later one. Checking only the latest configuration is not enough, because that entry
+  /// may still be truncated and other servers may have a newer one. Even a server that is being removed may have
+  /// the longest log, and so be needed as leader (dissertation, 4.2.2).
   var mayCampaign: Bool { configurations.isVoter(id, sinceCommit: commit) }
 
-  /// The configuration that a snapshot up to `index` must contain, or nil for the group's initial configuration.
+  /// Returns the configuration to store in a snapshot that ends at `index`, or nil if the group's initial
+  /// configuration still applies there.
   ///
-  /// - Precondition: `index` is not before the last snapshot's.
+  /// - Precondition: `index` is at least the last index of the latest snapshot.
   public func configuration(at index: LogIndex) -> Configuration? { configurations.configuration(at: index) }
 
   /// Whether the active configuration is committed and no change is in progress.

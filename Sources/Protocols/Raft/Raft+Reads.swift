@@ -3,7 +3,7 @@ import FaultlinePrimitives
 /// Linearizable reads that bypass the log (dissertation, 6.4). A read reflects the state that was committed at a
 /// time when no other server could have been the leader.
 extension Raft {
-  /// Requests a read of everything that is committed now. The leader confirms it itself; a follower asks its leader.
+  /// Requests a linearizable read. A leader confirms the read with a quorum; a follower forwards it to the leader.
   /// The caller must call `replicate` afterwards.
   public mutating func read() -> ReadRequestResult {
     guard role == .leader || (role == .follower && leader != nil) else { return .notLeader }
@@ -14,9 +14,10 @@ extension Raft {
     return .waiting(ticket)
   }
 
-  /// Whether the leader holds a lease and may serve reads immediately. A majority must have responded to a round
-  /// that began less than `Rules.lease` ago; it elects no other server until the lease expires. Requires
-  /// `grantsLeases` and a committed entry from the leader's own term.
+  /// Whether the leader holds a lease and may serve reads immediately. It holds one if a majority responded to a
+  /// heartbeat round that began less than `Rules.lease` ago, because those servers will not elect another leader
+  /// until the lease expires. In addition, `grantsLeases` must be true, and the leader must have committed an entry
+  /// in its own term.
   public func holdsLease(at now: Instant) -> Bool { leaseEnd.map { now < $0 } ?? false }
 
   /// When the lease expires, on the server's monotonic clock; nil if there is none.
@@ -29,7 +30,7 @@ extension Raft {
   /// leaders committed.
   var hasCommittedInTerm: Bool { log.contains(index: commit, term: term) }
 
-  /// The latest round that a majority responded to, including the leader.
+  /// The latest heartbeat round acknowledged by a majority of the voters, including the leader itself.
   private var confirmedRound: UInt64 { quorum.reached { $0 == position ? reads.round : progress[$0].round } }
 
   mutating func confirmReads(_ actions: inout Outbox<Action>) {
@@ -49,7 +50,7 @@ extension Raft {
     reads.waiting.removeFirst(done)
   }
 
-  /// Fails all waiting reads, this server's own and those of followers.
+  /// Fails all pending reads, including reads that followers forwarded.
   mutating func failReads(_ actions: inout Outbox<Action>) {
     for read in reads.waiting {
       if let origin = read.origin { reply(to: origin, read.ticket, index: nil, &actions) }

@@ -5,9 +5,10 @@ import FaultlinePrimitives
 /// durable is never mistaken for a torn write. The server keeps its log up to the corruption, follows its leader,
 /// and grants no votes until it has recovered.
 ///
-/// A voter must have every committed entry that it acknowledged. The leader may count acknowledgments from before the
-/// restart until it hears from the restarted server. Once it has, and has committed an entry of its own term, its
-/// commit index covers every entry that was committed with the help of those acknowledgments.
+/// Before it votes again, the server must have every committed entry that it acknowledged. Until the leader hears
+/// from the restarted server, it may still count acknowledgments sent before the restart. Once the leader has heard
+/// from the server and has committed an entry of its own term, the leader's commit index covers every entry that
+/// those acknowledgments helped to commit.
 extension Raft {
   var mayVote: Bool { state.lost == .nothing }
 
@@ -22,8 +23,8 @@ extension Raft {
     continueRepair(&actions)
   }
 
-  /// Continues the repair after a write. Removes the damaged records once the loss is persisted, and clears the
-  /// loss once all lost entries are durable again.
+  /// Continues repairing the log after a write completes. Once the server has durably recorded that it lost data,
+  /// removes the damaged records. Once all lost entries are durable again, clears the data loss marker.
   mutating func continueRepair(_ actions: inout Outbox<Action>) {
     if isStoringLoss, writes.isIdle {
       isStoringLoss = false
@@ -40,9 +41,10 @@ extension Raft {
   /// Records on disk that are not part of the log.
   enum LeftoverRecords: Hashable, Sendable {
     case none
-    /// Records after the end of the log, which were torn or follow a lost record.
+    /// The damaged records lie beyond the end of the recovered log. They were either partially written or come
+    /// after a lost record.
     case afterLog
-    /// All records, because they do not continue from the snapshot.
+    /// All stored log records are unusable, because they do not continue from the snapshot.
     case all
   }
 

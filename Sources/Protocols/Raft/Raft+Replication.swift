@@ -16,7 +16,7 @@ extension Raft {
   // MARK: Leader
 
   mutating func appendToOwnLog(_ entry: Entry, _ actions: inout Outbox<Action>) {
-    precondition(role == .leader && entry.term == term, "only a leader appends, and in its own term")
+    precondition(role == .leader && entry.term == term, "only a leader may append, and only in its current term")
     log.append(entry)
     bytesUncommitted += entry.count
     actions.append(.append(first: log.lastIndex, count: 1))

@@ -44,8 +44,8 @@ extension Raft {
     }
   }
 
-  /// Removes the entries that a snapshot up to `index` covers, except for the last `limits.trailing` of them, and for
-  /// those that follow a snapshot that is still being sent to a responsive follower.
+  /// Compacts the log up to `index`, but keeps the last `limits.trailing` of those entries. If a responsive
+  /// follower is still receiving a snapshot, all entries after that snapshot are kept too.
   private mutating func compactLog(behind index: LogIndex, _ now: Instant, _ actions: inout Outbox<Action>) {
     var last = index - min(index, LogIndex(rules.limits.trailing))
     for transfer in transfers
@@ -163,7 +163,7 @@ extension Raft {
     flush(&actions)
   }
 
-  /// Replaces the log with the snapshot, but keeps entries that continue from it.
+  /// Replaces the log with the snapshot. Later entries are kept if the log matches the snapshot's last entry.
   private mutating func install(_ snapshot: Snapshot, _ actions: inout Outbox<Action>) {
     let index = snapshot.lastIndex
     // The response waits only for the snapshot's own write, and not for writes that follow.
@@ -188,7 +188,7 @@ extension Raft {
     if let leader, leader != id { acknowledge(index, 0, to: leader, after: after, &actions) }
   }
 
-  /// Tells the leader that this server's log equals its own up to `index`.
+  /// Acknowledges that this server's log matches the leader's log up to `index`.
   private func acknowledge(
     _ index: LogIndex, _ round: UInt64, to leader: NodeID, after write: WriteNumber?,
     _ actions: inout Outbox<Action>

@@ -34,18 +34,19 @@ public struct Raft: Hashable, Sendable {
   /// When the election timer was last reset: by a message from the leader, by a granted vote, or by this server's own
   /// campaign.
   public internal(set) var electionTimerResetAt = Instant.zero
-  /// When this server last heard from a leader. With leader stickiness, every start but the first counts as contact
-  /// with a leader, because the server may have acknowledged one before it restarted.
+  /// When this server last heard from a leader. If leader stickiness is enabled, a restart also counts as contact,
+  /// because the server may have acknowledged a leader just before it restarted.
   var lastLeaderContact: Instant?
   var tally: VoteTally
-  /// Consecutive elections in which at least half of the other members rejected this server.
+  /// The number of consecutive elections in which at least half of the other members rejected this server.
   var rejections: UInt8 = 0
-  /// The leader's view of each member, in the order of `members`. Its own `match` is what is durable on its disk.
+  /// The replication state of each member, in the order of `members`. For the leader itself, `match` is the last
+  /// index that is durable on its disk.
   public internal(set) var progress: ContiguousArray<Progress> = []
   /// Outgoing snapshot transfers, one per follower in snapshot mode. Stored outside `progress` because they are
   /// rare.
   var transfers: ContiguousArray<SnapshotTransfer> = []
-  /// Bytes of uncommitted commands in the leader's log.
+  /// The total size in bytes of the uncommitted commands in the leader's log.
   var bytesUncommitted = 0
   var writes = Writes()
   var leftoverRecords: LeftoverRecords
@@ -54,24 +55,27 @@ public struct Raft: Hashable, Sendable {
   var isStoringLoss = false
   /// A snapshot that is being received from the leader.
   var incoming: Boxed<IncomingSnapshot>?
-  /// The index up to which the log must be durable for the server to have recovered its lost entries.
+  /// The log index that marks the end of recovery from data loss. The server has recovered its lost entries once
+  /// its log is durable up to this index.
   var repairGoal: LogIndex?
   var reads: Reads
   var leadershipTransfer: LeadershipTransfer?
   /// Whether the leader told another server to campaign. That server may be elected at any time, which invalidates
   /// the lease.
   var hasGivenUpLease = false
-  /// The leader's last index at `lastRoundAt`, at most one minimum election timeout ago. A learner that reaches
-  /// this index has caught up (dissertation, 4.2.1).
+  /// The leader's last log index at the time `lastRoundAt`, which is at most one minimum election timeout ago. A
+  /// learner counts as caught up once it reaches this index (Raft dissertation, 4.2.1).
   var lastRoundEnd: LogIndex = 0
   var lastRoundAt = Instant.zero
   /// Whether the caller must call `replicate`.
   public internal(set) var mustReplicate = false
-  /// A cache of the most recently sent entries, because most followers need the same ones.
+  /// The most recently sent log entries. They are cached because most followers need the same entries.
   var lastSlice = Slice()
 
   public var term: Term { state.term }
 
+  /// Creates a server, optionally from state that was recovered from disk.
+  ///
   /// - Parameters:
   ///   - members: the group's initial voters, in any order and without duplicates; empty for a server that will
   ///     join a group later.
@@ -81,7 +85,7 @@ public struct Raft: Hashable, Sendable {
   ///   - lacksCopy: whether only one of the two copies on the disk has `state`.
   ///   - hasLeftoverRecords: whether there are more records on disk after the entries.
   ///   - lost: the data loss that recovery detected; `state` may record a greater loss.
-  ///   - incarnations: how often the server has started before, with this disk or another.
+  ///   - incarnations: the number of times the server started before, with this disk or another.
   /// - Precondition: the parameters meet these requirements, and `incarnations` is below 2²².
   public init(
     id: NodeID, members: [NodeID], rules: Rules = .standard, state: HardState = HardState(),
@@ -184,7 +188,7 @@ public struct Raft: Hashable, Sendable {
     return .accepted(log.lastIndex)
   }
 
-  /// Stores and sends everything that was proposed or requested since the last call.
+  /// Stores and sends the entries proposed since the last call, and starts confirming any new reads.
   public mutating func replicate(at now: Instant, _ actions: inout Outbox<Action>) {
     mustReplicate = false
     if role == .leader {
@@ -223,17 +227,17 @@ public struct Raft: Hashable, Sendable {
     flush(&actions)
   }
 
-  /// Handles a lost connection to `peer`, which drops all in-flight messages. The leader probes the follower once
-  /// on the next proposal, and otherwise resends on the next heartbeat. Resending immediately would spin as fast as
-  /// a dead host refuses connections.
+  /// Handles the loss of the connection to `peer`, along with all in-flight messages. The leader probes the
+  /// follower once on the next proposal, and otherwise resends on the next heartbeat. It does not resend
+  /// immediately, because that would cause a busy loop if the peer keeps refusing connections.
   public mutating func connectionLost(to peer: NodeID) {
     guard role == .leader, let peer = position(of: peer) else { return }
     progress[peer].connectionLost()
     if let index = transfer(to: peer) { transfers[index].connectionLost() }
   }
 
-  /// Handles a wire version rejection by `peer`, which is sent an older version from now on. The peer is reachable,
-  /// so the request is resent immediately.
+  /// Called when `peer` rejects a message's wire version. Later messages to the peer use an older version. The
+  /// rejection shows that the peer is reachable, so the request is resent immediately.
   public mutating func versionRefused(by peer: NodeID, _ actions: inout Outbox<Action>) {
     switch role {
     case .leader:
@@ -357,8 +361,8 @@ public struct Raft: Hashable, Sendable {
     writes.isDirty = true
   }
 
-  /// Ends a step with a sync of everything that was stored since the last one. Only one sync is in flight at a time, so
-  /// that a slow disk makes writes larger instead of queueing them.
+  /// Ends a step by syncing everything that was stored since the previous sync. Only one sync is in flight at a
+  /// time, so a slow disk leads to larger batches rather than a queue of syncs.
   mutating func flush(_ actions: inout Outbox<Action>) {
     guard writes.isDirty, writes.underWay == nil else { return }
     actions.append(

@@ -1,8 +1,8 @@
 import FaultlinePrimitives
 
-/// Reads that wait for confirmation, and the rounds of messages that confirm them.
+/// Tracks pending linearizable reads and the heartbeat rounds that confirm them.
 struct Reads: Hashable, Sendable {
-  /// Reads that are confirmed by the same round.
+  /// A batch of reads that wait for the same heartbeat round.
   struct Waiting: Hashable, Sendable {
     var ticket: ReadTicket
     let round: UInt64
@@ -13,17 +13,17 @@ struct Reads: Hashable, Sendable {
   /// The last issued ticket. Tickets increase across restarts, so a response from before a restart cannot confirm a
   /// later read.
   private(set) var issued: ReadTicket
-  /// The last ticket of this server's reads that was confirmed or failed.
+  /// The ticket of the last local read that was confirmed or failed.
   var finished: ReadTicket
-  /// The last ticket of this server's reads that was forwarded to the leader.
+  /// The ticket of the last local read that was forwarded to the leader.
   var forwarded: ReadTicket
-  /// The latest round. Numbers are never reused, not even in another term.
+  /// The number of the latest heartbeat round. Round numbers are never reused, even across terms.
   private(set) var round: UInt64 = 0
-  /// Whether a read waits for a round that has not begun.
+  /// Whether a read is waiting for a heartbeat round that has not started yet.
   private(set) var wantsRound = false
-  /// The unconfirmed reads, ordered by round.
+  /// The unconfirmed reads, ordered by heartbeat round.
   var waiting: ContiguousArray<Waiting> = []
-  /// The start times of the most recent rounds. The last element belongs to `round`.
+  /// The start times of the most recent heartbeat rounds. The last element belongs to `round`.
   private(set) var begun: ContiguousArray<Instant> = []
 
   init(incarnations: UInt64) {
@@ -33,7 +33,7 @@ struct Reads: Hashable, Sendable {
     forwarded = issued
   }
 
-  /// The number of this server's waiting reads.
+  /// The number of pending local reads.
   var open: Int { Int(issued - finished) }
 
   /// Clears all state when a server becomes the leader or steps down.
@@ -51,7 +51,7 @@ struct Reads: Hashable, Sendable {
     begun.append(now)
   }
 
-  /// The start time of a round, or nil if the round is too old to be tracked.
+  /// Returns the start time of a heartbeat round, or nil if the round is too old to be tracked.
   func beginning(of number: UInt64) -> Instant? {
     let offset = begun.count - 1 - Int(round - number)
     return offset >= 0 && offset < begun.count ? begun[offset] : nil
@@ -62,7 +62,7 @@ struct Reads: Hashable, Sendable {
     return issued
   }
 
-  /// Adds a read that waits for the next round, because the current one may have begun before the read.
+  /// Queues a read for the next heartbeat round, because the current round may have started before the read.
   mutating func wait(_ ticket: ReadTicket, origin: NodeID?) {
     wantsRound = true
     if let last = waiting.last, last.round == round + 1, last.origin == origin {

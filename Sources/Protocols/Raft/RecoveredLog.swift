@@ -2,13 +2,16 @@
 /// snapshot, disagree with it, or begin after a gap.
 struct RecoveredLog {
   private(set) var log: Log
-  /// Whether the stored entries cannot be used.
+  /// Whether the entries on disk cannot be used to rebuild the log.
   private(set) var isUnusable = false
   /// Whether entries are missing between the snapshot and the stored ones. This means that data was lost, because
   /// entries are only discarded after their snapshot is durable.
   private(set) var hasHole = false
 
-  /// - Parameter first: the index of the first stored entry, or of the next one if there is none.
+  /// Rebuilds the log from a snapshot and the stored entries.
+  ///
+  /// - Parameter first: the log index of the first element of `entries`. If `entries` is empty, the index that the
+  ///   next appended entry will have.
   init(_ snapshot: Snapshot?, _ entries: ContiguousArray<Entry>, from first: LogIndex, segment: Int) {
     log = Log(segment: segment)
     let base = first - 1

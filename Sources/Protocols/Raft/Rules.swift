@@ -5,8 +5,9 @@ public struct Rules: Hashable, Sendable {
   public var timing: Timing
   /// Whether a server checks that it could win an election before it enters a new term (dissertation, 9.6).
   public var preVote: Bool
-  /// Whether a leader steps down if it has not heard from a majority for the minimum election timeout
-  /// (dissertation, 6.2). If its own disk write has been pending for that long, it needs a majority without itself.
+  /// Whether a leader steps down if it has not heard from a majority for the minimum election timeout (Raft
+  /// dissertation, 6.2). A leader whose own disk write has been pending for that long does not count itself toward
+  /// the majority.
   public var checkQuorum: Bool
   /// Whether a server that heard from a leader within the minimum election timeout rejects vote requests
   /// (dissertation, 4.2.3).
@@ -21,7 +22,9 @@ public struct Rules: Hashable, Sendable {
   public var clockError: Int64
   public var limits: Limits
 
-  /// - Precondition: `clockError` in 0..<1,000,000.
+  /// Creates the rules for a Raft group.
+  ///
+  /// - Precondition: `clockError` is in 0..<1,000,000.
   public init(
     timing: Timing = .standard, preVote: Bool = true, checkQuorum: Bool = true, leaderStickiness: Bool = true,
     backsOff: Bool = false, replicates: Bool = true, clockError: Int64 = 1_000, limits: Limits = .standard
@@ -39,18 +42,19 @@ public struct Rules: Hashable, Sendable {
 
   public static let standard = Rules()
 
-  /// The protocol of the paper without extensions.
+  /// The basic protocol from the Raft paper, without extensions.
   public static let paper = Rules(preVote: false, checkQuorum: false, leaderStickiness: false)
 
   /// Whether leaders hold leases. Leases require leader stickiness, so that no other server is elected meanwhile,
   /// and quorum checks, so that a leader notices when it loses its majority.
   public var grantsLeases: Bool { checkQuorum && leaderStickiness }
 
-  /// The lease duration: how long a leader may serve reads locally, measured on its own clock from the start of a
-  /// round that a majority responded to.
+  /// The lease duration: how long a leader may serve reads locally after a majority acknowledges a heartbeat round.
+  /// The lease is measured on the leader's clock from the start of that round.
   ///
-  /// A follower that responded grants no vote for t = `timing.minElectionTimeout` on its own clock. With a drift of
-  /// up to ε, t (1 − ε) / (1 + ε) elapses on a slow leader clock before t elapses on a fast follower clock.
+  /// After it responds, a follower grants no vote for t = `timing.minElectionTimeout` on its own clock. If clocks
+  /// drift by up to ε, a lease of t (1 − ε) / (1 + ε) expires within that time, even if the leader's clock is slow
+  /// and the follower's clock is fast.
   public var lease: Nanoseconds {
     let million: Int64 = 1_000_000
     let (high, low) = timing.minElectionTimeout.count.multipliedFullWidth(by: million - clockError)
@@ -79,9 +83,12 @@ public struct Limits: Hashable, Sendable {
   public var snapshotBytesInFlight: Int
   /// The maximum snapshot size in bytes. A follower rejects larger snapshots.
   public var snapshotBytes: Int
-  /// The number of entries to keep although a snapshot covers them, for followers that are slightly behind.
+  /// The number of entries that compaction keeps before the snapshot index, so that slightly lagging followers can
+  /// catch up from the log.
   public var trailing: Int
 
+  /// Creates a set of limits.
+  ///
   /// - Precondition: every limit except `trailing` is at least 1, and `segment` is at most 65,536.
   public init(
     entriesPerMessage: Int = 100, bytesPerMessage: Int = 1 << 20, entriesInFlight: Int = 1_000,

@@ -1,6 +1,6 @@
 import FaultlinePrimitives
 
-/// The program's state after a prefix of the log, which it replaces (section 7).
+/// The state machine's state after applying a prefix of the log. A snapshot replaces that prefix (section 7).
 public struct Snapshot: Hashable, Sendable {
   // A single word, because snapshots are part of values that are moved with every message.
   private let storage: Storage
@@ -15,6 +15,8 @@ public struct Snapshot: Hashable, Sendable {
     }
   }
 
+  /// Creates a snapshot and computes its fingerprint.
+  ///
   /// - Parameter configuration: the configuration active at `lastIndex`, or nil for the group's initial one.
   public init(lastIndex: LogIndex, lastTerm: Term, configuration: Configuration? = nil, content: [UInt8]) {
     var digest = Digest()
@@ -32,13 +34,13 @@ public struct Snapshot: Hashable, Sendable {
   public var lastIndex: LogIndex { storage.name.lastIndex }
   public var lastTerm: Term { storage.name.lastTerm }
   public var configuration: Configuration? { storage.name.configuration }
-  /// The program's encoded state, shared by all copies.
+  /// The program's encoded state. Copies of the snapshot share the same storage.
   public var content: [UInt8] { storage.content }
   /// A hash of the content, index, term and configuration.
   public var fingerprint: UInt64 { storage.name.fingerprint }
 
-  /// Identifies a snapshot while its content is sent. Servers that have applied the same entries create equal
-  /// snapshots, so that a new leader can continue the transfer of an earlier one.
+  /// Identifies a snapshot during a transfer. Servers that applied the same entries create identical snapshots, so
+  /// a new leader can resume a transfer that the previous leader started.
   public struct Name: Hashable, Sendable {
     public let lastIndex: LogIndex
     public let lastTerm: Term
@@ -81,7 +83,8 @@ struct IncomingSnapshot: Hashable, Sendable {
 
   init(_ name: Snapshot.Name) { self.name = name }
 
-  /// Appends the chunk if it continues the content. Duplicate chunks and chunks after a gap are ignored.
+  /// Appends the request's chunk if it directly follows the bytes received so far. Duplicate chunks and chunks
+  /// after a gap are ignored.
   mutating func take(_ request: InstallSnapshot) {
     guard request.offset == UInt64(content.count), UInt64(request.chunk.count) <= name.size - request.offset else {
       return
@@ -91,7 +94,8 @@ struct IncomingSnapshot: Hashable, Sendable {
 
   var isComplete: Bool { UInt64(content.count) == name.size }
 
-  /// Returns the assembled snapshot, or nil if it does not match `name` because a chunk was corrupted in transit.
+  /// Returns the assembled snapshot, or nil if its content does not match the identifier in `name`, which means
+  /// that a chunk was corrupted in transit.
   func snapshot() -> Snapshot? {
     let snapshot = Snapshot(
       lastIndex: name.lastIndex, lastTerm: name.lastTerm, configuration: name.configuration, content: content)
@@ -104,14 +108,14 @@ struct SnapshotTransfer: Hashable, Sendable {
   /// The follower's index in `members`.
   var peer: Int
   let snapshot: Snapshot
-  /// How many bytes were sent, and how many of them the follower has acknowledged.
+  /// The number of snapshot bytes sent so far.
   private(set) var sent: UInt64 = 0
   private(set) var acknowledged: UInt64 = 0
   /// The number of full heartbeat rounds after which unacknowledged chunks are considered lost.
   private static let silentRoundLimit: UInt8 = 2
-  /// Heartbeat rounds since the last retransmission or response. `idleRounds` counts rounds since the last
-  /// progress.
+  /// The number of heartbeat rounds since the last retransmission or response.
   private var silentRounds: UInt8 = 0
+  /// The number of heartbeat rounds since the transfer last made progress.
   private var idleRounds: UInt8 = 0
   /// Whether the follower rejected the snapshot, which pauses the transfer for a few rounds.
   private var isRefused = false

@@ -1,4 +1,5 @@
-/// The run-length encoded terms of a log's entries. Even a log with millions of entries has few runs.
+/// The terms of a log's entries, run-length encoded. Terms change rarely, so the encoding is small even for
+/// millions of entries.
 public struct TermRuns: Hashable, Sendable {
   public struct Run: Hashable, Sendable {
     public let term: Term
@@ -9,12 +10,14 @@ public struct TermRuns: Hashable, Sendable {
 
   public init() {}
 
-  /// The terms of a log that continues after an entry at `base` with this term.
+  /// Creates the term history of a compacted log whose last compacted entry has index `base` and the given term.
   public init(base: LogIndex, term: Term) { if base > 0 { runs = [Run(term: term, first: base)] } }
 
   /// The term of the last entry; 0 if there is none.
   public var lastTerm: Term { runs.last?.term ?? 0 }
 
+  /// Records the term of a newly appended entry.
+  ///
   /// - Precondition: `index` follows the last appended index.
   public mutating func append(_ term: Term, at index: LogIndex) {
     if runs.isEmpty || term != lastTerm { runs.append(Run(term: term, first: index)) }
@@ -25,15 +28,15 @@ public struct TermRuns: Hashable, Sendable {
     while let run = runs.last, run.first > index { runs.removeLast() }
   }
 
-  /// Removes the entries before `index`. The term at `index` is still known.
+  /// Discards the terms of the entries before `index`. The term of the entry at `index` is kept.
   public mutating func forget(before index: LogIndex) {
     guard index > 0, !runs.isEmpty else { return }
     let kept = runIndex(of: index)
     if kept > 0 { runs.removeFirst(kept) }
   }
 
-  /// The position of the run with the entry at `index`. Searches from the end, because recent entries are requested
-  /// most.
+  /// Returns the position in `runs` of the run that contains `index`. Searches from the end, because most lookups
+  /// are for recent entries.
   ///
   /// - Precondition: there is an entry at `index`.
   public func runIndex(of index: LogIndex) -> Int {

@@ -20,6 +20,8 @@ public struct Timing: Hashable, Sendable {
   /// The exclusive upper bound of the election timeout.
   public var maxElectionTimeout: Nanoseconds { election.upperBound }
 
+  /// Creates and validates a set of timeouts.
+  ///
   /// - Parameter candidate: the election timeout range for candidates, or nil to use the followers' range.
   /// - Throws: if a range is empty, or the heartbeat is not above 0 and below `low`.
   public init(

@@ -1,10 +1,10 @@
 import FaultlinePrimitives
 
-/// Tracks a server's in-flight write and the changes made since it was issued.
+/// Tracks a server's in-flight disk write, and the state changes that were made after that write was issued.
 struct Writes: Hashable, Sendable {
   struct Pending: Hashable, Sendable {
     var number: WriteNumber
-    /// The end of the log, the term and the vote when the write was issued.
+    /// The last log index at the time the write was issued.
     var lastIndex: LogIndex
     var lastTerm: Term
     var term: Term
@@ -12,7 +12,7 @@ struct Writes: Hashable, Sendable {
     var snapshot: Snapshot?
   }
 
-  /// The last entry that is known to be durable on this server.
+  /// The index of the last entry that is known to be durable on this server.
   var durable: LogIndex = 0
   /// A snapshot that was stored since the last sync was issued.
   var snapshot: Snapshot?
@@ -22,8 +22,8 @@ struct Writes: Hashable, Sendable {
   /// The in-flight write. There is at most one; changes made meanwhile are batched into the next write.
   private(set) var underWay: Pending?
 
-  /// The write that a message must wait for if it depends on the current state. It may not have been issued yet. nil if
-  /// everything is durable.
+  /// The write that makes the current state durable, or nil if the state is already durable. Messages that depend
+  /// on this state must wait for the write, which may not have been issued yet.
   var latest: WriteNumber? {
     if isDirty { return issued + 1 }
     return underWay?.number

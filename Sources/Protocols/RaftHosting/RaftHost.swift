@@ -9,9 +9,9 @@ import FaultlineRaft
   @usableFromInline package var actions = Outbox<Action>()
   /// The first of three consecutive timer IDs: election, heartbeat and replication.
   @usableFromInline let firstTimer: UInt8
-  /// The random choice slot used for election timeouts.
+  /// The slot passed to `StepContext.choose` when drawing a random election timeout.
   @usableFromInline let slot: Int
-  /// The election timeout that was chosen last.
+  /// The most recently chosen election timeout.
   @usableFromInline var electionTimeout = Nanoseconds.zero
   @usableFromInline var replicationIsDue = false
   /// Whether files may have been created or replaced since the last sync, so that their directory must be synced too.

@@ -4,17 +4,18 @@ import FaultlineRaft
 
 /// A record on a server's disk.
 public enum RaftRecord: StoredRecord, Hashable {
-  /// Term and vote: the only record of `hardStateFile`.
-  /// Indirect, so that a record of the log is no larger than its entry.
+  /// The term and the vote, stored as the only record in `hardStateFile`. The case is indirect to keep log records
+  /// small.
   indirect case hardState(HardState)
-  /// One entry of the log, in order, in `logFile`: the record at position i is the entry at index i + 1.
+  /// A log entry, stored in `logFile`. The record at position i holds the entry at index i + 1.
   case entry(Entry)
-  /// The state up to an entry: the only record of `snapshotFile`.
+  /// A state machine snapshot, stored as the only record in `snapshotFile`.
   indirect case snapshot(Snapshot)
 
   public static let hardStateFile = FileID(0)
   public static let logFile = FileID(1)
-  /// A copy of the hard state, so that the server does not lose its vote if one sector is damaged.
+  /// The file with a second copy of the hard state (term and vote), so that one damaged sector cannot make the
+  /// server forget its vote.
   public static let hardStateCopyFile = FileID(2)
   public static let snapshotFile = FileID(3)
 
@@ -40,7 +41,7 @@ public enum RaftRecord: StoredRecord, Hashable {
 }
 
 extension RaftRecord {
-  /// The files of a server that has stored `term`, and a log of `entries` no-ops of this term.
+  /// Returns the files of a server that is in `term` and whose log holds `entries` no-op entries from that term.
   package static func files(term: Term, entries: Int) -> [(FileID, ContiguousArray<RaftRecord>)] {
     let state = RaftRecord.hardState(HardState(term: term))
     return [
@@ -56,20 +57,22 @@ package struct RecoveredRaft: Sendable {
   /// The hard state that is guaranteed to survive the corruption of one copy. Older than `state` if the server
   /// crashed between writing the two copies.
   package var guaranteedState = HardState()
-  /// Whether only one copy has `state`, because the other one is older or cannot be read.
+  /// Whether one of the two on-disk copies of the hard state is outdated or unreadable.
   package var lacksCopy: Bool
   package var snapshot: Snapshot?
-  /// The index of the first entry, or of the next one if there are none.
+  /// The log index of the first recovered entry. If no entries were recovered, this is the index that the next
+  /// entry will have.
   package var first: LogIndex
   package var entries = ContiguousArray<Entry>()
-  /// Whether there are more records on disk after the entries.
+  /// Whether the log file contains additional records after the entries that were recovered.
   package var hasLeftoverRecords: Bool
   package var lost: DataLoss
 
   package init(_ disk: Recovered<RaftRecord>) { self.init(disk) { $0 } }
 
-  /// - Parameter record: extracts Raft's record from a record of the program, which may also store other things; nil if
-  ///   the record is not Raft's.
+  /// Recovers the Raft state from a disk that may also hold other records.
+  ///
+  /// - Parameter record: extracts the Raft record from a program record, or returns nil if there is none.
   package init<Record: StoredRecord>(_ disk: Recovered<Record>, record: (Record) -> RaftRecord?) {
     let log = disk[RaftRecord.logFile]
     first = LogIndex(log.first) + 1
@@ -101,8 +104,9 @@ package struct RecoveredRaft: Sendable {
 }
 
 extension HardState {
-  /// Whether this copy is preferred to the other one. The copy that was written later has the higher term, or a vote in
-  /// the same term. If the two differ only in `lost`, the one that reports the greater loss is used.
+  /// Whether this on-disk copy of the hard state should be used instead of `other`. The copy with the higher term
+  /// is newer. If the terms are equal, the copy that has a vote is newer. If the copies differ only in `lost`, the
+  /// one that reports the greater data loss is used.
   fileprivate func isNewer(than other: HardState) -> Bool {
     if term != other.term { return term > other.term }
     if vote != other.vote { return vote != nil }

@@ -12,6 +12,6 @@ extension Timing {
     throw ScenarioError(
       at: (fields.optional("heartbeat") ?? fields.optional("election_timeout"))?.value.location ?? fields.location,
       "\(fields.name): the heartbeat, \(Units.text(heartbeat)), is not shorter than the shortest election timeout, "
-        + "\(Units.text(minElectionTimeout)); expected a heartbeat below it")
+        + "\(Units.text(minElectionTimeout)); use a shorter heartbeat")
   }
 }

@@ -6,18 +6,18 @@ public struct ReplicatorSettings: Hashable, Sendable {
   public enum CatchUp: String, CaseIterable, Sendable {
     /// Requests a digest of the peer's state, then sends the difference.
     case digest
-    /// Sends the full state, which saves a round trip.
+    /// Sends the full state without first requesting a digest, which saves a round trip.
     case state
   }
 
   /// The number of recent deltas to retain. Must not be negative.
   public var deltas = 64
   public var catchUp = CatchUp.digest
-  /// How long `collect` waits for the remaining members after a majority confirms a tombstone; nil to wait
-  /// indefinitely.
+  /// How long `collect` waits for the remaining members after a majority confirms receipt of a tombstone; nil to
+  /// wait indefinitely.
   public var evictAfter: Nanoseconds?
-  /// The age at which `collect` discards tombstones without confirmation, like Cassandra's `gc_grace_seconds`; nil
-  /// to require confirmation.
+  /// The age at which `collect` discards a tombstone even if some replicas have not confirmed receiving it, like
+  /// Cassandra's `gc_grace_seconds`. If nil, tombstones are kept until they are confirmed.
   public var collectAfter: Nanoseconds?
 
   /// Creates the default settings with an optional eviction timeout.
@@ -31,7 +31,7 @@ public struct ReplicatorSettings: Hashable, Sendable {
 /// If replicas can restart, persist each delta before sending another message. Otherwise a peer could rely on a
 /// confirmation that a crash undoes.
 public struct Replicator<State: CRDT>: Sendable {
-  /// A snapshot whose tombstones can be discarded once the members confirm it.
+  /// A snapshot whose tombstones can be discarded once the group members confirm that they received it.
   private struct Candidate {
     let snapshot: Versioned<State>
     /// The members that have not confirmed the snapshot yet.
@@ -78,7 +78,7 @@ public struct Replicator<State: CRDT>: Sendable {
 
   // MARK: Changes
 
-  /// Changes the state.
+  /// Applies a local change to the state and queues it for replication.
   ///
   /// - Parameters:
   ///   - wall: the wall-clock time.
@@ -116,8 +116,8 @@ public struct Replicator<State: CRDT>: Sendable {
 
   // MARK: Messages
 
-  /// Returns the next message for a peer. Send one to each peer periodically, even if nothing changed, because
-  /// messages also confirm tombstones.
+  /// Returns the next synchronization message for a peer. Send one to each peer periodically, even if nothing
+  /// changed, because garbage collection relies on the version vector in each message.
   @inlinable public func message(for peer: NodeID) -> SyncMessage<State> {
     let parcel = sync.parcel(for: peer, of: current)
     return message(
@@ -168,13 +168,15 @@ public struct Replicator<State: CRDT>: Sendable {
 
   // MARK: Garbage collection
 
-  /// The members whose confirmation the next garbage collection is waiting for.
+  /// The members that still have to confirm before the next garbage collection can run.
   public var unconfirmed: [NodeID] { candidate?.waiting ?? [] }
 
-  /// Records a member's confirmation of the candidate snapshot if the member has observed the snapshot and this
-  /// replica has all of the member's changes so far. The member's later changes causally follow the removals, so
-  /// they do not need the tombstones (causal stability: Baquero, Almeida and Shoker, "Pure operation-based
-  /// replicated data types", 2017, section 5.2).
+  /// Records that a member confirms the snapshot whose tombstones are to be collected. The confirmation counts only
+  /// if the member has observed the snapshot and this replica has all of the member's changes so far.
+  ///
+  /// Any later change by the member then causally follows the snapshot's removals, so merging it does not require
+  /// their tombstones (causal stability: Baquero, Almeida and Shoker, "Pure operation-based replicated data types",
+  /// 2017, section 5.2).
   @usableFromInline mutating func confirm(by member: NodeID, knowing known: VersionVector) {
     guard let wanted = candidate?.snapshot.known, known.covers(wanted), current.known.covers(known) else { return }
     candidate?.waiting.removeAll { $0 == member }

@@ -6,9 +6,11 @@ public struct SyncMessage<State: CRDT>: Hashable, Sendable {
   @usableFromInline package enum Content: Hashable, Sendable {
     /// Changes that the receiver may lack, or the full state.
     case parcel(DeltaSync<Versioned<State>>.Parcel)
-    /// The sender has stored all deltas up to `number` of the receiver's incarnation `of`.
+    /// Acknowledges that all deltas up to the sequence number `number` were stored. `of` identifies the incarnation
+    /// of the peer that produced the deltas.
     case acknowledgement(number: UInt64, of: UInt32)
-    /// Requests a digest, because the sender does not know which deltas the receiver lacks or no longer has them.
+    /// Requests a digest of the receiver's state. A replica sends this if it does not know which deltas the
+    /// receiver is missing, or if it has already discarded those deltas.
     case digestRequest
     case digest([UInt8])
   }
@@ -71,7 +73,7 @@ public struct SyncMessage<State: CRDT>: Hashable, Sendable {
   ///   needs a checksum.
   public init(decoding bytes: [UInt8], limit: Int = 1 << 28) throws(WireError) {
     guard let plain = bytes.first == UInt8(ascii: "S") ? try? Frame.unwrap(bytes, as: "SYNC", limit: limit) : bytes
-    else { throw WireError(position: 0, expected: "an intact compressed message within the limit") }
+    else { throw WireError(position: 0, expected: "a valid compressed message within the size limit") }
     var reader = WireReader(plain)
     let kind = try reader.byte()
     sender = try ReplicaID.decode(from: &reader)

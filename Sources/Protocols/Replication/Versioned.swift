@@ -3,8 +3,8 @@
 /// A state or delta together with its version vector. A `Replicator` stores and sends values of this type.
 public struct Versioned<State: CRDT>: CRDT {
   public var state = State()
-  /// The version vector of the included changes. A replica that merges a delta must already have all earlier
-  /// changes from the delta's origin.
+  /// The version vector of the changes included in this value. Before a replica merges a delta, it must have all
+  /// earlier changes made by the replica that created the delta.
   public var known = VersionVector()
   /// The timestamp of the latest change. A restarted replica needs it to restore its clock, even if the change left
   /// no trace in the state.

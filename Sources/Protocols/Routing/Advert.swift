@@ -1,10 +1,10 @@
 import FaultlinePrimitives
 
-/// A node's report on one of its links that differs from the topology.
+/// The advertised state of a link that is down or whose cost differs from the configured topology.
 public struct LinkReport: Hashable, Sendable {
   public let neighbor: NodeID
-  /// The cost of sending over the link from this end, from 1 to `Topology.maxCost`. It is the topology's cost
-  /// unless it changed.
+  /// The cost of sending from the advertising node to `neighbor`, from 1 to `Topology.maxCost`. Defaults to the
+  /// configured cost.
   public let cost: UInt32
   public let isDown: Bool
 
@@ -16,19 +16,21 @@ public struct LinkReport: Hashable, Sendable {
 }
 
 /// A link-state advertisement (RFC 2328, section 12) that lists only a node's deviations from the configured
-/// topology. Replaces the node's previous advert.
+/// topology. Replaces the node's previous advertisement.
 ///
-/// Deviation: adverts do not age. An outdated advert is kept until its origin sends a newer one. At most one is kept
-/// for each node.
+/// Unlike in OSPF, advertisements do not expire. Each node's latest advertisement is kept until that node sends a
+/// newer one.
 public struct Advert: Hashable, Sendable {
-  /// The exclusive upper bound for sequence numbers. Leaves headroom to supersede a corrupted message.
+  /// The exclusive upper bound for sequence numbers. It is far below `UInt64.max`, so that a higher number is still
+  /// available to supersede a corrupted one.
   static let sequenceBound: UInt64 = 1 << 62
 
   public let origin: NodeID
-  /// The sequence number, which starts at 1 and increases with each advert from the origin. After a restart, the
-  /// origin continues above its earlier numbers once it receives one of its old adverts.
+  /// The sequence number, which starts at 1 and increases with each advertisement from the originating node. If
+  /// that node restarts and then receives one of its old advertisements, it resumes numbering after that
+  /// advertisement.
   public let sequence: UInt64
-  /// The links that deviate from the topology, sorted by neighbor.
+  /// The links whose current state differs from the configured topology, sorted by neighbor.
   public let links: ContiguousArray<LinkReport>
   /// A hash of `origin`, `sequence` and `links`.
   let fingerprint: UInt64
@@ -43,10 +45,10 @@ public struct Advert: Hashable, Sendable {
     fingerprint = digest.words.high
   }
 
-  /// Whether this advert replaces the other one of the same origin. After a restart, a node may use a sequence number
-  /// again for different content. Which of the two adverts wins matters little, as long as it is the same one on all
-  /// nodes (RFC 2328, section 13.1, compares checksums): the origin uses a higher number once it hears of the earlier
-  /// advert.
+  /// Returns whether this advertisement supersedes `other`, which must have the same origin. A restarted node may
+  /// reuse a sequence number, so ties are broken by fingerprint (RFC 2328, section 13.1, uses checksums). Any
+  /// tiebreaker works if all nodes agree, because the origin switches to a higher number once it receives its
+  /// earlier advertisement.
   func isNewer(than other: Advert) -> Bool { (sequence, fingerprint) > (other.sequence, other.fingerprint) }
 }
 

@@ -3,7 +3,8 @@ import FaultlinePrimitives
 extension LinkState {
   // MARK: Adverts
 
-  /// The latest advert of a node; nil if none was ever received. O(log n) for n adverts.
+  /// Returns the latest link-state advertisement from `origin`, or nil if none was received. O(log n) in the number
+  /// of advertisements.
   public func advert(of origin: NodeID) -> Advert? {
     let index = index(of: origin)
     return index < adverts.count && adverts[index].origin == origin ? adverts[index] : nil
@@ -19,7 +20,8 @@ extension LinkState {
     adverts.indices.partitioningIndex { adverts[$0].origin >= origin }
   }
 
-  /// Stores an advert in place of the older one of its origin. Returns whether it changes a link.
+  /// Stores a link-state advertisement, replacing the previous one from the same origin. Returns whether any link
+  /// changed.
   @discardableResult
   mutating func install(_ advert: Advert) -> Bool {
     let index = index(of: advert.origin)
@@ -37,8 +39,8 @@ extension LinkState {
     return isChange
   }
 
-  /// Validates an advert: all of its links must exist in the topology, and its numbers must be in range. Corrupted
-  /// bytes can decode to arbitrary values.
+  /// Validates an advertisement: all of its links must exist in the topology, and its numbers must be in range.
+  /// Validation is needed because corrupted bytes can decode to arbitrary values.
   private func isValid(_ advert: Advert) -> Bool {
     guard advert.origin.index < topology.nodes, advert.sequence > 0, advert.sequence < Advert.sequenceBound else {
       return false
@@ -63,13 +65,15 @@ extension LinkState {
     for advert in received where isValid(advert) {
       let known = self.advert(of: advert.origin) ?? .none(of: advert.origin)
       if !advert.isNewer(than: known) {
-        // The sender's own advert is older than the stored one, so the sender restarted and lost its last advert.
+        // The sender's own advertisement is older than the stored one, so the sender restarted and lost its last
+        // advertisement.
         if advert.origin == sender, advert != known { corrections.append(known) }
       } else if advert.origin != id || advert.links == known.links {
         if install(advert) { isChange = true }
         newAdverts.append(advert)
       } else {
-        // An advert of this node from before its restart. An advert with a higher number replaces it (section 13.4).
+        // An advertisement of this node from before its restart. An advertisement with a higher number replaces it
+        // (section 13.4).
         let newer = Advert(origin: id, sequence: advert.sequence + 1, links: known.links)
         install(newer)
         own = [newer]
@@ -80,10 +84,11 @@ extension LinkState {
     if isChange { actions.append(.routesChanged) }
   }
 
-  /// Floods received adverts to all neighbors except `sender`, and this node's own adverts to all neighbors.
+  /// Floods received advertisements to all neighbors except `sender`, and this node's own advertisements to all
+  /// neighbors.
   ///
-  /// - Parameter overDownLinks: whether to send this node's own adverts also over its links that are down. The link may
-  ///   still work in that direction, and the other end must learn that its messages are lost.
+  /// - Parameter overDownLinks: whether to send this node's own advertisements also over its links that are down.
+  ///   The link may still work in that direction, and the other end must learn that its messages are lost.
   func flood(
     _ newAdverts: ContiguousArray<Advert>, own: ContiguousArray<Advert>, from sender: NodeID?,
     overDownLinks: Bool = false, _ actions: inout Outbox<Action>
@@ -100,7 +105,7 @@ extension LinkState {
     if overDownLinks { sendOverDownLinks(own, &actions) }
   }
 
-  /// Sends this node's own adverts over its links that are down.
+  /// Sends this node's own advertisements to each neighbor whose link is currently considered down.
   func sendOverDownLinks(_ own: ContiguousArray<Advert>, _ actions: inout Outbox<Action>) {
     for report in ownLinks where report.isDown { send(own, to: report.neighbor, &actions) }
   }
@@ -121,7 +126,7 @@ extension LinkState {
     Summary(count: UInt32(adverts.count), sum: sum, isResponse: isResponse)
   }
 
-  /// Sends a summary to the next neighbor in round-robin order, skipping links that are down.
+  /// Sends a link-state database summary to the next neighbor in round-robin order, skipping links that are down.
   mutating func sendNextSummary(_ actions: inout Outbox<Action>) {
     let neighbors = topology.neighbors(of: id)
     for _ in neighbors {
@@ -133,9 +138,9 @@ extension LinkState {
     }
   }
 
-  /// Handles a neighbor's summary. If it differs from the local summary, sends all adverts to the neighbor. Unless
-  /// the neighbor's summary was a response, also sends the local summary, so that the neighbor can detect adverts
-  /// missing here.
+  /// Handles a neighbor's link-state database summary. If the databases differ, sends all advertisements to the
+  /// neighbor. Also sends the local summary, so that the neighbor can supply missing advertisements, unless the
+  /// received summary was itself a response.
   func handleSummary(_ theirs: Summary, of sender: NodeID, _ actions: inout Outbox<Action>) {
     guard theirs.count != UInt32(adverts.count) || theirs.sum != sum else { return }
     send(adverts, to: sender, &actions)
@@ -149,6 +154,7 @@ extension Advert {
     return index < links.count && links[index].neighbor == neighbor && links[index].isDown
   }
 
-  /// Returns the placeholder for a node that has not sent an advert, whose links match the topology.
+  /// Returns an empty advertisement, as a placeholder for a node that has not sent one. It implies that all of the
+  /// node's links match the configured topology.
   static func none(of origin: NodeID) -> Advert { Advert(origin: origin, sequence: 0, links: []) }
 }

@@ -1,9 +1,8 @@
 import FaultlinePrimitives
 
 extension LinkState {
-  /// The neighbor to forward a packet for `destination` to: the first node of a shortest path, and the lowest one if
-  /// there are several such paths. nil if there is no path in this node's view, for the node itself, and for nodes that
-  /// do not exist.
+  /// Returns the next hop on a shortest path to `destination`. Ties are broken by the lowest node ID. Returns nil
+  /// if the destination is unreachable, does not exist, or is this node.
   ///
   /// If all nodes have the same view, each hop brings a packet closer to its destination, so there are no routing
   /// loops.
@@ -43,7 +42,7 @@ extension LinkState {
     let cost: UInt32
   }
 
-  /// The current costs of all links in the two adverts, in both directions.
+  /// Returns the current cost, in both directions, of every link that is listed in either advertisement.
   func costs(ofLinksIn first: Advert, _ second: Advert) -> ContiguousArray<DirectedCost> {
     var costs: ContiguousArray<DirectedCost> = []
     for link in first.links + second.links {
@@ -59,8 +58,8 @@ extension LinkState {
     return advert(of: from)?.links.first { $0.neighbor == to }?.cost ?? topology.cost(of: from, to) ?? 0
   }
 
-  /// Whether changed costs affect a shortest path from this node. Most links are on no shortest path of most nodes. A
-  /// change of such a link matters only if it creates a path that is at most as long as the shortest one.
+  /// Returns whether the link cost changes affect any shortest path from this node. A change matters only if the
+  /// link was on a shortest path, or if it now provides a path that is at least as short.
   ///
   /// - Parameter before, after: the costs of the same links before and after the change.
   func changesPaths(_ before: ContiguousArray<DirectedCost>, _ after: ContiguousArray<DirectedCost>) -> Bool {
@@ -75,7 +74,7 @@ extension LinkState {
     return false
   }
 
-  /// The cost of each link in this node's view, in the order of the rows; 0 if the link is down.
+  /// Returns the current cost of each link, indexed like `rows.costs`. A link that is down has cost 0.
   private func costs(over rows: Rows) -> ContiguousArray<UInt16> {
     // Most of the time no node reports a deviation, and the costs are those of the topology.
     guard adverts.contains(where: { !$0.links.isEmpty }) else { return rows.costs }

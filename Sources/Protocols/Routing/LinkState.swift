@@ -4,15 +4,16 @@ import FaultlinePrimitives
 /// the node's view of the links in a mesh, exchanges changes with the neighbors, and determines the next hop to each
 /// node.
 ///
-/// All nodes know the configured topology. If a link deviates from it, because it is down or has another cost, the nodes
-/// at its ends advertise that. Each advert is flooded over the whole mesh (section 13.3). A link counts as up unless
-/// one of its ends reports it as down. Its cost is the one reported by the sending end (section 16.1).
+/// All nodes know the configured topology. If a link deviates from it, because it is down or has another cost, the
+/// nodes at its ends advertise that. Each advertisement is flooded over the whole mesh (section 13.3). A link
+/// counts as up unless one of its ends reports it as down. Its cost is the one reported by the sending end (section
+/// 16.1).
 ///
-/// Deviation: messages are not acknowledged. Instead of the retransmission of section 13.5, each node periodically
-/// sends a summary of its adverts to its neighbors in round-robin order, and also when a link comes up. A neighbor
-/// with different adverts responds with all of them and with its own summary, and the node may then send all of its
-/// adverts in return. This anti-entropy exchange repairs message loss, and the recovered adverts are flooded
-/// onward.
+/// Unlike in OSPF, messages are not acknowledged. Instead of the retransmission of section 13.5, each node
+/// periodically sends a summary of its advertisements to its neighbors in round-robin order, and also when a link
+/// comes up. A neighbor with different advertisements responds with all of them and with its own summary, and the
+/// node may then send all of its advertisements in return. This anti-entropy exchange repairs message loss, and the
+/// recovered advertisements are flooded onward.
 ///
 /// A pure state machine: each method handles one event and appends actions, which the caller executes in order. It
 /// has one timer and no clock, and stores nothing on disk. After a restart it begins with the topology and learns the
@@ -22,13 +23,13 @@ public struct LinkState: Sendable {
   public let id: NodeID
   public let topology: Topology
   public let settings: RoutingSettings
-  /// The latest known advert of each node, this one included, in ascending order of origins.
+  /// The link-state database: the latest known advertisement from each node, including this one, sorted by origin.
   public internal(set) var adverts: ContiguousArray<Advert> = []
-  /// The sum of the adverts' fingerprints.
+  /// The checksum of the link-state database: the sum of all advertisement fingerprints.
   var sum: UInt64 = 0
-  /// The index, among this node's neighbors, of the next one to send a summary to.
+  /// The index of the neighbor that receives the next link-state database summary.
   var turn = 0
-  /// The shortest paths in the current view; nil if they have not been computed since it changed.
+  /// The cached shortest paths from this node; nil if they must be recomputed.
   var paths: ShortestPaths?
 
   /// Creates a routing node whose initial view is the configured topology.
@@ -43,8 +44,9 @@ public struct LinkState: Sendable {
 
   // MARK: Events
 
-  /// Starts the node. It may have run before, in which case its neighbors may still know its adverts. The caller should
-  /// report changes of the node's links first, so that the node sends its summaries only over links that are up.
+  /// Starts the routing protocol and sends link-state database summaries to neighbors, to recover state lost in a
+  /// restart. Report known link changes before calling this method, so that the summaries use only links that are
+  /// up.
   public mutating func start(_ actions: inout Outbox<Action>) {
     for _ in 0..<min(settings.startupSummaries, topology.degree(of: id)) { sendNextSummary(&actions) }
     // Staggers the timers over the interval. Otherwise nodes that start together would always send at the same
@@ -53,8 +55,8 @@ public struct LinkState: Sendable {
     actions.append(.setTimer(after: Nanoseconds(share * Int64(id.index + 1))))
   }
 
-  /// Reports changes to the node's own links. All changes in one call are sent in one advert. A change that matches
-  /// the current state has no effect.
+  /// Reports changes to the node's own links. All changes in one call are sent in one advertisement. A change that
+  /// matches the current state has no effect.
   ///
   /// - Precondition: the links belong to this node, and costs are from 1 to `Topology.maxCost`.
   public mutating func linksChanged(_ changes: [LinkChange], _ actions: inout Outbox<Action>) {
@@ -65,14 +67,15 @@ public struct LinkState: Sendable {
     let advert = Advert(origin: id, sequence: (advert(of: id)?.sequence ?? 0) + 1, links: links)
     install(advert)
     flood([], own: [advert], from: nil, overDownLinks: true, &actions)
-    // The other end may have missed many adverts while the link was down (section 10.3).
+    // The other end may have missed many advertisements while the link was down (section 10.3).
     for report in before where report.isDown && maySend(to: report.neighbor) {
       actions.append(.send(.summary(summary(isResponse: false)), to: report.neighbor))
     }
     actions.append(.routesChanged)
   }
 
-  /// Handles a message. Ignores messages from nodes that are not neighbors, and adverts that do not match the topology.
+  /// Handles a message. Ignores messages from nodes that are not neighbors, and advertisements that do not match
+  /// the topology.
   public mutating func receive(_ message: Message, from sender: NodeID, _ actions: inout Outbox<Action>) {
     guard topology.contains(link: id, sender) else { return }
     switch message {
@@ -84,7 +87,8 @@ public struct LinkState: Sendable {
   /// Handles the expiry of the timer set by the last `setTimer` action.
   public mutating func timerFired(_ actions: inout Outbox<Action>) {
     sendNextSummary(&actions)
-    // An advert that was sent over a link that is down may have been lost, and no summary is sent over that link.
+    // An advertisement that was sent over a link that is down may have been lost, and no summary is sent over that
+    // link.
     if let own = advert(of: id) { sendOverDownLinks([own], &actions) }
     actions.append(.setTimer(after: settings.refreshInterval))
   }
@@ -94,7 +98,8 @@ public struct LinkState: Sendable {
   /// This node's own links that differ from the topology, including changes that other nodes have not received yet.
   var ownLinks: ContiguousArray<LinkReport> { advert(of: id)?.links ?? [] }
 
-  /// Whether this node may send to the neighbor. The neighbor's advert does not count, because it may be outdated.
+  /// Returns whether this node considers its link to `neighbor` up. Ignores the neighbor's advertisement, which may
+  /// be stale.
   func maySend(to neighbor: NodeID) -> Bool {
     guard let advert = advert(of: id) else { return true }
     return !advert.reportsDown(neighbor)
@@ -130,12 +135,13 @@ extension LinkChange {
 
 /// The routing protocol settings, shared by all nodes of a mesh.
 public struct RoutingSettings: Hashable, Sendable {
-  /// The interval at which a node sends a summary to its next neighbor, in round-robin order. An advert lost on a
-  /// link is recovered within n intervals if one of the link's endpoints has n neighbors.
+  /// The interval at which a node sends a link-state database summary to one neighbor, in round-robin order. An
+  /// advertisement lost on a link is recovered within n intervals if one of the link's endpoints has n neighbors.
   public package(set) var refreshInterval = Nanoseconds.seconds(5)
-  /// The maximum number of adverts in one message.
+  /// The maximum number of link-state advertisements per message.
   public package(set) var advertsPerMessage = 64
-  /// The number of neighbors to which a node sends a summary at startup, to recover the adverts lost in a restart.
+  /// The number of neighbors with which a node compares its link-state database at startup, to recover state lost
+  /// in a restart.
   public package(set) var startupSummaries = 4
 
   public static let standard = RoutingSettings()

@@ -2,16 +2,17 @@ import FaultlinePrimitives
 
 /// A routing message between neighbors. The envelope identifies the sender.
 public enum Message: Hashable, Sendable {
-  /// New adverts, or all of the sender's adverts in response to a summary.
+  /// Link-state advertisements. Carries new advertisements during flooding, and the sender's whole database in
+  /// response to a `Summary`.
   case adverts(ContiguousArray<Advert>)
   case summary(Summary)
 }
 
-/// A short digest of all adverts that a node has. Two nodes with the same summary have the same view.
+/// A compact digest of a node's link-state database. Nodes with equal summaries have the same view of the network.
 public struct Summary: Hashable, Sendable {
-  /// The number of adverts.
+  /// The number of advertisements in the sender's link-state database.
   public var count: UInt32
-  /// The sum of the adverts' fingerprints, which does not depend on the order in which they arrived.
+  /// The sum of the advertisements' fingerprints, which does not depend on the order in which they arrived.
   public var sum: UInt64
   /// Whether this summary is a response to another summary. A response never triggers a third summary.
   public var isResponse: Bool

@@ -39,8 +39,8 @@ struct RadixQueue {
     link(node)
   }
 
-  /// Removes all nodes with the lowest key and returns the first of them; `following` finds the others. They must not
-  /// be inserted again. Returns nil if the queue is empty.
+  /// Removes all nodes with the lowest key and returns the first one, or nil if the queue is empty. Use `following`
+  /// to iterate over the other removed nodes. Removed nodes must not be reinserted.
   mutating func popLowest() -> UInt16? {
     guard filled != 0 else { return nil }
     let bucket = filled.trailingZeroBitCount
@@ -51,7 +51,7 @@ struct RadixQueue {
     return first
   }
 
-  /// The next node with the same key; `UInt16.max` after the last one.
+  /// Returns the next node that has the same key as `node`, or `UInt16.max` if there is none.
   @inline(__always)
   func following(_ node: UInt16) -> UInt16 { next[Int(node)] }
 

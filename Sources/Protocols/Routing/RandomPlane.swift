@@ -3,7 +3,8 @@ import FaultlinePrimitives
 /// Random points, uniformly distributed over a square, and the links of a random geometric graph over them (Gilbert,
 /// "Random plane networks", 1961). Uses only integers.
 struct RandomPlane {
-  /// The side length of the square. The sum of two squared lengths fits into 64 bits.
+  /// The side length of the square in which points are placed. It is small enough that the squared distance between
+  /// any two points fits in 64 bits.
   private static let side: UInt64 = 1 << 31
 
   private struct Point {
@@ -16,7 +17,8 @@ struct RandomPlane {
     }
   }
 
-  /// Two points and their squared distance. Pairs sort in the order in which they are linked.
+  /// Two points and the square of the distance between them. The sort order of pairs determines the order in which
+  /// links are created.
   private struct Pair: Comparable {
     let squaredLength: UInt64
     let first, second: UInt32
@@ -70,7 +72,8 @@ struct RandomPlane {
     }
   }
 
-  /// Returns the link cost, from 1 to 4: the link's length in quarters of the radius, rounded up.
+  /// Returns the link cost, from 1 to 4: the link's length divided by a quarter of the connection radius, rounded
+  /// up.
   private static func cost(_ squaredLength: UInt64, squaredRadius: UInt64) -> UInt32 {
     let sixteenth = squaredRadius / 16
     if squaredLength <= sixteenth { return squaredRadius == 0 ? 4 : 1 }
@@ -78,7 +81,8 @@ struct RandomPlane {
     return squaredLength <= 9 * sixteenth ? 3 : 4
   }
 
-  /// All pairs that are at most the width of a cell apart, or all pairs if there is only one cell.
+  /// Returns all pairs of points that are at most one grid cell width apart. If the grid has only one cell, there
+  /// is no distance limit.
   ///
   /// - Parameters:
   ///   - cells: the number of cells in each direction; at least 1.
@@ -120,7 +124,8 @@ struct RandomPlane {
   }
 }
 
-/// The connected components of the points (union-find with the lower root as the parent, and path halving).
+/// A union-find structure that tracks the connected components of the graph. It uses path halving, and a union
+/// makes the lower-numbered root the parent.
 private struct Components {
   private var parents: ContiguousArray<Int>
   private(set) var count: Int

@@ -32,7 +32,8 @@ struct Rows: Hashable, Sendable {
   @inline(__always)
   func row(_ node: Int) -> Range<Int> { Int(offsets[node])..<Int(offsets[node + 1]) }
 
-  /// The index of the link from `node` to `neighbour` in `neighbours` and `costs`; nil if there is none. O(log degree).
+  /// Returns the index in `neighbors` and `costs` of the link from `node` to `neighbor`, or nil if there is no such
+  /// link. O(log degree).
   func position(of neighbor: Int, in node: Int) -> Int? {
     neighbors.position(of: neighbor, in: row(node))
   }

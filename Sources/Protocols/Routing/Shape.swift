@@ -2,12 +2,12 @@ import FaultlinePrimitives
 
 /// How the nodes of a mesh are linked.
 public enum Shape: Hashable, Sendable {
-  /// Each node is linked with every other one, at cost 1.
+  /// A full mesh: every node is linked to every other node at cost 1.
   case full
-  /// Each node is linked with the next one, and the last with the first, at cost 1.
+  /// A ring: each node is linked to its successor at cost 1.
   case ring
-  /// A grid that is filled row by row, at cost 1. The last row may be shorter. `columns` is from 1 to the number of
-  /// nodes.
+  /// A grid that is filled row by row, with links of cost 1. The last row may be shorter. `columns` must be from 1
+  /// to the number of nodes.
   case grid(columns: Int)
   /// Random points, uniformly distributed over a square. The closest n · `meanDegree` / 2 pairs are linked, rounded up,
   /// with ties broken by the lower node numbers. If the graph is not connected, the shortest links between its
@@ -19,7 +19,8 @@ public enum Shape: Hashable, Sendable {
   ///
   /// - `meanDegree`: from 0, which gives a spanning tree, to the lower of 256 and the number of nodes minus 1.
   case randomGeometric(meanDegree: Int, seed: UInt64)
-  /// Each node but the first is linked to its parent, at cost 1. The tree is filled level by level. `children` is at least 1.
+  /// A tree that is filled level by level, with links of cost 1. `children` is the branching factor and must be at
+  /// least 1.
   case tree(children: Int)
   /// A ring in which each node is also linked to its second-nearest neighbors and to `shortcuts` random nodes, at
   /// cost 1 (Newman and Watts, "Renormalization group analysis of the small-world network model", 1999). Duplicate

@@ -1,6 +1,7 @@
 import FaultlinePrimitives
 
-/// One direction of a link that does not cost 1; the cost is 0 if the link is down.
+/// A directed link in a full mesh whose cost differs from the default of 1. A cost of 0 means that the link is
+/// down.
 struct LinkException: Comparable {
   let from, to, cost: UInt16
 
@@ -13,12 +14,14 @@ struct LinkException: Comparable {
 }
 
 extension ShortestPaths {
-  /// Dijkstra's algorithm for a full mesh in which all links cost 1, with exceptions. A node is final once a settled
-  /// node has a link of cost 1 to it: nodes that are settled later are not closer, so their links need not be checked.
+  /// Runs Dijkstra's algorithm on a full mesh in which every link costs 1 unless it is listed in `exceptions`.
+  ///
+  /// A node's distance is final as soon as a settled node has a link of cost 1 to it. Nodes that are settled later
+  /// are no closer to the source, so their links to that node need not be checked.
   ///
   /// - Parameter exceptions: the sorted links whose cost is not 1. If a link has several entries, the first one
   ///   applies.
-  /// - Complexity: O(n log n + n · d), if the source has no link of cost 1 to d nodes.
+  /// - Complexity: O(n log n + n · d), where d is the number of nodes without a link of cost 1 from the source.
   init(full nodes: Int, but exceptions: ContiguousArray<LinkException>, from source: Int) {
     // The nodes to which no link of cost 1 has been found yet, in ascending order.
     var open = ContiguousArray((0..<UInt16(nodes)).filter { $0 != source })

@@ -1,10 +1,10 @@
 import FaultlinePrimitives
 
-/// The first hops, and the distances, of the shortest paths from one node to all others.
+/// The shortest paths from one node, stored as the first hop and distance to each destination.
 struct ShortestPaths: Sendable {
   /// The sentinel value for "no node".
   static let unreached = UInt16.max
-  /// The distance of a node to which there is no path.
+  /// The sentinel distance for an unreachable node.
   static let unreachable = UInt32.max
 
   /// The first hop to each destination.
@@ -91,7 +91,7 @@ struct ShortestPaths: Sendable {
 /// The state of Dijkstra's algorithm.
 struct PathSearch {
   var queue: RadixQueue
-  /// The best first hop, and the distance, found so far for each node.
+  /// The first hop and length of the best path found so far to each node.
   let hops: UnsafeMutableBufferPointer<UInt16>
   let distances: UnsafeMutableBufferPointer<UInt32>
 
@@ -112,7 +112,8 @@ struct PathSearch {
     return (hops, distances)
   }
 
-  /// Relaxes `node` with a path that has the given first hop and length.
+  /// Updates the shortest known path to `node` if the candidate path with the given first hop and length is better
+  /// (edge relaxation).
   @inline(__always)
   mutating func reach(_ node: UInt16, by hop: UInt16, at distance: UInt32) {
     if distance < distances[Int(node)] {

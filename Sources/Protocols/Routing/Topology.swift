@@ -10,7 +10,7 @@ public struct Topology: Hashable, Sendable {
   public static let maxCost: UInt32 = 65_535
 
   enum Links: Hashable, Sendable {
-    /// All possible links, at cost 1. They are not listed, since there are about n² / 2 of them.
+    /// A full mesh with links of cost 1. The links are not stored, because there are about n² / 2 of them.
     case full
     case rows(Rows)
   }
@@ -108,7 +108,7 @@ public struct Topology: Hashable, Sendable {
     }
   }
 
-  /// Returns the second occurrence in `edges` of the link between two nodes.
+  /// Returns the second entry in `edges` that connects the two given nodes, for reporting a duplicate link.
   private static func second(of edges: [Edge], _ first: Int, _ second: Int) -> Edge {
     let ends = [first, second]
     return edges.filter {
@@ -156,7 +156,8 @@ public struct Topology: Hashable, Sendable {
 public struct Neighbors: RandomAccessCollection, Sendable {
   private let listed: ContiguousArray<UInt16>
   private let row: Range<Int>
-  /// The only node that is not a neighbor in a full mesh; nil if the neighbors are listed explicitly.
+  /// In a full mesh, the index of the node itself, since every other node is a neighbor; nil if the neighbors are
+  /// listed explicitly.
   private let missing: Int?
 
   init(_ listed: ContiguousArray<UInt16>, _ row: Range<Int>) {

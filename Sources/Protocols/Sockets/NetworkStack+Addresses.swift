@@ -102,7 +102,7 @@ extension NetworkStack {
   }
 }
 
-/// A socket as `ss` shows it.
+/// An entry in a host's socket listing, with the fields that the `ss` command shows.
 package struct SocketRow: Sendable {
   /// The TCP state of a socket, with Linux's numeric values.
   package enum State: Int32, Sendable {

@@ -26,7 +26,7 @@ package struct NetworkStack: Sendable {
   var neighbors: [Neighbor] = []
   var loopbackQueue: [(packet: Packet, due: Instant)] = []
   var changed: [Int] = []
-  /// The time at which `transmit` must be called next, as of its last call.
+  /// The time at which `transmit` must be called next. Each call to `transmit` updates this value.
   package private(set) var deadline = Instant.never
 
   package init(ip: UInt32, isReachable: @escaping @Sendable (UInt32) -> Bool) {

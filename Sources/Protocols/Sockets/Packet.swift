@@ -48,8 +48,9 @@ package struct Packet: Hashable, Sendable {
   package var connection: UInt64
   /// The sequence number: the zero-based stream offset of the payload. A FIN consumes one number.
   package var sequence: Int64 = 0
-  /// The next sequence number that the sender expects. `windowEnd` is the first one beyond its receive window.
+  /// The acknowledgment number: the next sequence number that the packet's sender expects.
   package var acknowledged: Int64 = 0
+  /// The first sequence number beyond the receive window of the packet's sender.
   package var windowEnd: Int64 = 0
   package var timeToLive: UInt8 = 64
   package var typeOfService: UInt8 = 0
@@ -62,7 +63,8 @@ package struct Packet: Hashable, Sendable {
     self.connection = connection
   }
 
-  /// The reset or port-unreachable response of a host that has no socket for this packet, or nil if it sends none.
+  /// The response (TCP reset or ICMP port unreachable) to send if no socket matches this packet, or nil if the
+  /// packet is dropped silently.
   package var refusal: Packet? {
     switch kind {
     // An ACK may acknowledge the final FIN, for which a real host would still have a socket.

@@ -70,7 +70,7 @@ struct Socket: Sendable {
   var connection: TCPConnection?
   /// The listening socket that received this connection, or nil once it is accepted.
   var listener: Int?
-  /// Whether `connect` has not yet returned the result of the handshake.
+  /// Whether the handshake's result must still be reported by a call to `connect`.
   var awaitsConnect = false
 
   /// The IP protocol number of a raw socket, which also serves as its port.

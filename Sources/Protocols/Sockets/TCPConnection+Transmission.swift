@@ -31,7 +31,7 @@ extension TCPConnection {
     return lastReceivedAt + keepalive.idle + keepalive.interval * Int64(keepalives)
   }
 
-  /// Appends all packets that are due.
+  /// Fires expired timers, and appends the packets that are ready to send to `packets`.
   mutating func transmit(at now: Instant, _ packets: inout [Packet]) {
     if deadline <= now { fireTimers(at: now, &packets) }
     guard !isClosed else { return }

@@ -22,7 +22,7 @@ struct TCPConnection: Sendable {
   }
 
   static let segmentSize: Int64 = 16 << 10
-  /// The size of each of the send and receive buffers, in bytes.
+  /// The capacity of the send buffer and of the receive buffer, in bytes.
   static let bufferSize = 256 << 10
 
   /// The template for outgoing packets, with the addresses and the connection ID.
@@ -34,8 +34,9 @@ struct TCPConnection: Sendable {
   /// The send buffer, which starts at sequence number `acknowledged`.
   var unacknowledged: ArraySlice<UInt8> = []
   var acknowledged: Int64 = 0
-  /// The next sequence number to send, which is rewound after a timeout. `highest` is its maximum so far.
+  /// The next sequence number to send. A retransmission timeout rewinds it.
   var next: Int64 = 0
+  /// The sequence number just past all data sent so far.
   var highest: Int64 = 0
   var peerWindowEnd: Int64 = 0
   var congestionWindow = 2 * segmentSize
@@ -58,9 +59,9 @@ struct TCPConnection: Sendable {
   // Timers
   var ackAt = Instant.never
   var retransmitAt = Instant.never
-  /// The number of consecutive retransmission timeouts. `waitingSince` is when the wait for an acknowledgment
-  /// began.
+  /// The number of consecutive retransmission timeouts.
   var timeouts = 0
+  /// The time at which the connection began waiting for an acknowledgment.
   var waitingSince: Instant
   var lastReceivedAt: Instant
   var keepalives = 0
@@ -84,7 +85,7 @@ struct TCPConnection: Sendable {
   var isSynchronized: Bool { !isOpening && !isClosed }
   var error: SocketError? { if case .closed(let error, _) = state { error } else { nil } }
 
-  /// The sequence number of the local FIN, or nil unless the local side is closing.
+  /// The sequence number of the local FIN, or nil if the local side has not started closing.
   var end: Int64? {
     switch state {
     case .finWait(let end), .closing(let end): end

@@ -7,10 +7,12 @@
 package struct CrashRule<File: Hashable> {
   /// The disk's atomic write unit, in bytes.
   private let sectorSize: Int
-  /// Returns the outcome of the nth survival decision, counting from 1.
+  /// Decides whether a change or a sector survives the crash. The argument is the sequence number of the decision,
+  /// starting at 1.
   private let survives: (UInt64) -> Bool
   private var draws: UInt64 = 0
-  /// The files that lost an ordered change, and therefore lose all later changes.
+  /// The files for which the crash discarded a size change or a name change. All later changes to these files are
+  /// discarded too.
   private var closed: Set<File> = []
   /// The survival decision for each sector of each file. Either all writes to a sector survive, or none.
   private var sectors: [File: [Int: Bool]] = [:]
@@ -33,12 +35,13 @@ package struct CrashRule<File: Hashable> {
 
   // MARK: Unsynced changes
 
-  /// Whether all later changes to the file are lost.
+  /// Whether the file lost a change to its size or name, so that all of its later changes are lost too.
   package func isClosed(_ file: File) -> Bool { closed.contains(file) }
 
-  /// Decides whether an ordered change survives: a file creation, truncation, replacement or range removal.
+  /// Decides whether a file creation, truncation, replacement or range removal survives the crash. If it is lost,
+  /// all later changes to the file are lost too.
   ///
-  /// - Parameter keepsSectors: whether later writes can go to the sectors that the file had before.
+  /// - Parameter keepsSectors: whether the file keeps its existing sectors, so that later writes can reuse them.
   package mutating func keepsOrderedChange(of file: File, keepsSectors: Bool = false) -> Bool {
     guard !isClosed(file), draw() else {
       closed.insert(file)

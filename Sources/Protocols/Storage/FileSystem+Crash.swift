@@ -3,7 +3,8 @@ import FaultlinePrimitives
 /// Specifies which unsynced changes survive a power loss.
 @usableFromInline package enum Survival: Hashable, Sendable {
   case nothing, everything
-  /// A subset that the file system's rules allow, selected by the given seed.
+  /// A random subset of the changes survives, as allowed by the file system's rules. The associated value is the
+  /// seed.
   case part(UInt32)
 
   /// The spelling of this value in scenario files.
@@ -37,10 +38,10 @@ package struct CrashState: Sendable {
   package fileprivate(set) var names: [FileSystem.Entry: FileSystem.Node]
   /// The surviving content of the files that had unsynced changes. All other files keep their durable content.
   package fileprivate(set) var contents: [FileSystem.Node: SparseBytes] = [:]
-  /// The losses, most recent first.
+  /// The file data and directory operations that were lost, most recent first.
   package fileprivate(set) var losses: [Loss] = []
-  /// A hash that is equal for crash states of one file system in which the same changes survived, even at different
-  /// times.
+  /// A hash of the changes that survived the crash. Two crash states of a file system have equal hashes if the same
+  /// changes survived, regardless of when the crashes occurred.
   package fileprivate(set) var identity: UInt64
   /// The journal indices of the lost records, in ascending order.
   fileprivate var lostRecords: [Int] = []
@@ -55,12 +56,13 @@ extension FileSystem {
     var survival: Survival
     var digest = Digest()
 
-    /// Whether every dirty page is treated as in flight at the power loss. Random choice alone would rarely tear a
-    /// page.
+    /// Whether every dirty page is treated as being written at the moment of the power loss. This mode exists
+    /// because purely random choices would rarely produce a torn page.
     var tearsAll: Bool { if case .part(let number) = survival { number % 2 == 1 } else { false } }
 
-    /// Chooses a number in `range`, from nothing surviving (lowest) to everything surviving (highest). For partial
-    /// survival, each extreme has a probability of at least 25%.
+    /// Chooses how much data survives a crash, as a number in `range`. The lower bound means that nothing survives,
+    /// and the upper bound means that everything does. In `.part` mode the number is random, and each bound is
+    /// chosen at least 25% of the time.
     mutating func choose(_ range: ClosedRange<Int>) -> Int {
       switch survival {
       case .nothing: return range.lowerBound
@@ -102,8 +104,8 @@ extension FileSystem {
     return state
   }
 
-  /// Restricts a crash state to the losses that `mayLose` accepts. A journal also loses all records after a lost
-  /// one.
+  /// Restricts a crash state to the losses that `mayLose` accepts. In a journaling file system, losing a journal
+  /// record also loses all later records.
   private func reduced(_ full: CrashState, _ base: String, to mayLose: (String) -> Bool) -> CrashState {
     let lost = full.lostRecords.filter { loss(ofRecord: $0, base).map { mayLose($0.sentence) } ?? false }
     let kept =
@@ -161,16 +163,17 @@ extension FileSystem {
     if record.entries.count == 1, let node = record.entries[0].node, names[record.entries[0].entry] != node {
       return nil
     }
-    let words = record.summary.split(separator: " ").map { $0.dropFirst($0.starts(with: base) ? base.count : 0) }
-    let sentence = "\(words.joined(separator: " ")) was undone: the directory was not synced"
+    let parts = record.summary.split(separator: " ").map { $0.dropFirst($0.starts(with: base) ? base.count : 0) }
+    let sentence = "\(parts.joined(separator: " ")) was undone: the directory was not synced"
     return CrashState.Loss(at: record.at, isTorn: false, sentence: sentence)
   }
 
-  /// Returns the surviving content of a file, by choosing its size and then a version of each sector.
+  /// Returns the content of a file after a crash. First chooses the file's size, and then which version of each
+  /// sector survives.
   ///
   /// - Parameters:
-  ///   - forced: the change number up to which all writes survive.
-  ///   - limit: the first change number whose size change is always lost.
+  ///   - forced: the sequence number up to which all writes survive.
+  ///   - limit: the sequence number from which all size changes are lost.
   private func survivingContent(
     of file: File, _ node: Node, forced: UInt64, limit: UInt64, _ chooser: inout SurvivalChooser
   ) -> (
@@ -270,7 +273,8 @@ extension FileSystem.Write {
       &+ Self.identity(ofSize: size, in: node) &- Self.identity(ofSize: sizeBefore, in: node)
   }
 
-  /// The hash contribution of a truncation, which discards data even if the file later regains its size.
+  /// This change's contribution to the file system state hash if it is a truncation, and otherwise 0. Truncations
+  /// must be hashed because they discard data even if the file later regains its size.
   fileprivate var truncationIdentity: UInt64 { size < sizeBefore ? Self.identity(ofSize: Int(number), in: 0) : 0 }
 
   fileprivate func identityOfBytes(in node: FileSystem.Node) -> UInt64 {

@@ -4,7 +4,8 @@ import FaultlinePrimitives
 @usableFromInline package enum FileSystemRules: String, Sendable, CaseIterable {
   case ext4, xfs, posix
 
-  /// Whether name and size changes reach the disk in order, and appended data reaches it before the new size.
+  /// Whether the file system has a journal. With a journal, name and size changes reach the disk in order, and
+  /// appended data is written before the new size.
   var hasJournal: Bool { self != .posix }
   /// The delay after which a directory operation becomes durable without a sync, or nil if it never does.
   var commitTime: Nanoseconds? { self == .ext4 ? .seconds(5) : self == .xfs ? .seconds(30) : nil }
@@ -44,9 +45,10 @@ package struct FileSystem: Sendable {
     var unwritten: [Int: ArraySlice<UInt8>] = [:]
     /// The file's link count as programs see it, and as stored on the disk.
     var links = 0, durableLinks = 0
-    /// The number of uncommitted journal records that link the file.
+    /// The number of uncommitted journal records that create a directory entry for this file.
     var pendingLinks = 0
-    /// The number of the last journal record that affects this file or, for a directory, one of its entries.
+    /// The sequence number of the last journal record that affects this file. For a directory, changes to its
+    /// entries also count.
     var lastRecord: UInt64 = 0
     var syncedAt: Instant?
 
@@ -61,7 +63,7 @@ package struct FileSystem: Sendable {
     var entries: [(entry: Entry, node: Node?)] = []
     /// The files and directories that the record unlinks.
     var unlinked: [Node] = []
-    /// The files whose earlier writes reach the disk before this record.
+    /// The files whose pending writes must reach the disk before this journal record does.
     var flushed: [Node] = []
     /// A description such as `the rename of a.tmp to a`. Empty for a resize.
     var summary = ""
@@ -72,7 +74,8 @@ package struct FileSystem: Sendable {
 
   package let rules: FileSystemRules
   package var clock = Instant.zero
-  /// All files by node. A file is removed once no possible state links to it.
+  /// All files, keyed by inode. A file is removed once no directory entry refers to it, whether that entry is
+  /// current, durable or not yet committed.
   package internal(set) var files: [Node: File] = [0: File(mode: 0o040_755, durable: SparseBytes(), size: 0)]
   /// The current directory entries, as programs see them.
   package private(set) var names: [Entry: Node] = [:]
@@ -117,7 +120,7 @@ package struct FileSystem: Sendable {
 
   // MARK: Directory operations
 
-  /// Adds an unlinked file with durable content.
+  /// Creates a file that has no directory entry yet. Its content is treated as already durable.
   package mutating func add(mode: UInt32, content: SparseBytes = SparseBytes()) -> Node {
     files[nodes] = File(mode: mode, durable: content, size: content.size)
     nodes += 1
@@ -345,9 +348,13 @@ package struct FileSystem: Sendable {
     journal.removeSubranges(RangeSet(positions.map { $0..<$0 + 1 }))
   }
 
-  /// Returns the given record positions plus the earlier records that they depend on, even in an unordered file
-  /// system: changes to the same entries, changes inside a removed directory, the creation of a move's target
-  /// directory, and earlier directory moves, without which directories could form a cycle.
+  /// Returns the given journal positions plus the positions of the earlier records that they depend on.
+  ///
+  /// Even in a file system without ordering guarantees, a record depends on:
+  /// - earlier changes to the directory entries that it modifies
+  /// - earlier changes inside a directory that it removes
+  /// - the creation of the directory into which it moves a file
+  /// - earlier directory moves if it moves a directory, so that directories cannot form a cycle
   func withPrerequisites(_ positions: [Int]) -> [Int] {
     var chosen = Set(positions)
     var entries = Set<Entry>()

@@ -22,19 +22,21 @@ import FaultlinePrimitives
 /// The ordered log of a disk's changes that are not yet durable, and the syncs in progress. `CrashRule` decides
 /// which changes survive a crash.
 @usableFromInline package struct Journal<Change: Sendable>: Sendable {
-  /// A sync in progress, identified by the caller's `token`. `changes` counts the pending changes that it covers
-  /// beyond earlier syncs. If the sync is lost, its changes are tagged with `lostBy`.
+  /// A sync in progress, identified by the caller's `token`. `changes` is the number of pending changes that this
+  /// sync covers, excluding those covered by earlier syncs. If a fault makes the sync falsely report success,
+  /// `lostBy` identifies that fault.
   @usableFromInline package typealias Sync = (token: UInt64, changes: Int, directory: Bool, lostBy: Int32)
 
   /// The changes that no completed sync covers.
   @usableFromInline package var pending = Outbox<Change>()
-  /// The changes that were reported as durable but are not. They are older than all pending ones.
+  /// The changes that were reported as durable but are still in the disk's volatile cache. They precede all changes
+  /// in `pending`.
   @usableFromInline package var cached = Outbox<Change>()
-  /// For each cached change, the `lostBy` of its sync.
+  /// For each change in `cached`, the fault that made its sync falsely report success.
   @usableFromInline package var cachedBy: ContiguousArray<Int32> = []
   /// The syncs in progress, oldest first.
   @usableFromInline package var syncs: ContiguousArray<Sync> = []
-  /// The number of pending changes that syncs in progress cover.
+  /// The number of pending changes that are covered by the syncs currently in progress.
   @usableFromInline var covered = 0
 
   @inlinable
@@ -68,7 +70,7 @@ import FaultlinePrimitives
     if outcome == .written, sync.directory { medium.syncNames() }
   }
 
-  /// Makes the oldest `count` cached changes and all file names durable, as was already reported to the program.
+  /// Flushes the oldest `count` changes from the disk's volatile cache, and makes all file names durable.
   @inlinable
   package mutating func flush(_ count: Int, to medium: inout some Medium<Change>) {
     for _ in 0..<count { if let change = cached.popFirst() { medium.apply(change) } }
@@ -76,8 +78,8 @@ import FaultlinePrimitives
     medium.syncNames()
   }
 
-  /// Empties the journal at a crash. Returns the changes that were not durable, each with the `lostBy` of its sync if it had
-  /// been reported as durable.
+  /// Empties the journal at a crash, and returns the changes that were not durable. If a change was falsely
+  /// reported as durable, `lostBy` identifies the responsible fault.
   package mutating func crash() -> [(change: Change, lostBy: Int32?)] {
     defer { self = Journal() }
     return zip(cached, cachedBy).map { ($0, $1) } + pending.map { ($0, nil) }

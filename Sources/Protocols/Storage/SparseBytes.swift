@@ -52,7 +52,7 @@ package struct SparseBytes: Equatable, Sendable {
     }
   }
 
-  /// Splits a range at each multiple of `unit`.
+  /// Splits `range` into consecutive subranges, with a boundary at each multiple of `unit`.
   static func parts(of range: Range<Int>, unit: Int) -> [Range<Int>] {
     guard !range.isEmpty else { return [] }
     return (range.lowerBound / unit...(range.upperBound - 1) / unit).map {

@@ -13,7 +13,7 @@ public enum IncludedPrograms {
   /// Makes the included programs and the `identity` section available to scenarios, with `raft-kv` as the default
   /// program. Must be called once, before any scenario is read or any `Cluster` runs.
   ///
-  /// - Parameter policies: your own policies, which `cluster.mesh.healing.policy` can then name.
+  /// - Parameter policies: custom healing policies that `cluster.mesh.healing.policy` can select.
   public static func add(policies: [any HealingPolicy] = []) {
     for policy in policies { PolicyCatalog.add(policy) }
     Catalog.add(companion: IdentitySettings.self)

@@ -11,9 +11,9 @@ struct MutantScoring {
   let tree: WorkTree
   let sources: [String: String]
   let regressions: [String: [RegressionTrials.StoredRegression]]
-  /// The scenarios that are run to find the defects; empty if only regressions are tested.
+  /// The scenarios that are run to find the defects. Empty if only the mutants' regression scenarios are run.
   let files: [ScenarioFile]
-  /// The path of the program without a defect.
+  /// The path of the unmodified executable, which has no injected defect.
   let core: String
   /// The path of the scoreboard file. Nil if only some mutants were requested, so that partial results do not
   /// overwrite the full scoreboard.
@@ -22,8 +22,8 @@ struct MutantScoring {
 
   /// Tests the mutants and reports the results.
   ///
-  /// - Throws: `ExitCode` 1 if the unmodified program also failed or a regression did not behave as expected, and
-  ///   70 if a mutant could not be built.
+  /// - Throws: `ExitCode` 1 if the unmodified program also failed or a regression scenario did not behave as
+  ///   expected, and `ExitCode` 70 if a mutant could not be built.
   func score(of mutants: [Mutant], from builder: MutantBuilder) throws {
     var ledger = MutantHuntLedger(path: "\(tree.directory)/hunts.jsonl")
     var entries: [Scoreboard.Entry] = []
@@ -31,8 +31,8 @@ struct MutantScoring {
     for mutant in mutants {
       switch builder.outcome(for: mutant.id) {
       case .built(let executable, let seconds):
-        if let seconds { tell("\(mutant.id): built in \(HumanFormat.duration(Int64(seconds * 1e9)))\n") }
-        try trials.execute(regressions[mutant.id] ?? [], of: mutant, on: executable, tell: tell)
+        if let seconds { logProgress("\(mutant.id): built in \(HumanFormat.duration(Int64(seconds * 1e9)))\n") }
+        try trials.execute(regressions[mutant.id] ?? [], of: mutant, on: executable, logProgress: logProgress)
         entries.append(try hunt(mutant, executable, &ledger))
       case .failed(let problem):
         Terminal.logError(problem)
@@ -70,7 +70,7 @@ struct MutantScoring {
         throw CommandError(error is MutantHuntLedger.Unwritable ? .inputOutput : .internalError, "\(error)")
       }
       hunts.append(state)
-      tell("\(mutant.id) \(scenario): \(Self.sentence(state))\n")
+      logProgress("\(mutant.id) \(scenario): \(Self.sentence(state))\n")
     }
     return Scoreboard.Entry(mutant: mutant, hunts: hunts)
   }
@@ -83,7 +83,7 @@ struct MutantScoring {
 
   // MARK: Identity of a hunt
 
-  /// The key of a hunt. It changes with the mutant, the sources and the scenario.
+  /// Returns the cache key of a hunt, which changes whenever the mutant, the sources or the scenario change.
   private func key(of mutant: Mutant, _ file: ScenarioFile) throws -> String {
     var digest = Digest()
     let text = (try? Data(contentsOf: URL(fileURLWithPath: file.path))) ?? Data()
@@ -91,7 +91,8 @@ struct MutantScoring {
     return "\(WorkTree.name(of: mutant, in: sources))/\(file.scenario.name)-\(digest.hexadecimal.prefix(12))"
   }
 
-  /// A new hunt. Its range of seeds depends only on the mutant and the scenario, not on which others are tested.
+  /// Returns the initial state of a hunt. Its seed range depends only on the mutant and the scenario, so it is the
+  /// same regardless of which other mutants are tested.
   private func fresh(_ mutant: Mutant, _ file: ScenarioFile) throws -> MutantHunt.State {
     var digest = Digest()
     digest.fold(bytes: Array("\(mutant.id)/\(file.scenario.name)".utf8))
@@ -131,7 +132,7 @@ struct MutantScoring {
     if !board.falseAlarms.isEmpty { throw ExitCode(1) }
   }
 
-  private func tell(_ text: String) {
+  private func logProgress(_ text: String) {
     if !command.quiet { Terminal.log(text) }
   }
 }

@@ -11,7 +11,7 @@ struct MutantsCommand: ParsableCommand {
     commandName: "mutants",
     abstract: "Test whether the scenarios find known defects (mutation testing).",
     discussion: """
-      Applies each patch of the directory separately to a copy of the package in .build/mutants, and builds it. The \
+      Applies each patch in the directory separately to a copy of the package in .build/mutants, and builds it. The \
       scenarios then run with one seed after another until ten seeds have found the defect, while the next mutant \
       is built. After an interruption, run the same command again to resume. The results are written to a file when \
       all mutants are done.
@@ -27,7 +27,8 @@ struct MutantsCommand: ParsableCommand {
   var seeds = 2_000
 
   @Option(
-    parsing: .upToNextOption, help: "Scenario files and directories; by default scenarios/hunt.",
+    parsing: .upToNextOption,
+    help: "The scenario files and directories to run against each mutant; by default scenarios/hunt.",
     completion: .file(extensions: ["yaml", "yml"]))
   var scenarios: [String] = []
 
@@ -49,16 +50,16 @@ struct MutantsCommand: ParsableCommand {
   @Flag(help: "Only check that every patch applies and compiles.")
   var check = false
 
-  @Flag(help: "Only build the mutants, and print the paths of their programs.")
+  @Flag(help: "Only build the mutants, and print the paths of their executables.")
   var build = false
 
-  @Flag(help: "Only build the mutants, and test whether each fails its regressions.")
+  @Flag(help: "Only build the mutants, and check that each fails its regression scenarios.")
   var regressions = false
 
-  @Flag(help: "Build in debug mode, which takes seconds; the programs run about 50 times slower.")
+  @Flag(help: "Build in debug mode. Building takes only seconds, but the mutants run about 50 times slower.")
   var debug = false
 
-  @Flag(help: "With --build: build only the program without a defect.")
+  @Flag(help: "Build only the unmodified program instead of the mutants; requires --build.")
   var core = false
 
   @Flag(help: "Print only the result and errors, no progress.")
@@ -78,8 +79,8 @@ struct MutantsCommand: ParsableCommand {
   }
 
   func run() throws {
-    let tree = WorkTree(home: try Self.home())
-    let own = "\(tree.home)/Tests/Mutants"
+    let tree = WorkTree(packageRoot: try Self.packageRoot())
+    let own = "\(tree.packageRoot)/Tests/Mutants"
     var mutants = try read(directory ?? own)
     let sources = try tree.sources()
     guard let swift = MutantBuilder.toolchain() else {
@@ -89,13 +90,13 @@ struct MutantsCommand: ParsableCommand {
     // Patches from other directories may have the same names, so the regressions are used only for the package's own
     // patches.
     let isOwn = URL(fileURLWithPath: directory ?? own).resolvingSymlinksInPath().path.hasPrefix(own)
-    let stored = try isOwn ? RegressionTrials.stored(in: tree.home) : [:]
+    let stored = try isOwn ? RegressionTrials.stored(in: tree.packageRoot) : [:]
     if regressions { mutants.removeAll { stored[$0.id] == nil } }
     if mutants.isEmpty {
       let whose = only.isEmpty ? "any mutant" : only.joined(separator: ", ")
-      throw CommandError(.badInput, "found no regression for \(whose); expected one")
+      throw CommandError(.badInput, "there is no regression scenario for \(whose)")
     }
-    let files = try regressions || build || check ? [] : hunts(tree.home)
+    let files = try regressions || build || check ? [] : hunts(tree.packageRoot)
     try? FileManager.default.createDirectory(atPath: tree.directory, withIntermediateDirectories: true)
     Interruption.listen()
     if check { return try typeCheck(mutants, sources, tree, swift) }
@@ -113,15 +114,17 @@ struct MutantsCommand: ParsableCommand {
     builder.start(mutants)
     let scoring = MutantScoring(
       command: self, tree: tree, sources: sources, regressions: stored, files: files, core: core,
-      out: out ?? (directory == nil && only.isEmpty && !regressions ? "\(tree.home)/results/mutants.md" : nil))
+      out: out
+        ?? (directory == nil && only.isEmpty && !regressions ? "\(tree.packageRoot)/results/mutants.md" : nil))
     try scoring.score(of: mutants, from: builder)
   }
 
-  private func hunts(_ home: String) throws -> [ScenarioFile] {
-    try ScenarioFiles.read(scenarios.isEmpty ? ["\(home)/scenarios/hunt"] : scenarios)
+  private func hunts(_ packageRoot: String) throws -> [ScenarioFile] {
+    try ScenarioFiles.read(scenarios.isEmpty ? ["\(packageRoot)/scenarios/hunt"] : scenarios)
   }
 
-  /// Acquires an exclusive lock on the work tree. Concurrent processes would otherwise build each other's defects.
+  /// Acquires an exclusive lock on the work tree. Without the lock, one process could compile a mutant patch that
+  /// another process had applied.
   private func acquireLock(in directory: String) throws -> Int32 {
     let path = "\(directory)/lock"
     let file = open(path, O_CREAT | O_RDWR | O_CLOEXEC, 0o644)
@@ -155,7 +158,7 @@ struct MutantsCommand: ParsableCommand {
   }
 
   /// The directory of the package from which this program was built.
-  private static func home() throws -> String {
+  private static func packageRoot() throws -> String {
     var directory = Invocation.executable.deletingLastPathComponent()
     while directory.path != "/" {
       let has = { FileManager.default.fileExists(atPath: directory.appendingPathComponent($0).path) }

@@ -49,10 +49,10 @@ struct RaftScriptCommand: ParsableCommand {
       docs/internals/transcripts.md explains all commands and keys.
       """)
 
-  @Argument(help: "The script; by default standard input.", completion: .file())
+  @Argument(help: "The script file to run; by default standard input.", completion: .file())
   var file: String?
 
-  @Flag(help: "Before the states, print what each command caused, as {\"event\":TEXT} lines.")
+  @Flag(help: "Also print the events that each command causes, before the node states, as {\"event\":TEXT} lines.")
   var events = false
 
   func run() throws {

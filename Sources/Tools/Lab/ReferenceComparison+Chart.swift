@@ -25,8 +25,8 @@ extension ReferenceComparison {
       })
   }
 
-  /// A chart of the deviations of measured split vote rates from the expected rates, in standard errors. The band
-  /// is the range that passes.
+  /// A chart that shows how far each measured split vote rate is from the expected rate, in standard errors. A band
+  /// marks the acceptable range.
   private var splitVotes: RowsDrawing {
     let limit = NormalTable.quantile(1 - level / 2)
     let rows = experiment.cases.enumerated().compactMap { index, each -> RowsDrawing.Row? in

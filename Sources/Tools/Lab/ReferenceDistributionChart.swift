@@ -12,7 +12,7 @@ package struct ReferenceDistributionChart {
   private let height = 160.0
   private let columns = 3
 
-  /// - Parameter cases: cases without published or without simulated values are left out.
+  /// Creates a chart. Cases that lack published or simulated values are omitted.
   package init(title: String, _ cases: [Case]) {
     self.title = title
     self.cases = cases.filter { !$0.published.isEmpty && $0.simulated.contains { !$0.isEmpty } }

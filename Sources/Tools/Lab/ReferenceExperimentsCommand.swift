@@ -29,18 +29,18 @@ struct ReferenceExperimentsCommand: ParsableCommand {
     completion: .file(extensions: ["yaml", "yml"]))
   var paths: [String] = []
 
-  @Option(help: "The first seed.")
+  @Option(help: "The seed at which the first seed range starts.")
   var from: UInt64 = 1
 
-  @Option(help: "Number of elections or complete runs of each case, instead of the number in the file.")
+  @Option(help: "Number of elections or complete runs per case; overrides the experiment file.")
   var trials: Int?
 
-  @Option(help: "Number of consecutive ranges of seeds.")
+  @Option(help: "Number of times to repeat each experiment, each time with a new seed range.")
   var rounds = 2
 
   @Option(
     name: .customLong("set"),
-    help: ArgumentHelp("Change a value of every scenario; may be repeated.", valueName: "key=value"))
+    help: ArgumentHelp("Override a setting in every scenario; may be repeated.", valueName: "key=value"))
   var settings: [String] = []
 
   @Option(
@@ -181,9 +181,9 @@ struct ReferenceExperimentsCommand: ParsableCommand {
       throw CommandError(
         .inputOutput, "\(out): cannot write to the directory; printed the report to standard output")
     }
-    let held = comparisons.count { $0.passes }
+    let passedCount = comparisons.count { $0.passes }
     try Terminal.print(
-      "\(held) of \(HumanFormat.count(UInt64(comparisons.count), "experiment")) passed: \(out)/reference-experiments.md\n"
+      "\(passedCount) of \(HumanFormat.count(UInt64(comparisons.count), "experiment")) passed: \(out)/reference-experiments.md\n"
     )
   }
 

@@ -5,9 +5,9 @@ import FaultlinePrimitives
 import FaultlineSystem
 import Foundation
 
-/// Tests whether the mutants still fail their regressions.
+/// Checks that each mutant still fails its regression scenarios.
 struct RegressionTrials {
-  /// A regression, and its scenario's own seed.
+  /// A regression scenario and the seed that its file specifies.
   typealias StoredRegression = (regression: Regression, firstSeed: UInt64)
 
   let core: String
@@ -15,32 +15,32 @@ struct RegressionTrials {
   private(set) var count = 0
   private(set) var problems: [String] = []
 
-  /// The regressions that are stored in the package, by mutant.
+  /// Returns the regression scenarios stored in the package, keyed by mutant name.
   ///
-  /// - Throws: `ExitCode` 65, after printing errors, if a file is not a scenario or is not named after a mutant and
-  ///   a check.
+  /// - Throws: `ExitCode` 65 if a file is not a valid scenario, or if its name does not identify a mutant and a
+  ///   check. The errors are printed first.
   static func stored(in home: String) throws -> [String: [StoredRegression]] {
     guard let paths = ScenarioFiles.yamlFiles(in: "\(home)/scenarios/regressions") else { return [:] }
     var stored: [String: [StoredRegression]] = [:]
-    var isSound = true
+    var allNamesAreValid = true
     for file in try ScenarioFiles.read(paths) {
       guard let regression = Regression(path: file.path) else {
         Terminal.logError(
           "\(file.path): found an invalid file name; expected one such as D01-election-safety-2.yaml")
-        isSound = false
+        allNamesAreValid = false
         continue
       }
       stored[regression.mutant, default: []].append((regression, file.scenario.seed))
     }
-    if !isSound { throw ExitCode.badInput }
+    if !allNamesAreValid { throw ExitCode.badInput }
     return stored
   }
 
-  /// Tests the regressions of one mutant. Reports immediately those that the mutant passes, or that the program without
-  /// the defect fails.
+  /// Runs one mutant's regression scenarios. Logs an error for each scenario that passes on the mutant or fails on
+  /// the unmodified program.
   mutating func execute(
     _ regressions: [StoredRegression], of mutant: Mutant, on executable: String,
-    tell: (String) -> Void
+    logProgress: (String) -> Void
   ) throws {
     guard !regressions.isEmpty else { return }
     let start = ContinuousClock.now
@@ -61,15 +61,15 @@ struct RegressionTrials {
     guard !Interruption.isRequested else { return }
     let failing = regressions.count - (problems.count - before)
     let time = HumanFormat.duration(start.elapsed.count)
-    tell(
+    logProgress(
       "\(mutant.id): fails \(failing) of \(HumanFormat.count(UInt64(regressions.count), "regression")), in \(time)\n"
     )
   }
 
-  /// A one-line summary, such as "24 of 24 regressions fail on their mutants and pass unmodified".
+  /// A one-line summary of how many regression scenarios fail on their mutants and pass on the unmodified program.
   var sentence: String {
-    let sound = count - problems.count
+    let passedCount = count - problems.count
     return
-      "\(sound) of \(HumanFormat.count(UInt64(count), "regression")) fail on their mutants and pass unmodified"
+      "\(passedCount) of \(HumanFormat.count(UInt64(count), "regression scenario")) fail only on their mutants"
   }
 }

@@ -19,25 +19,37 @@ struct CertsCommand: ParsableCommand {
     )
 
     @Argument(
-      help: ArgumentHelp("The leaf, followed by intermediate certificates.", valueName: "file"), completion: .file()
+      help: ArgumentHelp("The chain to validate, starting with the leaf certificate.", valueName: "file"),
+      completion: .file()
     ) var chain: [String]
-    @Option(help: ArgumentHelp("A trust domain's roots, as PEM, DER or a JWK set.", valueName: "domain=file"))
+    @Option(
+      help: ArgumentHelp(
+        "The root certificates to trust for a trust domain, as PEM, DER or a JWK set.", valueName: "domain=file"))
     var trust: [String]
-    @Option(help: "How to handle an unknown revocation status.") var revocation: RevocationMode
-    @Option(help: ArgumentHelp("A full or delta CRL.", valueName: "file")) var crl: [String] = []
-    @Option(help: ArgumentHelp("A stapled OCSP response.", valueName: "file")) var ocsp: [String] = []
+    @Option(help: "Whether to check revocation, and how to handle an unknown status.") var revocation:
+      RevocationMode
+    @Option(help: ArgumentHelp("A full or delta CRL to use for revocation checks.", valueName: "file")) var crl:
+      [String] = []
+    @Option(help: ArgumentHelp("A stapled OCSP response to use for revocation checks.", valueName: "file"))
+    var ocsp: [String] = []
     @Flag(help: "Fetch missing CRLs and OCSP responses from the URLs in the certificates.") var fetch = false
     @Flag(help: "Send a nonce with each OCSP request and require it in the response.") var nonce = false
     @Flag(help: "Do not check the revocation of intermediate certificates.") var leafOnly = false
-    @Option(help: ArgumentHelp("A SPIFFE ID to accept. (default: any)", valueName: "id"), transform: SPIFFEID.init)
+    @Option(
+      help: ArgumentHelp("A SPIFFE ID to accept in the leaf certificate. (default: any)", valueName: "id"),
+      transform: SPIFFEID.init)
     var expect: [SPIFFEID] = []
-    @Option(help: "The validation profile. pkix skips the SVID rules.") var profile = Validator.Profile.spiffe
-    @Option(help: "The purpose that the extended key usage must allow.") var purpose = Validator.Purpose.any
-    @Option(help: ArgumentHelp("Validate at this Unix time. (default: now)", valueName: "seconds")) var at: UInt32?
+    @Option(help: "The validation rules: pkix applies RFC 5280, and spiffe adds the X.509-SVID rules.")
+    var profile = Validator.Profile.spiffe
+    @Option(help: "The purpose that the certificates' extended key usage must allow.") var purpose = Validator
+      .Purpose.any
+    @Option(
+      help: ArgumentHelp("The Unix time at which the chain must be valid. (default: now)", valueName: "seconds"))
+    var at: UInt32?
 
     func validate() throws {
       if revocation == .off, fetch || !(crl + ocsp).isEmpty {
-        throw ValidationError("--revocation off ignores --crl, --ocsp and --fetch")
+        throw ValidationError("--revocation off cannot be combined with --crl, --ocsp or --fetch")
       }
       if nonce, !fetch { throw ValidationError("--nonce requires --fetch") }
     }
@@ -132,7 +144,7 @@ struct CertsCommand: ParsableCommand {
           id: try await JWTSVID(validating: token, audience: audience, trusting: bundles, at: now).id)
       }
       guard let mode = request.revocation else {
-        throw CommandError(.badInput, "expected `revocation`, or `token` and `audience`")
+        throw CommandError(.badInput, "expected `revocation` for a chain, or `token` and `audience` for a JWT")
       }
       var validator = try Validator(trusting: bundles, revocation: mode)
       validator.profile = request.profile ?? .spiffe

@@ -16,7 +16,7 @@ struct KVCommand: ParsableCommand {
         "A client or node configuration file. (default: FAULTLINE_CONFIG)", valueName: "file"))
     var config: String?
 
-    @Option(help: "Override the protocol in the configuration file.")
+    @Option(help: "Override the transport protocol in the configuration file.")
     var transport: TransportKind?
 
     @Option(help: ArgumentHelp("The request timeout, including retries.", valueName: "time"))
@@ -24,7 +24,9 @@ struct KVCommand: ParsableCommand {
 
     func client() throws -> LiveClient {
       guard let path = config ?? ProcessInfo.processInfo.environment["FAULTLINE_CONFIG"] else {
-        throw CommandError(.validationFailure, "pass --config or set FAULTLINE_CONFIG; 'init' creates the file")
+        throw CommandError(
+          .validationFailure,
+          "no configuration file; pass --config or set FAULTLINE_CONFIG ('init' creates the file)")
       }
       var access = try ClusterAccess(path: path)
       access.transport = transport ?? access.transport
@@ -36,9 +38,9 @@ struct KVCommand: ParsableCommand {
   }
 
   struct Put: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(abstract: "Write a key.")
+    static let configuration = CommandConfiguration(abstract: "Set the value of a key.")
     @Argument var key: String
-    @Argument(help: "The value. (default: read from standard input)") var value: String?
+    @Argument(help: "The value to store. (default: read from standard input)") var value: String?
     @OptionGroup var cluster: Cluster
 
     func run() async throws {
@@ -64,10 +66,11 @@ struct KVCommand: ParsableCommand {
 
   struct Cas: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Write a key if it has the expected value. Exits with 1 otherwise.")
+      abstract: "Set a key's value if its current value matches --expect. Exits with 1 on a mismatch.")
     @Argument var key: String
     @Argument var value: String
-    @Option(help: "The expected value. If omitted, the key must not exist.") var expect: String?
+    @Option(help: "The value that the key must currently have. If omitted, the key must not exist.") var expect:
+      String?
     @OptionGroup var cluster: Cluster
 
     func run() async throws {
@@ -136,7 +139,8 @@ struct KVCommand: ParsableCommand {
       [String] = []
     @Option(help: ArgumentHelp("Make this node a learner; may be repeated.", valueName: "node")) var learn:
       [String] = []
-    @Option(help: ArgumentHelp("Remove this node; may be repeated.", valueName: "node")) var remove: [String] = []
+    @Option(help: ArgumentHelp("Remove this node from the cluster; may be repeated.", valueName: "node"))
+    var remove: [String] = []
     @Flag(help: "Abandon a membership change that is waiting for a new voter.") var abandon = false
     @OptionGroup var cluster: Cluster
 
@@ -158,7 +162,8 @@ struct KVCommand: ParsableCommand {
 
   struct Transfer: AsyncParsableCommand {
     static let configuration = CommandConfiguration(abstract: "Transfer leadership to another node.")
-    @Argument(help: "The new leader. (default: the voter with the longest log)") var node: String?
+    @Argument(help: "The node to transfer leadership to. (default: the voter with the longest log)") var node:
+      String?
     @OptionGroup var cluster: Cluster
 
     func run() async throws {

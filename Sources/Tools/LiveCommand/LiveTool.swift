@@ -14,7 +14,7 @@ import FaultlineLiveHost
 struct LiveTool: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "faultline-live",
-    abstract: "Run the simulated key-value store as real processes, use it, and test it with the same scenarios.",
+    abstract: "Run, query and test Faultline's Raft key-value store as a cluster of real processes.",
     discussion: """
       Exit codes: 0 success · 1 violation, missing key or value mismatch · 2 inconclusive · 64 usage · \
       65 bad input · 69 unavailable (nothing was changed) · 74 I/O error · 75 unknown outcome · \
@@ -57,7 +57,9 @@ struct Simulate: ParsableCommand {
     commandName: "sim",
     abstract: "Run a 'faultline' command in this build, which supports simulations with real certificates.")
 
-  @Argument(parsing: .captureForPassthrough, help: "Example: run scenarios/identity --set identity.fidelity=x509")
+  @Argument(
+    parsing: .captureForPassthrough,
+    help: "The 'faultline' arguments, such as: run scenarios/identity --set identity.fidelity=x509")
   var arguments: [String] = []
 
   func run() throws {

@@ -12,10 +12,10 @@ struct InitCluster: ParsableCommand {
     commandName: "init",
     abstract: "Create the configuration files and empty data directories for a local cluster.")
 
-  @Argument(help: "The directory to create.", completion: .directory)
+  @Argument(help: "The directory to create for the cluster's files.", completion: .directory)
   var directory: String
 
-  @Option(help: "The number of voters.")
+  @Option(help: "The number of voting nodes in the initial cluster.")
   var nodes = 3
 
   @Option(help: "The number of spare nodes that can be added later.")
@@ -35,7 +35,7 @@ struct InitCluster: ParsableCommand {
 
   func run() throws {
     guard (try? FileManager.default.contentsOfDirectory(atPath: directory))?.isEmpty ?? true else {
-      throw CommandError(.badInput, "\(directory): the directory is not empty; expected a new one")
+      throw CommandError(.badInput, "\(directory): the directory is not empty; choose a new or empty directory")
     }
     // Use a random name so that nodes of an earlier cluster on the same ports are rejected.
     let cluster = try LocalCluster(
@@ -93,10 +93,11 @@ struct Serve: AsyncParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Require the secret in this file, as a bearer token or as a password with any user name.", valueName: "file"))
+      "A file with the secret that clients must send, as a bearer token or as any user's password.",
+      valueName: "file"))
   var tokenFile: String?
 
-  @Option(help: "The number of concurrent jobs. A sweep uses all cores.")
+  @Option(help: "The maximum number of jobs that run at once. A single sweep job uses all CPU cores.")
   var workers = 1
 
   @Option(help: "The maximum number of queued jobs.")
@@ -122,9 +123,9 @@ struct Serve: AsyncParsableCommand {
 
 struct Export: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Like 'faultline export', but supports all OTLP transports and does not need curl.")
+    abstract: "Export a run's traces and metrics like 'faultline export', over any OTLP transport, without curl.")
 
-  @Option(help: "The OTLP transport.")
+  @Option(help: "The protocol used to send telemetry to the OTLP receiver.")
   var `protocol` = OTLPProtocol.protobuf
 
   @OptionGroup var export: ExportCommand

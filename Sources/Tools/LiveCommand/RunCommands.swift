@@ -12,7 +12,9 @@ import FaultlinePrimitives
 import FaultlineReports
 
 struct ScenarioOptions: ParsableArguments {
-  @Argument(help: "Scenario files and directories.", completion: .file(extensions: ["yaml", "yml"]))
+  @Argument(
+    help: "The scenario files, or directories of scenarios, to run.",
+    completion: .file(extensions: ["yaml", "yml"]))
   var paths: [String]
 
   @Option(help: "Override the scenario's seed, which determines the faults and operations.")
@@ -45,7 +47,7 @@ struct ScenarioOptions: ParsableArguments {
     }
   }
 
-  /// Checks a run and stores its files.
+  /// Checks a live run against its expectations, writes its output files, and returns its summary.
   func evaluateAndStore(_ run: LiveRun) throws -> RunSummary {
     if Interruption.isRequested { throw Run.Interrupted() }
     let (result, trace) = try run.evaluate()
@@ -137,20 +139,20 @@ struct Bench: AsyncParsableCommand {
   @Option(help: ArgumentHelp("The duration of each benchmark in each round.", valueName: "time"))
   var duration = TimeSpan(argument: "5s")!
 
-  @Option(help: "The number of rounds.")
+  @Option(help: "The number of times to run each benchmark.")
   var rounds = 3
 
-  @Option(help: ArgumentHelp("The directory for temporary data, on the disk to measure.", valueName: "dir"))
+  @Option(help: ArgumentHelp("A directory for temporary data on the disk under test.", valueName: "dir"))
   var data = "results/runs"
 
   @Option(
     help: ArgumentHelp(
-      "Run only the log baseline and benchmarks whose name contains this string.", valueName: "text"))
+      "Run only the benchmarks whose name contains this string, plus the raw log baseline.", valueName: "text"))
   var only: String?
 
   @Option(
     help: ArgumentHelp(
-      "Measure one client's put latency during a snapshot of this many MiB (1 to 2048) instead. Needs 12 times that much memory.",
+      "Measure only put latency during a snapshot of this many MiB (1 to 2048). Needs 12 times as much memory.",
       valueName: "size"))
   var snapshot: Int?
 
@@ -189,7 +191,7 @@ struct Bench: AsyncParsableCommand {
           "| \($0.name) | \($1.map { cells($0, log: medians[0]?.perSecond ?? 1) } ?? "not installed") |\n"
         }.joined())
     guard only == nil else { return }
-    Terminal.log("etcdctl check perf, which takes a minute\n")
+    Terminal.log("running etcdctl check perf, which takes a minute\n")
     if let line = try await bench.etcd(runsCheckPerf: true)?.own {
       try Terminal.print(
         "\n`etcdctl check perf --load=xl` (1,000 clients, at most 15,000 puts/s, values of 1 KiB): \(line)\n")

@@ -10,12 +10,14 @@ import FaultlineLive
 struct ServerOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
-      "A socket path or tcp://HOST:PORT. Multiple servers are tried in order.", valueName: "address"))
+      "The SPIRE server's address: a socket path or tcp://HOST:PORT. Multiple servers are tried in order.",
+      valueName: "address"))
   var server = ["results/spire/admin.sock"]
-  @Option(help: ArgumentHelp("The bundle that authenticates a server over TCP.", valueName: "domain=file"))
+  @Option(help: ArgumentHelp("The trust bundle used to verify a server over TCP.", valueName: "domain=file"))
   var trust: String?
   @Option(
-    help: ArgumentHelp("A directory with an administrator's svid.pem and svid.key, for TCP.", valueName: "dir"))
+    help: ArgumentHelp(
+      "The directory with the admin credentials (svid.pem and svid.key) to use over TCP.", valueName: "dir"))
   var `as`: String?
   @Option(help: ArgumentHelp("The timeout for each call, per server.", valueName: "time")) var timeout =
     TimeSpan(argument: "10s")!
@@ -63,16 +65,17 @@ extension SPIRECommand {
         help: "A selector that the workload must match, such as unix:uid:1000. (default: this user)",
         transform: WorkloadSelector.init)
       var selector: [WorkloadSelector] = []
-      @Option(help: "The parent agent's ID. (default: the embedded agent)", transform: SPIFFEID.init) var parent:
-        SPIFFEID?
-      @Option(help: ArgumentHelp("The lifetime of X.509-SVIDs.", valueName: "time")) var ttl: TimeSpan?
-      @Option(help: ArgumentHelp("The lifetime of JWT-SVIDs.", valueName: "time")) var jwtTTL: TimeSpan?
+      @Option(help: "The parent agent's SPIFFE ID. (default: the embedded agent)", transform: SPIFFEID.init)
+      var parent: SPIFFEID?
+      @Option(help: ArgumentHelp("The lifetime of the entry's X.509-SVIDs.", valueName: "time")) var ttl: TimeSpan?
+      @Option(help: ArgumentHelp("The lifetime of the entry's JWT-SVIDs.", valueName: "time")) var jwtTTL: TimeSpan?
       @Option(help: "A DNS name to include in the SVIDs.") var dns: [String] = []
       @Option(
         help: ArgumentHelp("A federated trust domain whose bundle the workload receives.", valueName: "domain"),
         transform: TrustDomain.init)
       var federatesWith: [TrustDomain] = []
-      @Flag(inversion: .prefixedNo, help: "Whether the ID may administer the server.") var admin: Bool?
+      @Flag(inversion: .prefixedNo, help: "Whether workloads with this SPIFFE ID may administer the server.")
+      var admin: Bool?
 
       func applied(to entry: RegistrationEntry) -> RegistrationEntry {
         var entry = entry
@@ -88,8 +91,9 @@ extension SPIRECommand {
     }
 
     struct Create: ServerCommand {
-      static let configuration = CommandConfiguration(abstract: "Create an entry for each ID.")
-      @Argument(help: "SPIFFE IDs, such as spiffe://example.org/api.", transform: SPIFFEID.init) var ids: [SPIFFEID]
+      static let configuration = CommandConfiguration(abstract: "Create a registration entry for each SPIFFE ID.")
+      @Argument(help: "The SPIFFE IDs to register, such as spiffe://example.org/api.", transform: SPIFFEID.init)
+      var ids: [SPIFFEID]
       @OptionGroup var fields: Fields
       @OptionGroup var options: ServerOptions
 
@@ -103,8 +107,8 @@ extension SPIRECommand {
     }
 
     struct Update: ServerCommand {
-      static let configuration = CommandConfiguration(abstract: "Change the given fields of an entry.")
-      @Argument(help: "The entry's name.") var name: String
+      static let configuration = CommandConfiguration(abstract: "Change the given fields of a registration entry.")
+      @Argument(help: "The name of the registration entry to update.") var name: String
       @OptionGroup var fields: Fields
       @OptionGroup var options: ServerOptions
 
@@ -114,7 +118,7 @@ extension SPIRECommand {
     }
 
     struct List: ServerCommand {
-      static let configuration = CommandConfiguration(abstract: "List the entries.")
+      static let configuration = CommandConfiguration(abstract: "List the registration entries.")
       @Option(help: "List only entries with this SPIFFE ID.", transform: SPIFFEID.init) var id: SPIFFEID?
       @Option(help: "List only entries with this parent ID.", transform: SPIFFEID.init) var parent: SPIFFEID?
       @OptionGroup var options: ServerOptions
@@ -124,8 +128,9 @@ extension SPIRECommand {
 
     struct Delete: ServerCommand {
       static let configuration = CommandConfiguration(
-        abstract: "Delete entries. The embedded server revokes the X.509-SVIDs with their IDs.")
-      @Argument(help: "Entry names, or SPIFFE IDs to delete all entries for.") var entries: [String]
+        abstract: "Delete registration entries. The embedded server revokes X.509-SVIDs with their SPIFFE IDs.")
+      @Argument(help: "The names of the entries to delete. A SPIFFE ID selects all entries with that ID.")
+      var entries: [String]
       @OptionGroup var options: ServerOptions
 
       func run(_ client: SPIREClient) async throws {
@@ -146,7 +151,7 @@ extension SPIRECommand {
 
     struct Token: ServerCommand {
       static let configuration = CommandConfiguration(abstract: "Create a join token.")
-      @Option(help: ArgumentHelp("The token's lifetime.", valueName: "time")) var ttl = TimeSpan(
+      @Option(help: ArgumentHelp("The join token's lifetime.", valueName: "time")) var ttl = TimeSpan(
         argument: "10m")!
       @OptionGroup var options: ServerOptions
 
@@ -158,10 +163,12 @@ extension SPIRECommand {
     struct Attest: ServerCommand {
       static let configuration = CommandConfiguration(
         abstract: "Attest as an agent, with a join token from standard input or with x509pop.")
-      @Option(help: ArgumentHelp("The node's certificates for x509pop.", valueName: "file")) var certificate:
-        String?
+      @Option(help: ArgumentHelp("The node's certificate chain for x509pop attestation.", valueName: "file"))
+      var certificate: String?
       @Option(help: ArgumentHelp("The node's P-256 private key for x509pop.", valueName: "file")) var key: String?
-      @Option(help: ArgumentHelp("Write the agent's svid.pem, svid.key and bundle.pem here.", valueName: "dir"))
+      @Option(
+        help: ArgumentHelp(
+          "The output directory for the agent's svid.pem, svid.key and bundle.pem.", valueName: "dir"))
       var write: String
       @OptionGroup var options: ServerOptions
 
@@ -190,7 +197,7 @@ extension SPIRECommand {
 
     struct Evict: ServerCommand {
       static let configuration = CommandConfiguration(abstract: "Evict an agent, removing its identity.")
-      @Argument(help: "The agent's ID.", transform: SPIFFEID.init) var id: SPIFFEID
+      @Argument(help: "The SPIFFE ID of the agent to evict.", transform: SPIFFEID.init) var id: SPIFFEID
       @Flag(help: "Prevent the agent from attesting again until it is evicted without this flag.") var ban = false
       @OptionGroup var options: ServerOptions
 
@@ -216,7 +223,8 @@ extension SPIRECommand {
 
     struct Set: ServerCommand {
       static let configuration = CommandConfiguration(abstract: "Store the bundles of other trust domains.")
-      @Argument(help: ArgumentHelp("The bundles, each a JWK set or PEM file.", valueName: "domain=file"))
+      @Argument(
+        help: ArgumentHelp("The trust bundles to store, each a JWK set or PEM file.", valueName: "domain=file"))
       var bundles: [String]
       @OptionGroup var options: ServerOptions
 
@@ -233,7 +241,8 @@ extension SPIRECommand {
     }
 
     struct Delete: ServerCommand {
-      static let configuration = CommandConfiguration(abstract: "Delete bundles that no entry federates with.")
+      static let configuration = CommandConfiguration(
+        abstract: "Delete federated trust bundles. No registration entry may still refer to them.")
       @Argument(help: "The federated trust domains.", transform: TrustDomain.init) var domains: [TrustDomain]
       @OptionGroup var options: ServerOptions
 

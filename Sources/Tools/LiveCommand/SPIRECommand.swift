@@ -25,11 +25,14 @@ struct SPIRECommand: ParsableCommand {
     )
 
     @Option(help: ArgumentHelp("The server's data directory.", valueName: "dir")) var data = "results/spire"
-    @Option(help: "The trust domain.", transform: TrustDomain.init) var trustDomain = try! TrustDomain(
+    @Option(help: "The trust domain for which the server issues SVIDs.", transform: TrustDomain.init)
+    var trustDomain = try! TrustDomain(
       "example.org")
     @Option(help: ArgumentHelp("The default SVID lifetime.", valueName: "time")) var svidTTL =
       TimeSpan(argument: "1h")!
-    @Option(help: ArgumentHelp("The root lifetime; at least six times the SVID lifetime.", valueName: "time"))
+    @Option(
+      help: ArgumentHelp(
+        "The lifetime of root certificates. Must be at least six times --svid-ttl.", valueName: "time"))
     var rootTTL = TimeSpan(argument: "24h")!
     @Option(help: ArgumentHelp("Also serve the Server API on this address, with TLS.", valueName: "host:port"))
     var listen: Address?
@@ -41,7 +44,8 @@ struct SPIRECommand: ParsableCommand {
     var workloadAPI: [SPIREAddress] = []
     @Option(
       help: ArgumentHelp(
-        "Serve CRLs and OCSP on this address, and include it in each SVID.", valueName: "host:port"))
+        "Serve CRLs and OCSP responses on this address, and include their URLs in each SVID.",
+        valueName: "host:port"))
     var http: Address?
     @Option(
       help: ArgumentHelp("The root certificates trusted for agent attestation (x509pop).", valueName: "file")
@@ -80,12 +84,13 @@ struct SPIRECommand: ParsableCommand {
 
     @Argument(help: "The kind of SVID or bundle to fetch.") var kind = Kind.x509
     @Option(
-      help: "unix:///PATH, tcp://HOST:PORT or the path of a socket. SPIFFE_ENDPOINT_SOCKET changes the default.")
+      help: "The Workload API address: unix:///PATH, tcp://HOST:PORT or a path. Overrides SPIFFE_ENDPOINT_SOCKET.")
     var endpoint = ProcessInfo.processInfo.environment["SPIFFE_ENDPOINT_SOCKET"] ?? "results/spire/workload.sock"
     @Option(help: "Fetch only the SVID with this SPIFFE ID.", transform: SPIFFEID.init) var id: SPIFFEID?
-    @Option(help: "The JWT audience.") var audience: [String] = []
+    @Option(help: "The audience to request for JWT-SVIDs.") var audience: [String] = []
     @Option(
-      help: ArgumentHelp("Write svid.pem, svid.key and bundle.pem of the first X.509-SVID here.", valueName: "dir"))
+      help: ArgumentHelp(
+        "Write the first X.509-SVID to this directory, as svid.pem, svid.key and bundle.pem.", valueName: "dir"))
     var write: String?
     @Flag(help: "Keep running and print every update.") var watch = false
 
@@ -106,7 +111,8 @@ struct SPIRECommand: ParsableCommand {
         try await follow(client.x509Contexts()) { context in
           let identities = context.identities.filter { $0.svid.id == id ?? $0.svid.id }
           guard let first = identities.first else {
-            throw LiveError(.permissionDenied, "this process only receives \(context.identities)")
+            throw LiveError(
+              .permissionDenied, "no SVID matches --id; this process only receives \(context.identities)")
           }
           if let write {
             if identities.count > 1 {
@@ -135,8 +141,10 @@ struct SPIRECommand: ParsableCommand {
   struct Mint: ServerCommand {
     static let configuration = CommandConfiguration(abstract: "Mint an SVID without a registration entry.")
 
-    @Argument(help: "The SPIFFE ID.", transform: SPIFFEID.init) var id: SPIFFEID
-    @Option(help: ArgumentHelp("Write an X.509-SVID here, as svid.pem, svid.key and bundle.pem.", valueName: "dir"))
+    @Argument(help: "The SPIFFE ID of the new SVID.", transform: SPIFFEID.init) var id: SPIFFEID
+    @Option(
+      help: ArgumentHelp(
+        "Write an X.509-SVID to this directory, as svid.pem, svid.key and bundle.pem.", valueName: "dir"))
     var write: String?
     @Option(help: "Print a JWT for this audience.") var audience: [String] = []
     @Option(help: "A DNS name to include in the X.509-SVID.") var dns: [String] = []

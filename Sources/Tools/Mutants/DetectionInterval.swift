@@ -4,12 +4,14 @@ import FaultlineResults
 /// the Clopper-Pearson interval. If the search stopped after a fixed number of detections, it is based on the
 /// negative binomial distribution (geometric for one detection).
 package struct DetectionInterval: Hashable, Sendable {
-  /// The mean number of seeds per detection; nil if there was none.
+  /// The mean number of seeds per detection, or nil if the defect was never detected.
   package let mean: Double?
   package let atLeast: Double
-  /// The upper bound; nil if there is none.
+  /// The upper bound of the confidence interval, or nil if the defect was never detected.
   package let atMost: Double?
 
+  /// Computes the confidence interval for `detections` detections in `seeds` seeds.
+  ///
   /// - Parameter stopped: whether the search stopped at the last detection, and not after a fixed number of seeds.
   package init(detections: Int, seeds: Int, stopped: Bool) {
     guard detections > 0 else {
@@ -31,7 +33,8 @@ package struct DetectionInterval: Hashable, Sendable {
     atMost = 1 / lowest
   }
 
-  /// The rate up to which a condition holds. The condition must hold for small rates and fail for large ones.
+  /// Finds the highest detection rate that satisfies a condition, by bisection. The condition must be true for low
+  /// rates and false for high rates.
   private static func rate(where holds: (Double) -> Bool) -> Double {
     var low = 0.0
     var high = 1.0

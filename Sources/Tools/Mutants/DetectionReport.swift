@@ -9,14 +9,15 @@ package struct DetectionReport {
     package var id: String
     package var sentence: String
     package var kind: String
-    /// The scenario that finds the defect with the fewest seeds; `checker` is the check that reports it there. Both
-    /// are empty if the defect was not found.
+    /// The scenario that finds the defect with the fewest seeds. Empty if the defect was not found.
     package var scenario: String
+    /// The check that reports the defect in `scenario`. Empty if the defect was not found.
     package var checker: String
-    /// The mean number of seeds per detection; nil if there was none.
+    /// The mean number of seeds per detection, or nil if the defect was never detected.
     package var mean: Double?
     package var atLeast: Double
-    /// The upper bound of the 95 % confidence interval; nil if there is none.
+    /// The upper bound of the 95 % confidence interval for the mean number of seeds needed to detect the defect;
+    /// nil if the interval is unbounded.
     package var atMost: Double?
 
     package init(
@@ -38,7 +39,10 @@ package struct DetectionReport {
   private let seeds: Int
   private let defects: [Defect]
 
-  /// - Parameter seeds: the maximum number of seeds per search, at which the curves end.
+  /// Creates a report for the given defects.
+  ///
+  /// - Parameter seeds: the maximum number of seeds per search. The detection probability curves end at this
+  ///   number.
   package init(headline: String, seeds: Int, defects: [Defect]) {
     self.headline = headline
     self.seeds = max(2, seeds)
@@ -46,13 +50,15 @@ package struct DetectionReport {
   }
 
   package var bytes: [UInt8] {
-    let words = ["mutation scoreboard", "at most \(HumanFormat.count(UInt64(seeds), "seed")) per hunt"]
-    return PageFrame.page("Mutation scoreboard", words) { html in
+    let subtitleParts = ["mutation scoreboard", "at most \(HumanFormat.count(UInt64(seeds), "seed")) per hunt"]
+    return PageFrame.page("Mutation scoreboard", subtitleParts) { html in
       PageFrame.verdict(&html, defects.allSatisfy { $0.mean != nil } ? "pass" : "inconclusive", headline)
       html.element("section id=\"curves\"") { html in
         html.element("h2", "Probability that a hunt finds the defect")
         html.note(
-          "By number of seeds, in the scenario that finds the defect fastest. The band is the 95 % confidence interval. For an undetected defect, only the band is shown."
+          "Each chart plots the detection probability against the number of seeds, for the scenario that "
+            + "finds the defect fastest. The band is the 95 % confidence interval. For an undetected defect, only "
+            + "the band is shown."
         )
         html += "<div class=\"charts\">\n"
         for defect in defects { html += drawing(defect) }

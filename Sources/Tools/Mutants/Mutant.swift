@@ -2,12 +2,12 @@ import FaultlineExperiments
 import FaultlineSystem
 import Foundation
 
-/// A known defect, as a patch that introduces it into the program: a description, its source and the change.
+/// A known defect for mutation testing: the patch that introduces it, with a description and its origin.
 package struct Mutant: Sendable {
   package enum Kind: String, Hashable, Sendable, CaseIterable {
     /// The cluster violates a safety property.
     case safety
-    /// Safety always holds, but the cluster stalls or churns.
+    /// The defect never violates safety, but makes the cluster stall or become unstable.
     case liveness
     /// Two runs with the same seed differ.
     case nondeterminism
@@ -41,9 +41,9 @@ package struct Mutant: Sendable {
     self.text = text
   }
 
-  /// Reads a patch.
+  /// Parses a mutant from the text of its patch file.
   ///
-  /// - Parameter path: `…/<id>.patch`.
+  /// - Parameter path: the path of the patch file, whose name must be `<id>.patch`.
   package init(_ text: String, path: String) throws(MutantError) {
     let required = ["id", "sentence", "source", "kind"]
     let optional = ["fault", "oracle"]
@@ -55,7 +55,7 @@ package struct Mutant: Sendable {
       guard (required + optional).contains(key), line.dropFirst(key.count).hasPrefix(": "), header[key] == nil
       else {
         let keys = (required + optional).joined(separator: ", ")
-        throw MutantError("\(path):\(index + 1): found '\(line)'; expected one of \(keys), each once and with ': '")
+        throw MutantError("\(path):\(index + 1): found '\(line)'; expected 'key: value' with an unused key from \(keys)")
       }
       header[key] = String(line.dropFirst(key.count + 2))
     }
@@ -105,7 +105,7 @@ package struct Mutant: Sendable {
     let toolOutput = git.rest()
     guard git.wait().status == 0 else {
       let reason = toolOutput.prefix { $0 != "\n" }.trimmingPrefix("error: ")
-      throw MutantError("\(path): \(reason); expected a patch that applies to the sources")
+      throw MutantError("\(path): \(reason); update the patch so that it applies to the sources")
     }
     var planted = sources
     for path in paths {

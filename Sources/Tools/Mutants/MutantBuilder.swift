@@ -3,10 +3,11 @@ import FaultlineSystem
 import Foundation
 import Synchronization
 
-/// Builds one mutant after another in the work tree, while earlier ones are being tested, and keeps the executables.
+/// Builds mutants sequentially in the background while earlier mutants are tested, and caches the executables.
 package final class MutantBuilder: Sendable {
-  /// The build configuration of mutants. A debug build takes only seconds, because only changed files are compiled, but
-  /// the program runs about 50 times slower. That is enough for regressions and a few seeds.
+  /// The build configuration for mutants. A debug build takes only seconds, because only changed files are
+  /// compiled, but the program runs about 50 times slower. That is still fast enough for regression scenarios and
+  /// for searches with few seeds.
   package enum Configuration: String, Sendable {
     case release, debug
 
@@ -31,6 +32,8 @@ package final class MutantBuilder: Sendable {
   private let isInterrupted: @Sendable () -> Bool
   private let outcomes = Mutex<[String: Outcome]>([:])
 
+  /// Creates a builder that compiles mutants in `tree`.
+  ///
   /// - Parameter swift: the path of the toolchain's `swift`.
   package init(
     _ tree: WorkTree, sources: [String: String], swift: String, configuration: Configuration = .release,
@@ -59,7 +62,7 @@ package final class MutantBuilder: Sendable {
     }
   }
 
-  /// Waits until a mutant is built. It must be one that was passed to `start`.
+  /// Blocks until a mutant's build finishes, and returns the outcome. The mutant must have been passed to `start`.
   package func outcome(for id: String) -> Outcome {
     while true {
       if let outcome = outcomes.withLock({ $0[id] }) { return outcome }
@@ -111,7 +114,7 @@ package final class MutantBuilder: Sendable {
     return .built(executable: executable, seconds: Double((ContinuousClock.now - start) / .milliseconds(1)) / 1_000)
   }
 
-  /// The first error of the compiler, or the end of its output if there is none.
+  /// Returns the first error in the compiler's output, or the last five lines if it contains no error.
   static func error(in text: String) -> String {
     let lines = text.split(separator: "\n")
     return lines.first { $0.contains("error:") }.map(String.init) ?? lines.suffix(5).joined(separator: "\n")

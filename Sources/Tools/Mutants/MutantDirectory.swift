@@ -1,6 +1,6 @@
 import Foundation
 
-/// A directory of patches.
+/// Loads mutants from a directory of patch files.
 package enum MutantDirectory {
   /// Reads all mutants, sorted by their ids. Errors are thrown only after all patches have been read.
   ///
@@ -13,7 +13,7 @@ package enum MutantDirectory {
     let patches = names.filter { $0.hasSuffix(".patch") && !$0.hasPrefix(".") }.sorted()
     if patches.isEmpty {
       throw ReadErrors(all: [
-        MutantError("\(directory): found a directory without *.patch in it; expected patches")
+        MutantError("\(directory): found no *.patch files; expected at least one")
       ])
     }
     let ids = patches.map { String($0.dropLast(".patch".count)) }

@@ -14,7 +14,7 @@ package struct MutantHunt: Sendable {
 
   /// The progress of a hunt.
   package struct State: Codable, Hashable, Sendable {
-    /// Identifies the content of the executable and of the scenario.
+    /// A cache key that changes whenever the mutant's executable or the scenario changes.
     package let key: String
     package let mutant: String
     package let scenario: String
@@ -23,9 +23,11 @@ package struct MutantHunt: Sendable {
     package var detections: [Detection] = []
     package var inconclusive = 0
     package var cpuSeconds = 0.0
-    /// The false positives: detecting seeds for which the unmodified program also fails.
+    /// The seeds that appeared to detect the mutant but are false positives, because the unmodified program also
+    /// fails with them.
     package var falseAlarms: [UInt64] = []
-    /// The number of detections that were rerun on the unmodified program.
+    /// The number of seeds that detected the defect and were rerun on the unmodified program to rule out false
+    /// positives.
     package var tried = 0
 
     package init(key: String, mutant: String, scenario: String, firstSeed: UInt64) {
@@ -67,7 +69,7 @@ package struct MutantHunt: Sendable {
   let scenarioPath: String
   let log: String
   let jobs: Int
-  /// The number of seconds without a finished run after which the next run is considered to hang.
+  /// The hang timeout in seconds. If no run finishes for this long, the next unfinished run is considered hung.
   let timeLimit: Double
   let isInterrupted: @Sendable () -> Bool
 
@@ -97,7 +99,7 @@ package struct MutantHunt: Sendable {
     while !Self.isOver(state, seeds: limit), !isInterrupted() {
       let last = state.firstSeed + UInt64(limit) - 1
       let child = try start(seeds: state.nextSeed...last, jobs: jobs)
-      var isSilent = false
+      var didTimeOut = false
       reading: while !Self.isOver(state, seeds: limit) {
         switch child.line(within: timeLimit, isInterrupted: isInterrupted) {
         case .text(let line):
@@ -111,13 +113,13 @@ package struct MutantHunt: Sendable {
           if summary.verdict == "inconclusive" { state.inconclusive += 1 }
           progress(state)
         case .timedOut:
-          isSilent = true
+          didTimeOut = true
           break reading
         case .end: break reading
         }
       }
       let isOver = Self.isOver(state, seeds: limit)
-      let ending = isOver || isSilent || isInterrupted() ? child.end() : child.wait()
+      let ending = isOver || didTimeOut || isInterrupted() ? child.end() : child.wait()
       state.cpuSeconds += ending.cpuSeconds
       if isOver || isInterrupted() { return }
       if let status = ending.status, [64, 65, 74].contains(status) {
@@ -125,8 +127,8 @@ package struct MutantHunt: Sendable {
       }
       if jobs == 1 {
         let detection = Detection(
-          seed: state.nextSeed, checker: isSilent ? "hang" : "crash",
-          detail: isSilent ? "timed out after \(Int(timeLimit)) s" : Self.crashMessage(log))
+          seed: state.nextSeed, checker: didTimeOut ? "hang" : "crash",
+          detail: didTimeOut ? "timed out after \(Int(timeLimit)) s" : Self.crashMessage(log))
         state.seeds += 1
         state.detections.append(detection)
         progress(state)
@@ -149,7 +151,7 @@ package struct MutantHunt: Sendable {
       ?? "the process was terminated"
   }
 
-  /// Reruns the detecting seeds on the unmodified program to identify false positives.
+  /// Identifies false positives by running the unmodified program with the seeds that detected the mutant.
   package func findFalsePositives(_ core: String, on state: inout State) throws {
     let hunt = MutantHunt(
       executable: core, scenarioPath: scenarioPath, log: log, jobs: 1, timeLimit: timeLimit,

@@ -1,7 +1,7 @@
 import Foundation
 
-/// Persists the state of all mutant hunts as JSON Lines, so that an interrupted command can resume. The last line
-/// for each hunt wins.
+/// Persists the state of all mutant hunts as JSON Lines, so that an interrupted command can resume. If a hunt has
+/// several lines, the last one holds its current state.
 package struct MutantHuntLedger: Sendable {
   private let path: String
   private var states: [String: MutantHunt.State] = [:]

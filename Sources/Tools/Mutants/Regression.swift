@@ -1,7 +1,7 @@
 import Foundation
 
-/// A shrunk scenario that reproduces a mutant's defect. The mutant fails the same check with any seed, and the
-/// unmodified program passes.
+/// A regression scenario, shrunk to reproduce one mutant's defect. With any seed, the mutant fails the same check
+/// in this scenario, while the unmodified program passes.
 package struct Regression: Hashable, Sendable {
   /// The mutant's id.
   package let mutant: String
@@ -14,17 +14,20 @@ package struct Regression: Hashable, Sendable {
   package init?(path: String) {
     let name = (path as NSString).lastPathComponent
     guard name.hasSuffix(".yaml") else { return nil }
-    let words = name.dropLast(".yaml".count).split(separator: "-", omittingEmptySubsequences: false)
-    guard words.count >= 3, !words.contains(""), words.last.flatMap({ Int($0) }) != nil else { return nil }
-    mutant = String(words[0])
-    checker = words[1..<(words.count - 1)].joined(separator: "-")
+    let nameParts = name.dropLast(".yaml".count).split(separator: "-", omittingEmptySubsequences: false)
+    guard nameParts.count >= 3, !nameParts.contains(""), nameParts.last.flatMap({ Int($0) }) != nil else {
+      return nil
+    }
+    mutant = String(nameParts[0])
+    checker = nameParts[1..<(nameParts.count - 1)].joined(separator: "-")
     self.path = path
   }
 
-  /// The number of seeds that are tried, beginning with the scenario's own.
+  /// The number of consecutive seeds to run, starting with the seed in the scenario file.
   package static let seeds = 5
 
-  /// Runs the regression. Returns an error message, or nil if it behaved as expected or was interrupted.
+  /// Runs the regression scenario and checks that the mutant fails while the unmodified program passes. Returns an
+  /// error message, or nil if the check succeeded or was interrupted.
   ///
   /// - Parameters:
   ///   - executable: the path of the mutant's program.
@@ -44,7 +47,7 @@ package struct Regression: Hashable, Sendable {
     let onCore = try state(of: core)
     guard !isInterrupted() else { return nil }
     if let alarm = onCore.detections.first {
-      return "\(path): the unmodified program fails it: \(alarm.checker) with seed \(alarm.seed)"
+      return "\(path): the unmodified program fails this regression scenario: \(alarm.checker) with seed \(alarm.seed)"
     }
     if onCore.inconclusive > 0 { return "\(path): inconclusive on the unmodified program" }
     if let other = failures.first(where: { $0.checker.components(separatedBy: " of ")[0] != checker }) {
@@ -54,7 +57,7 @@ package struct Regression: Hashable, Sendable {
       let passed = (firstSeed..<(firstSeed + UInt64(Self.seeds))).filter { seed in
         !failures.contains { $0.seed == seed }
       }
-      return "\(path): \(mutant) passes it with seed \(passed[0]); expected \(checker)"
+      return "\(path): \(mutant) passes this regression scenario with seed \(passed[0]); expected it to violate \(checker)"
     }
     return nil
   }

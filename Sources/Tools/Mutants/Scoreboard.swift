@@ -16,8 +16,8 @@ package struct Scoreboard: Sendable {
       self.failure = failure
     }
 
-    /// The scenario that finds the defect with the fewest seeds, the check that reports it there most often, and the
-    /// number of seeds; the names are empty if the defect was not found.
+    /// The scenario that detects the defect fastest, with the check that reports it most often and the number of
+    /// seeds per detection. `scenario` and `checker` are empty if the defect was not found.
     package var fastestDetection: (scenario: String, checker: String, seeds: DetectionInterval) {
       let best = hunts.filter { !$0.genuine.isEmpty }.min {
         // Rates are compared by multiplication, so that equal rates are equal in spite of rounding.
@@ -34,7 +34,7 @@ package struct Scoreboard: Sendable {
 
     package var isFound: Bool { hunts.contains { !$0.genuine.isEmpty } }
 
-    /// The checks that report a defect, the most frequent first.
+    /// Returns how often each check detected the defect, most frequent first.
     fileprivate static func checks(_ detections: [MutantHunt.Detection]) -> [(name: String, count: Int)] {
       Dictionary(grouping: detections, by: \.checker).map { (name: $0.key, count: $0.value.count) }
         .sorted { ($1.count, $0.name) < ($0.count, $1.name) }
@@ -45,6 +45,8 @@ package struct Scoreboard: Sendable {
   let scenarios: [String]
   let seeds: Int
 
+  /// Creates a scoreboard from the results of each mutant.
+  ///
   /// - Parameter seeds: the maximum number of seeds per hunt.
   package init(_ entries: [Entry], scenarios: [String], seeds: Int) {
     self.entries = entries
@@ -55,8 +57,8 @@ package struct Scoreboard: Sendable {
   /// A one-line summary, such as "27 of 28 defects found: safety 20 of 20, liveness 7 of 8".
   package var sentence: String {
     func count(_ kind: Mutant.Kind?) -> String {
-      let those = entries.filter { kind == nil || $0.mutant.kind == kind }
-      return "\(those.count { $0.isFound }) of \(those.count)"
+      let matching = entries.filter { kind == nil || $0.mutant.kind == kind }
+      return "\(matching.count { $0.isFound }) of \(matching.count)"
     }
     let kinds = Mutant.Kind.allCases.filter { kind in entries.contains { $0.mutant.kind == kind } }
     return "\(count(nil)) defects found: \(kinds.map { "\($0.rawValue) \(count($0))" }.joined(separator: ", "))"

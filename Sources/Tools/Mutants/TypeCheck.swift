@@ -10,6 +10,8 @@ package struct TypeCheck: Sendable {
   private let modules: String
   private let tree: WorkTree
 
+  /// Creates a type checker that reuses previously built modules.
+  ///
   /// - Parameter modules: the directory with the modules of a build of the same sources.
   package init(swift: String, tree: WorkTree, modules: String) {
     swiftc = (swift as NSString).deletingLastPathComponent + "/swiftc"
@@ -17,10 +19,11 @@ package struct TypeCheck: Sendable {
     self.tree = tree
   }
 
-  /// The package's name for the compiler: the name of its directory, with `_` for characters that are neither letters nor
-  /// digits.
+  /// The package name to pass to the compiler. It is the name of the package's directory, with each
+  /// non-alphanumeric character replaced by `_`.
   private var package: String {
-    String((tree.home as NSString).lastPathComponent.lowercased().map { $0.isLetter || $0.isNumber ? $0 : "_" })
+    String(
+      (tree.packageRoot as NSString).lastPathComponent.lowercased().map { $0.isLetter || $0.isNumber ? $0 : "_" })
   }
 
   /// The compiler's first error; nil if the mutant compiles.
@@ -55,14 +58,14 @@ package struct TypeCheck: Sendable {
     return nil
   }
 
-  /// The directory of a file's module below `Sources`: `Protocols/Raft`.
+  /// Returns the directory of a file's module relative to `Sources`, such as `Protocols/Raft`.
   private static func directory(of path: String) -> String {
     path.split(separator: "/").dropFirst().prefix(2).joined(separator: "/")
   }
 
-  /// Compiler options for the directories with the package's module maps of system libraries.
+  /// The `-I` options that let the compiler find the module maps of the package's system libraries.
   private var systemLibraries: [String] {
-    let sources = "\(tree.home)/Sources"
+    let sources = "\(tree.packageRoot)/Sources"
     let directories = (try? FileManager.default.subpathsOfDirectory(atPath: sources)) ?? []
     return directories.sorted().map { "\(sources)/\($0)" }
       .filter { FileManager.default.fileExists(atPath: "\($0)/module.modulemap") }.flatMap { ["-I", $0] }

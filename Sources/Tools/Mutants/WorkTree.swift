@@ -1,18 +1,20 @@
 import FaultlinePrimitives
 import Foundation
 
-/// A copy of the package, into which one defect at a time is introduced. Each build reuses what the previous one
-/// compiled, except for the changed files.
+/// A copy of the package in which mutants are applied and built one at a time. Builds are incremental, so only the
+/// changed files are recompiled.
 package struct WorkTree: Sendable {
-  /// The directory of the package itself, which is never changed.
-  package let home: String
+  /// The root directory of the original package, whose sources are never modified.
+  package let packageRoot: String
   /// The working directory for mutant builds, executables and logs.
   package let directory: String
 
-  /// - Parameter home: a directory with `Package.swift` and `Sources`.
-  package init(home: String) {
-    self.home = home
-    directory = "\(home)/.build/mutants"
+  /// Creates a work tree under the package's `.build/mutants` directory.
+  ///
+  /// - Parameter packageRoot: a directory with `Package.swift` and `Sources`.
+  package init(packageRoot: String) {
+    self.packageRoot = packageRoot
+    directory = "\(packageRoot)/.build/mutants"
   }
 
   package var tree: String { "\(directory)/tree" }
@@ -20,22 +22,24 @@ package struct WorkTree: Sendable {
   /// The profile for profile-guided optimization, which is the only binary file in `Sources`.
   private static let profile = "Sources/release.profdata"
 
-  /// The package's sources by path.
+  /// Returns the contents of the package's source files, keyed by path.
   package func sources() throws -> [String: String] {
     var sources: [String: String] = [:]
-    let below = try FileManager.default.subpathsOfDirectory(atPath: "\(home)/Sources").map { "Sources/\($0)" }
+    let below = try FileManager.default.subpathsOfDirectory(atPath: "\(packageRoot)/Sources").map {
+      "Sources/\($0)"
+    }
     for path in ["Package.swift", "Package.resolved"] + below where path != Self.profile {
       var isDirectory: ObjCBool = false
-      guard FileManager.default.fileExists(atPath: "\(home)/\(path)", isDirectory: &isDirectory),
+      guard FileManager.default.fileExists(atPath: "\(packageRoot)/\(path)", isDirectory: &isDirectory),
         !isDirectory.boolValue
       else { continue }
-      sources[path] = try String(contentsOfFile: "\(home)/\(path)", encoding: .utf8)
+      sources[path] = try String(contentsOfFile: "\(packageRoot)/\(path)", encoding: .utf8)
     }
     return sources
   }
 
-  /// Makes the copy consist of exactly these files. Unchanged files are not written, so that they are not compiled
-  /// again.
+  /// Updates the work tree to contain exactly `files`. Unchanged files are not rewritten, to avoid recompiling
+  /// them.
   package func settle(on files: [String: String]) throws {
     let manager = FileManager.default
     try manager.createDirectory(atPath: "\(tree)/Sources", withIntermediateDirectories: true)
@@ -55,13 +59,13 @@ package struct WorkTree: Sendable {
     // The manifest refers to these, which must therefore exist. No defect changes them.
     for path in ["Tests", Self.profile]
     where (try? manager.destinationOfSymbolicLink(atPath: "\(tree)/\(path)")) == nil {
-      try manager.createSymbolicLink(atPath: "\(tree)/\(path)", withDestinationPath: "\(home)/\(path)")
+      try manager.createSymbolicLink(atPath: "\(tree)/\(path)", withDestinationPath: "\(packageRoot)/\(path)")
     }
   }
 
   // MARK: Names
 
-  /// The directories that cannot affect the verdict of a check.
+  /// The repository directories whose contents cannot affect whether a mutant is detected.
   private static let irrelevantDirectories = [
     "Live", "Library", "Tools", "Experiments/Reports", "Experiments/Pages", "Experiments/Results",
   ]

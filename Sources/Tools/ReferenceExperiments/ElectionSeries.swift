@@ -2,15 +2,15 @@ import FaultlineExperiments
 import FaultlineRaftKVProgram
 import FaultlineScenarios
 
-/// The elections of one scenario, one for each seed.
+/// The results of running one election scenario with many seeds. Each seed contributes one election.
 package struct ElectionSeries: Sendable {
   /// The durations of the decided elections in nanoseconds, ascending.
   package let durations: [Double]
   /// The number of elections that were not decided within the scenario's duration.
   package let censored: Int
-  /// The number of decided elections whose first vote was split.
+  /// The number of elections that began with a split vote but eventually produced a leader.
   package let splitVotes: Int
-  /// The number of terms of each decided election, in the order of the seeds.
+  /// The number of terms that each decided election took, in seed order.
   package let terms: [UInt32]
   /// The seeds of runs in which an invariant was violated.
   package var violated: [UInt64]

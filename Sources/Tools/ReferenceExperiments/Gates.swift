@@ -12,16 +12,17 @@ package enum Gates {
   /// - Parameter comparisons: the number of tests, at least one.
   package static func level(of comparisons: Int) -> Double { 1 - pow(confidence, 1 / Double(comparisons)) }
 
-  /// The two-sided p-value of the exact binomial test for `part` split votes among `whole`, if their probability is
-  /// known.
+  /// Returns the two-sided p-value of the exact binomial test for `part` split votes in `whole` elections, given
+  /// the expected `probability`.
   package static func pValue(of part: Int, in whole: Int, probability: Double) -> Double {
     let below = Binomial.cumulative(part, trials: whole, probability: probability)
     let above = 1 - Binomial.cumulative(part - 1, trials: whole, probability: probability)
     return min(1, 2 * min(below, above))
   }
 
-  /// The two-sided p-value (normal approximation) against a published proportion that was itself measured in
-  /// `count` trials. Allows for a rounding error of half a unit in its last digit.
+  /// Returns the two-sided p-value for the difference between a measured proportion and a published one, using the
+  /// normal approximation. The test takes into account that the published value is based on `count` trials and may
+  /// be rounded by up to half a unit in its last digit.
   package static func pValue(
     of part: Int, in whole: Int, published: Double, of count: Double, digit: Double
   ) -> Double {
@@ -67,8 +68,8 @@ extension [Double] {
     return low
   }
 
-  /// The nearest-rank quantile of `count` values, of which this array holds the smallest. Returns nil if the
-  /// quantile is among the missing (censored) values.
+  /// Returns the nearest-rank quantile of a sample of `count` values. This array holds only the smallest values of
+  /// the sample; the rest are unknown (censored). Returns nil if the quantile falls among the unknown values.
   package func quantile(_ share: Double, of count: Int) -> Double? {
     let rank = Swift.max(1, Int((share * Double(count)).rounded(.up)))
     return rank <= self.count ? self[rank - 1] : nil

@@ -4,16 +4,17 @@ import FaultlineSearch
 
 /// Compares a reference experiment's published results with the simulated results for one or more seed ranges.
 package struct ReferenceComparison: Sendable {
-  /// The result of one gate.
+  /// The result of one gate: a check of a simulated result against its expected value.
   package struct GateResult: Hashable, Sendable {
-    /// The gate's name: "ks", "mean", "median", "split_vote", "factor", "holds", "reported", "safety" or "order".
+    /// The name of the acceptance check: "ks", "mean", "median", "split_vote", "factor", "holds", "reported",
+    /// "safety" or "order".
     package let gate: String
     /// The measured value and its limit, formatted for display, such as `0.012 of 0.030`.
     package let detail: String
     package let passes: Bool
   }
 
-  /// A range of seeds, and the results of each case for it.
+  /// The results of running every case of the experiment with one range of seeds.
   package struct Round: Sendable {
     package let seeds: ClosedRange<UInt64>
     package let samples: [CaseSample]
@@ -23,7 +24,8 @@ package struct ReferenceComparison: Sendable {
       self.samples = samples
     }
 
-    /// A sample's total as a fraction of the first case's total, or nil if either is unknown or the latter is 0.
+    /// Returns a sample's total as a fraction of the baseline (first) case's total. Returns nil if either total is
+    /// unknown or the baseline is 0.
     func share(of sample: CaseSample) -> Double? {
       guard case .total(let part?) = sample, case .total(let whole?) = samples[0], whole > 0 else { return nil }
       return part / whole
@@ -32,9 +34,9 @@ package struct ReferenceComparison: Sendable {
 
   package let experiment: ReferenceExperiment
   package let rounds: [Round]
-  /// The gate results, indexed by round and case.
+  /// The results of the tolerance checks, indexed by seed range and then by case.
   package let findings: [[[GateResult]]]
-  /// The results of the ordering constraints between cases, indexed by round.
+  /// The results of checking that the experiment's cases rank in the expected order, indexed by seed range.
   package let orders: [[GateResult]]
   /// The smallest p-value with which a statistical test still passes.
   package let level: Double
@@ -57,7 +59,8 @@ package struct ReferenceComparison: Sendable {
 
   package func passes(case index: Int) -> Bool { findings.allSatisfy { $0[index].allSatisfy(\.passes) } }
 
-  /// Whether the case has its own gate, not counting ordering constraints.
+  /// Returns whether a case of the experiment has its own pass criterion: a tolerance or an expected verdict.
+  /// Constraints on the order of several cases do not count.
   package func isGated(case index: Int) -> Bool {
     let each = experiment.cases[index]
     return each.gate != ReferenceExperiment.Gate() || each.passes != nil
@@ -134,7 +137,8 @@ package struct ReferenceComparison: Sendable {
     return findings
   }
 
-  /// The p-value of the measured split vote rate, or nil if the case has no such gate or no expected value.
+  /// Returns the p-value of the measured split vote rate, or nil if the case has no split vote check or no expected
+  /// rate.
   package static func pValue(_ each: ReferenceExperiment.Case, _ series: ElectionSeries) -> Double? {
     switch each.gate.splitVote {
     case .closedForm:

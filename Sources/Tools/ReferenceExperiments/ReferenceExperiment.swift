@@ -13,7 +13,8 @@ package struct ReferenceExperiment: Sendable {
     case elections(Int)
     /// Performs this many complete runs, and counts those that meet the scenario's expectations.
     case runs(Int)
-    /// Performs this many complete runs, and sums a measure over them. Each case is compared with the first.
+    /// Performs the given number of complete runs for each case, and sums `measure` over them. Each case's sum is
+    /// compared with that of the experiment's first case.
     case totals(Int, measure: String)
   }
 
@@ -26,9 +27,10 @@ package struct ReferenceExperiment: Sendable {
     package var scenario: Scenario
     package var published = Published()
     package var gate = Gate()
-    /// For complete runs: true if all must pass, false if all must fail, and nil if the result is only reported.
+    /// The expected verdict: true if all runs must pass, false if all must fail, and nil if it is not checked.
     package var passes: Bool?
-    /// Whether the file has "holds: reported", which means that the result is reported and not checked.
+    /// Whether the result is only reported, without being checked. The experiment file enables this with `holds:
+    /// reported`.
     var isReportedOnly = false
   }
 
@@ -38,11 +40,13 @@ package struct ReferenceExperiment: Sendable {
     /// Quantiles of the election time, in ascending order.
     package var quantiles: [Quantile] = []
     package var splitVote: Ratio?
-    /// One unit in the last published decimal place of `splitVote`, as a fraction of 1.
+    /// The precision with which `splitVote` was published, as a fraction. For example, it is 0.001 for a published
+    /// rate of 12.3 %.
     package var digit = 0.0
     /// The number of elections from which `splitVote` was calculated.
     package var count: UInt64?
-    /// The total of the measure, as a fraction of the first case's total.
+    /// The published ratio of this case's total to the total of the experiment's first case. A total is the sum of
+    /// the measure over all runs of a case.
     package var share: Ratio?
   }
 
@@ -58,14 +62,16 @@ package struct ReferenceExperiment: Sendable {
 
   /// The tolerances between simulated and published results. A nil tolerance is not checked.
   package struct Gate: Hashable, Sendable {
-    /// The maximum difference between the two distribution functions, at the published quantiles.
+    /// The maximum Kolmogorov-Smirnov distance between the simulated and published distributions, at the published
+    /// quantiles.
     package var distance: Ratio?
     package var mean: Ratio?
     package var median: Ratio?
-    /// The source of the expected split vote rate: the publication or the formula. Only sampling error is
-    /// tolerated.
+    /// Where the expected split vote rate comes from: the published result or the theoretical formula. The measured
+    /// rate may differ from the expected rate only by sampling error.
     package var splitVote: SplitVote?
-    /// The maximum factor by which a relative total may exceed or fall below the published value.
+    /// The tolerance for a case's total, expressed relative to the total of the first case. The simulated ratio may
+    /// be above or below the published ratio by at most this factor.
     package var factor: UInt64?
 
     package init(distance: Ratio? = nil, mean: Ratio? = nil, median: Ratio? = nil, splitVote: SplitVote? = nil) {
@@ -83,9 +89,9 @@ package struct ReferenceExperiment: Sendable {
 
   /// A sequence of cases in which the mean election time increases from each case to the next.
   package struct CaseOrdering: Hashable, Sendable {
-    /// The indices of the cases.
+    /// The indices of the experiment's cases, in order of increasing expected election time.
     package var cases: [Int]
-    /// The factor by which each mean must exceed the previous one.
+    /// The factor by which the mean election time of each case must exceed that of the previous case.
     package var factor: UInt64
 
     package init(cases: [Int], factor: UInt64) {
@@ -102,7 +108,7 @@ package struct ReferenceExperiment: Sendable {
   package var cases: [Case]
   package var orders: [CaseOrdering]
 
-  /// The number of statistical tests for each range of seeds.
+  /// The number of cases that check the split vote rate. Each performs one statistical test per range of seeds.
   package var splitVoteCases: Int { cases.count { $0.gate.splitVote != nil } }
 }
 
@@ -111,9 +117,13 @@ extension ReferenceExperiment.Gate {
     Key("ks", \.distance, .share, "The maximum Kolmogorov-Smirnov distance at the published quantiles.")
     Key("mean", \.mean, .share, "The relative tolerance for the mean election time.")
     Key("median", \.median, .share, "The relative tolerance for the median election time.")
-    Key("split_vote", \.splitVote, .word, "The source of the expected split vote rate.")
     Key(
-      "factor", \.factor, .integer(2...1_000), "The maximum factor between a relative total and the published one.")
+      "split_vote", \.splitVote, .word,
+      "The source of the expected split vote rate: the `closed_form` formula or the `published` value.")
+    Key(
+      "factor", \.factor, .integer(2...1_000),
+      "The maximum factor by which a case's total, relative to the first case, may differ from the published value."
+    )
   }
 }
 

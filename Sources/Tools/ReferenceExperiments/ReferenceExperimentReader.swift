@@ -16,7 +16,8 @@ package enum ReferenceExperimentReader {
   /// Reads a reference experiment. If the file is a plain scenario, the experiment compares its split vote rate
   /// with the closed-form probability.
   ///
-  /// - Parameter settings: replace values of every scenario, and take precedence over the settings in the file.
+  /// - Parameter settings: overrides to apply to every scenario. They take precedence over the settings in the
+  ///   file.
   /// - Throws: the first problem with the file, or with a scenario that it names.
   package static func read(
     path: String, settings: [(key: String, value: String)] = []
@@ -38,9 +39,9 @@ package enum ReferenceExperimentReader {
       }
       ?? .init()
     var cases: [ReferenceExperiment.Case] = []
-    let home = directory(of: path)
+    let baseDirectory = directory(of: path)
     for element in try fields.required("cases").list("a list of cases") {
-      let next = try read(element, of: fields, in: home, shared, settings)
+      let next = try read(element, of: fields, in: baseDirectory, shared, settings)
       guard !cases.contains(where: { $0.name == next.name }) else {
         throw ScenarioError(
           at: element.value.location, "cases: \(quoted(next.name)) appears twice; expected it once")
@@ -50,7 +51,7 @@ package enum ReferenceExperimentReader {
     guard !cases.isEmpty else { throw try fields.required("cases").mismatch(expected: "at least one case") }
     let name = try fields.required("name")
     guard ScenarioReader.isName(try name.text("a name"), limit: 64) else {
-      throw name.mismatch(expected: "a name of a to z, 0 to 9 and '-'")
+      throw name.mismatch(expected: "a name that contains only a to z, 0 to 9 and '-'")
     }
     let trials = try trials(fields)
     let orders = try orders(fields.optional("order"), cases)
@@ -94,7 +95,7 @@ package enum ReferenceExperimentReader {
   // MARK: Cases
 
   private static func read(
-    _ field: Field, of experiment: FieldReader, in home: String, _ shared: ReferenceExperiment.Gate,
+    _ field: Field, of experiment: FieldReader, in baseDirectory: String, _ shared: ReferenceExperiment.Gate,
     _ extra: [(key: String, value: String)]
   ) throws(ScenarioError) -> ReferenceExperiment.Case {
     let fields = try FieldReader(field.value, name: "cases", keys: caseKeys)
@@ -103,10 +104,10 @@ package enum ReferenceExperimentReader {
     guard !name.isEmpty, !name.contains("|") else { throw label.mismatch(expected: "a name without '|'") }
     guard let file = fields.optional("scenario") ?? experiment.optional("scenario") else {
       throw ScenarioError(
-        at: field.value.location, "cases: \(quoted(name)) has no scenario; expected one here or for all cases")
+        at: field.value.location, "cases: \(quoted(name)) has no scenario; set `scenario` here or at the top level")
     }
     let named = try file.text("the path of a scenario")
-    let path = named.hasPrefix("/") ? named : home + named
+    let path = named.hasPrefix("/") ? named : baseDirectory + named
     var settings: [(key: String, value: String)] = []
     if let set = fields.optional("set") {
       guard case .map(let entries) = set.value.content else {
@@ -131,7 +132,7 @@ package enum ReferenceExperimentReader {
         "cases: \(quoted(name)): \(path) uses the program '\(scenario.cluster.program.name)'; expected 'raft-kv'")
     }
     var read = ReferenceExperiment.Case(
-      name: name, path: normal(path), settings: settings + extra, scenario: scenario)
+      name: name, path: normalizedPath(path), settings: settings + extra, scenario: scenario)
     read.published = try fields.optional("published").map(published) ?? .init()
     read.gate =
       try fields.optional("gate").map { field throws(ScenarioError) in try ReferenceExperiment.Gate.keys.read(field)
@@ -146,7 +147,7 @@ package enum ReferenceExperimentReader {
     return read
   }
 
-  /// Rejects a gate for which the case has no published figure, because nothing could fail it.
+  /// Rejects a tolerance that has no published value to compare with, because its check could never fail.
   private static func validateGates(_ read: ReferenceExperiment.Case, _ field: Field) throws(ScenarioError) {
     let gate = read.gate
     let published = read.published
@@ -193,14 +194,16 @@ package enum ReferenceExperimentReader {
       let next = ReferenceExperiment.Quantile(share: share, value: try value.positiveDuration())
       if let last = published.quantiles.last, last.share.double >= share.double || last.value > next.value {
         throw ScenarioError(
-          at: entry.location, "\(quantiles.name): \(quoted(entry.key)) is not above the one before it")
+          at: entry.location,
+          "\(quantiles.name): \(quoted(entry.key)) is out of order; expected ascending quantiles")
       }
       published.quantiles.append(next)
     }
     return published
   }
 
-  /// Rejects cases without any check, which would always pass, and checks that do not apply to this kind of trial.
+  /// Rejects an experiment case that has no checks, because it would always pass. Also rejects checks that do not
+  /// apply to the experiment's kind of trial.
   private static func validateCases(
     _ cases: [ReferenceExperiment.Case], _ trials: ReferenceExperiment.Trials,
     _ orders: [ReferenceExperiment.CaseOrdering], _ fields: FieldReader
@@ -214,7 +217,7 @@ package enum ReferenceExperimentReader {
       switch trials {
       case .runs:
         guard each.gate == .init(), each.published == .init() else {
-          throw reject("uses 'runs', which does not support 'gate' or 'published'; expected only 'holds'")
+          throw reject("uses 'runs', which does not support 'gate' or 'published'; use only 'holds'")
         }
         guard each.passes != nil || each.isReportedOnly else {
           throw reject("has no 'holds'; expected true, false or reported")
@@ -223,7 +226,7 @@ package enum ReferenceExperimentReader {
         guard each.passes == nil, (each.gate.factor != nil || each.isReportedOnly) == (index > 0) else {
           throw reject(
             index == 0
-              ? "is the baseline for the other cases; expected no gate"
+              ? "is the baseline for the other cases; remove its gate"
               : "has no gate; expected a 'factor', or 'holds: reported'")
         }
       case .elections:
@@ -231,16 +234,16 @@ package enum ReferenceExperimentReader {
           throw reject("uses 'elections', which has no total; expected no 'factor'")
         }
         guard each.passes == nil, !each.isReportedOnly else {
-          throw reject("uses 'elections', which does not support 'holds'; expected a gate")
+          throw reject("uses 'elections', which does not support 'holds'; use a gate instead")
         }
         guard each.gate != .init() || orders.contains(where: { $0.cases.contains(index) }) else {
-          throw reject("has no gate and is not listed in 'order'; expected one of the two")
+          throw reject("has no gate and is not listed in 'order'; add a gate or list it there")
         }
       }
     }
     if fields.optional("runs") != nil, let order = fields.optional("order") {
       throw ScenarioError(
-        at: order.keyLocation, "order: found 'runs', which measures no election times; expected 'elections'")
+        at: order.keyLocation, "order: requires election times, which 'runs' does not measure; use 'elections'")
     }
   }
 
@@ -272,8 +275,8 @@ package enum ReferenceExperimentReader {
 
   // MARK: Paths
 
-  /// Returns a path for display, without `.`, and with `..` resolved if a directory name precedes it.
-  private static func normal(_ path: String) -> String {
+  /// Normalizes a path for display by removing `.` components and resolving `..` where possible.
+  private static func normalizedPath(_ path: String) -> String {
     var parts: [Substring] = []
     for part in path.split(separator: "/", omittingEmptySubsequences: false) where part != "." {
       if part == "..", let last = parts.last, last != "..", !last.isEmpty {

@@ -172,7 +172,7 @@ package struct ReferenceExperimentReport: Sendable {
     return (["| \(head.joined(separator: " | ")) | |", rule] + lines).joined(separator: "\n")
   }
 
-  /// Formats a case's values for all rounds, separated by slashes, or a single value if all are equal.
+  /// Formats a case's value for each seed range, separated by slashes. If all are equal, only one is shown.
   private func across(_ comparison: ReferenceComparison, _ index: Int, _ figure: (CaseSample) -> String?) -> String
   {
     let figures = comparison.rounds.map { figure($0.samples[index]) ?? "" }
@@ -181,7 +181,7 @@ package struct ReferenceExperimentReport: Sendable {
 
   private func mark(_ passes: Bool) -> String { passes ? "✓" : "✗" }
 
-  /// The pass or fail mark of a case, or a dash if the case has no gate of its own and nothing failed.
+  /// Returns a case's pass or fail mark, or a dash if the case has no tolerance to check and nothing failed.
   private func mark(_ comparison: ReferenceComparison, _ index: Int) -> String {
     comparison.isGated(case: index) || !comparison.passes(case: index) ? mark(comparison.passes(case: index)) : "–"
   }

@@ -16,6 +16,8 @@ package struct SplitVoteTheory: Hashable, Sendable {
   /// The one-way latency, as a fraction of the width of the election timeout range.
   package let latency: Double
 
+  /// Creates the model for a cluster of `servers` servers, of which `up` are running.
+  ///
   /// - Precondition: a majority of the servers is up, and the latency is from 0 to 1.
   package init(servers: Int, up: Int, latency: Double) {
     precondition(up > servers / 2 && up <= servers && (0...1).contains(latency))
@@ -24,9 +26,9 @@ package struct SplitVoteTheory: Hashable, Sendable {
     self.latency = latency
   }
 
-  /// Takes the parameters from a scenario. Returns nil if the formula does not apply to it.
+  /// Creates the model from a scenario. Returns nil if the scenario does not meet the formula's assumptions.
   package init?(_ scenario: Scenario) {
-    guard let raft = scenario.cluster.raft, Self.isPlain(raft), Self.isPlain(scenario),
+    guard let raft = scenario.cluster.raft, Self.meetsAssumptions(raft), Self.meetsAssumptions(scenario),
       case .constant(let latency) = scenario.network.base.latency
     else { return nil }
     var down: Set<NodeID> = []
@@ -48,27 +50,28 @@ package struct SplitVoteTheory: Hashable, Sendable {
     self.init(servers: servers, up: servers - down.count, latency: share)
   }
 
-  /// Whether the servers behave as the formula assumes, and start without any state. An election is measured from the
-  /// start of the run to the first leader.
-  private static func isPlain(_ raft: RaftSettings) -> Bool {
+  /// Whether the Raft settings meet the assumptions of the split vote formula. In particular, the servers must
+  /// start without stored state, and the election must be measured from the start of the run until the first leader
+  /// is elected.
+  private static func meetsAssumptions(_ raft: RaftSettings) -> Bool {
     raft.begin == .init() && raft.voters == nil && !raft.randomizes && !raft.rules.preVote && !raft.rules.backsOff
       && raft.rules.timing.candidate == nil && raft.election.from == .loss && raft.election.until == .elected
   }
 
   /// Whether the scenario has an ideal network, ideal disks and exact clocks, as the formula assumes.
-  private static func isPlain(_ scenario: Scenario) -> Bool {
+  private static func meetsAssumptions(_ scenario: Scenario) -> Bool {
     let link = scenario.network.base
-    let isWhole = link.loss.isZero && link.drop.isZero && link.corruption.isZero && link.duplication.isZero
+    let isReliable = link.loss.isZero && link.drop.isZero && link.corruption.isZero && link.duplication.isZero
     let disk = scenario.disks.base
     let never = Distribution.constant(.zero)
-    return isWhole && link.reordering.isZero && link.bandwidth == nil && scenario.network.exceptions.isEmpty
+    return isReliable && link.reordering.isZero && link.bandwidth == nil && scenario.network.exceptions.isEmpty
       && scenario.network.matrix == nil
       && disk.write == never && disk.sync == never && disk.failure.isZero && scenario.disks.exceptions.isEmpty
       && scenario.clocks == .init(base: .exact) && scenario.choices.isEmpty && scenario.schedule == .plan(.earliest)
   }
 
-  /// The probability of a split vote: Σ C(up, k) lᵏ (1 − l)^(up − k) for k from c − 1 to `up`, where l is the
-  /// latency.
+  /// The probability of a split vote: Σ C(up, k) lᵏ (1 − l)^(up − k), where l is `latency` and k ranges from `up -
+  /// servers / 2` to `up`.
   package var probability: Double {
     let least = up - servers / 2
     var sum = 0.0

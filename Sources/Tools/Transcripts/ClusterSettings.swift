@@ -6,12 +6,13 @@ struct ClusterSettings: Hashable, Sendable {
   struct Disk: Hashable, Sendable {
     var log: [Term]?
     var term: Term?
-    /// The stored vote: nil if unspecified, and `.some(nil)` for an explicit lack of a vote.
+    /// The server's stored vote: nil if the script does not specify it, and `.some(nil)` if the script says that
+    /// the server has not voted.
     var vote: Int??
   }
 
   var count: Int
-  /// The number of initial voters, which are the first servers. The others wait to be added to the group.
+  /// The number of initial voters, counted from the first server. The remaining servers start as non-members.
   var voters: Int
   var rules: Rules
   var common = Disk()
@@ -28,28 +29,29 @@ struct ClusterSettings: Hashable, Sendable {
 
   func vote(of node: Int) -> Int? { disks[node].vote ?? common.vote ?? nil }
 
-  /// Returns the stored term. The default is the highest term in any log, because its leader was elected by a majority.
+  /// Returns the term that a node has stored at the start of the script. If the script does not set it, this is the
+  /// highest term in any node's log.
   func term(of node: Int) -> Term {
     disks[node].term ?? common.term ?? (0..<count).compactMap { log(of: $0).last }.max() ?? 0
   }
 
-  /// Why correct Raft servers cannot leave these contents on their disks; nil if they can.
-  var impossibility: String? {
+  /// The reason that a correct Raft cluster could never reach the configured disk state, or nil if it could.
+  var invalidStateReason: String? {
     for node in 0..<count {
       let log = log(of: node)
       let name = TranscriptText.node(node)
       if log.contains(0) || zip(log, log.dropFirst()).contains(where: { $0 > $1 }) {
-        return "\(name)'s log has terms that fall; from 1 on they only rise"
+        return "\(name)'s log has invalid terms; terms must be at least 1 and never decrease"
       }
       if let last = log.last, last > term(of: node) {
         return "\(name) is in term \(term(of: node)), behind its log's last term \(last)"
       }
-      if term(of: node) == 0, vote(of: node) != nil { return "\(name) has voted in term 0, where nobody stands" }
+      if term(of: node) == 0, vote(of: node) != nil { return "\(name) has voted in term 0, which has no election" }
     }
-    return disagreement ?? secondElection
+    return logMatchingViolation ?? secondElection
   }
 
-  private var disagreement: String? {
+  private var logMatchingViolation: String? {
     for left in 0..<count {
       for right in 0..<left {
         let mine = log(of: left)
@@ -57,27 +59,28 @@ struct ClusterSettings: Hashable, Sendable {
         guard let last = zip(mine, other).enumerated().filter({ $1.0 == $1.1 }).last?.offset else { continue }
         if mine[...last] != other[...last] {
           return
-            "\(TranscriptText.node(right)) and \(TranscriptText.node(left)) agree at index \(last + 1) and not before it"
+            "\(TranscriptText.node(right)) and \(TranscriptText.node(left)) agree at index \(last + 1) but not before it"
         }
       }
     }
     return nil
   }
 
-  /// Describes a term that could get a second leader, or nil if there is none. A term that appears in a log already
-  /// had a leader, so the stored terms and votes must not allow another election in it.
+  /// A description of a term in which the initial state would allow a second leader, or nil if there is none. Any
+  /// term that appears in a log has already had a leader, so the stored terms and votes must not allow another
+  /// election in that term.
   private var secondElection: String? {
     for term in Set((0..<count).flatMap { log(of: $0) }).sorted() {
       let behind = (0..<voters).count { self.term(of: $0) < term }
       let free = (0..<voters).count { self.term(of: $0) == term && vote(of: $0) == nil }
       if behind > 0, behind + free > voters / 2 {
-        return "term \(term) is in a log, and a majority could still elect a leader of it"
+        return "term \(term) appears in a log, but a majority could still elect a second leader in that term"
       }
     }
     return nil
   }
 
-  /// Returns the entries on a disk. Entries with the same index and term are equal.
+  /// Returns a node's initial log entries. Entries with the same index and term are identical on all nodes.
   func entries(of node: Int) -> ContiguousArray<Entry> {
     ContiguousArray(log(of: node).enumerated().map { Entry(term: $1, command: Array("\($0 + 1):\($1)".utf8)) })
   }

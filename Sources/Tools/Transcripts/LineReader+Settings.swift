@@ -11,7 +11,7 @@ extension LineReader {
 
   mutating func cluster() throws(ScriptError) -> ClusterSettings {
     if next.text == "node" { _ = take() } else { _ = try choice(["nodes"]) }
-    let count = try count(1...25, of: "a count of nodes")
+    let count = try count(1...25, of: "a node count")
     // Extensions of the Raft paper are off by default.
     var settings = ClusterSettings(count: count, rules: .paper)
     settings.rules.limits.trailing = 0
@@ -44,13 +44,13 @@ extension LineReader {
     } catch {
       throw ScriptError((positions.heartbeat ?? positions.election ?? beginning).column, error.detail)
     }
-    if let reason = settings.impossibility {
-      throw ScriptError(beginning.column, "no Raft leaves such disks: \(reason)")
+    if let reason = settings.invalidStateReason {
+      throw ScriptError(beginning.column, "invalid initial Raft state: \(reason)")
     }
     return settings
   }
 
-  /// Splits `key=value`. Both keep their columns for errors.
+  /// Splits a `key=value` token into two tokens, preserving their columns for error messages.
   private static func pair(_ token: Token) throws(ScriptError) -> (key: Token, value: Token) {
     guard token.kind == .word, let equals = token.text.firstIndex(of: "="), equals != token.text.startIndex else {
       throw ScriptError(at: token, expected: "a setting such as pre-vote=off or n2.log=1,1,2", of: keys)
@@ -65,7 +65,7 @@ extension LineReader {
     {
       return (low, high)
     }
-    throw ScriptError(at: value, expected: "a range of durations such as 150ms..300ms, the lower first")
+    throw ScriptError(at: value, expected: "a range of durations such as 150ms..300ms, lower bound first")
   }
 
   private static func set(_ key: Token, _ value: Token, _ settings: inout ClusterSettings) throws(ScriptError) {

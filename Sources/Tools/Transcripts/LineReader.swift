@@ -1,10 +1,10 @@
 import FaultlinePrimitives
 
-/// Parses the tokens of a line one after the other.
+/// A cursor over the tokens of one script line.
 struct LineReader {
   private let tokens: [Token]
   private var position = 0
-  /// The number of nodes that exist.
+  /// The number of nodes in the scripted cluster.
   let nodes: Int
 
   init(_ line: String, nodes: Int) throws(ScriptError) {
@@ -31,18 +31,18 @@ struct LineReader {
     guard isAtEnd else { throw ScriptError(at: next, expected: "the end of the line") }
   }
 
-  /// Consumes a token that must match one of `words`, ignoring case.
-  mutating func choice(_ words: [String]) throws(ScriptError) -> String {
+  /// Consumes a token that must match one of `keywords`, ignoring case.
+  mutating func choice(_ keywords: [String]) throws(ScriptError) -> String {
     let token = take()
-    if token.kind == .word, let word = words.first(where: { $0.lowercased() == token.text.lowercased() }) {
+    if token.kind == .word, let word = keywords.first(where: { $0.lowercased() == token.text.lowercased() }) {
       return word
     }
-    throw ScriptError(at: token, expected: Self.list(words), of: words)
+    throw ScriptError(at: token, expected: Self.list(keywords), of: keywords)
   }
 
-  static func list(_ words: [String]) -> String {
-    guard let last = words.last, words.count > 1 else { return words.first ?? "" }
-    return words.dropLast().joined(separator: ", ") + " or " + last
+  static func list(_ keywords: [String]) -> String {
+    guard let last = keywords.last, keywords.count > 1 else { return keywords.first ?? "" }
+    return keywords.dropLast().joined(separator: ", ") + " or " + last
   }
 
   // MARK: Nodes

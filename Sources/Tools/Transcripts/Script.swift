@@ -3,24 +3,24 @@
 ///
 /// The script controls everything: time, the order and loss of messages, and which writes become durable.
 package struct Script: Sendable {
-  private var stage = ScriptedCluster()
+  private var scriptedCluster = ScriptedCluster()
 
   package init() {}
 
   /// The names of all commands.
-  package static var words: [String] { ScriptCommand.words }
+  package static var keywords: [String] { ScriptCommand.keywords }
 
   /// Executes one line.
   ///
   /// - Returns: the lines of the output; nil if the line is blank or a comment.
   /// - Throws: if the line is invalid or cannot be executed in the current state, which is then left unchanged.
   package mutating func execute(_ line: String) throws(ScriptError) -> [String]? {
-    guard let command = try ScriptCommand.parse(line, for: stage) else { return nil }
-    command.perform(&stage)
-    let output = stage.takeOutput()
+    guard let command = try ScriptCommand.parse(line, for: scriptedCluster) else { return nil }
+    command.perform(&scriptedCluster)
+    let output = scriptedCluster.takeOutput()
     return output.isEmpty ? ["nothing happens"] : output
   }
 
   /// The current states of the servers, in order.
-  package var states: [ServerState] { stage.servers.map(ServerState.init) }
+  package var states: [ServerState] { scriptedCluster.servers.map(ServerState.init) }
 }

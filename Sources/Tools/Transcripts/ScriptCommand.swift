@@ -7,12 +7,12 @@ struct ScriptCommand {
     case none
     case isUp(Int)
     case isDown(Int)
-    /// The server has a write in flight.
+    /// The command requires the server with this index to have a disk write in progress.
     case isWriting(Int)
     case areInFlight([UInt64])
   }
 
-  /// The number of messages in flight above which the script must drop some before it can continue.
+  /// The maximum number of messages in flight. If there are more, the script must drop some before it can continue.
   private static let networkLimit = 20_000
 
   var condition = Condition.none
@@ -20,7 +20,7 @@ struct ScriptCommand {
   var ignoresLimit = false
   let perform: (inout ScriptedCluster) -> Void
 
-  static let words = [
+  static let keywords = [
     "add", "tick", "timeout", "campaign", "heartbeat", "propose", "replicate", "batching", "read", "lease-read",
     "snapshot", "change", "hand-over",
     "deliver", "drop", "duplicate", "hold", "release", "reorder", "corrupt", "crash", "restart", "disks", "write",
@@ -31,54 +31,60 @@ struct ScriptCommand {
   /// Parses a line. Returns nil if it is blank or a comment.
   ///
   /// - Throws: if the line is invalid, or the command is impossible now.
-  static func parse(_ line: String, for stage: ScriptedCluster) throws(ScriptError) -> ScriptCommand? {
-    var reader = try LineReader(line, nodes: stage.servers.count)
+  static func parse(_ line: String, for scriptedCluster: ScriptedCluster) throws(ScriptError) -> ScriptCommand? {
+    var reader = try LineReader(line, nodes: scriptedCluster.servers.count)
     guard !reader.isAtEnd else { return nil }
     let word = reader.next
-    guard word.kind == .word, words.contains(word.text) else {
-      throw ScriptError(at: word, expected: "a command: \(LineReader.list(words))", of: words)
+    guard word.kind == .word, keywords.contains(word.text) else {
+      throw ScriptError(at: word, expected: "a command: \(LineReader.list(keywords))", of: keywords)
     }
     switch word.text {
     case "add":
-      guard stage.servers.isEmpty else {
-        throw ScriptError(word.column, "found a second cluster, expected one; 'new' forgets the first")
+      guard scriptedCluster.servers.isEmpty else {
+        throw ScriptError(word.column, "found a second cluster, expected one; use 'new' to reset the cluster")
       }
     case "new", "report", "batching", "disks": break
     default:
-      guard !stage.servers.isEmpty else {
+      guard !scriptedCluster.servers.isEmpty else {
         throw ScriptError(at: word, expected: "'add nodes COUNT' before anything else")
       }
     }
     _ = reader.take()
-    let command = try command(word.text, &reader, stage)
+    let command = try command(word.text, &reader, scriptedCluster)
     try reader.end()
-    if let reason = command.refusal(on: stage) { throw ScriptError(word.column, reason) }
+    if let reason = command.rejectionReason(on: scriptedCluster) { throw ScriptError(word.column, reason) }
     return command
   }
 
-  private func refusal(on stage: ScriptedCluster) -> String? {
+  private func rejectionReason(on scriptedCluster: ScriptedCluster) -> String? {
     switch condition {
     case .none: break
     case .isUp(let node), .isWriting(let node):
-      if !stage.servers[node].isUp { return "\(TranscriptText.node(node)) is down, expected a node that runs" }
-      if case .isWriting = condition, stage.servers[node].writes.isEmpty {
-        return "\(TranscriptText.node(node)) has no write under way"
-          + (stage.promptDisks ? "; 'disks manual' leaves writes to the script" : "")
+      if !scriptedCluster.servers[node].isUp {
+        return "\(TranscriptText.node(node)) is down, expected a running node"
+      }
+      if case .isWriting = condition, scriptedCluster.servers[node].writes.isEmpty {
+        return "\(TranscriptText.node(node)) has no write in flight"
+          + (scriptedCluster.completesWritesImmediately
+            ? "; use 'disks manual' to control when writes complete" : "")
       }
     case .isDown(let node):
-      if stage.servers[node].isUp { return "\(TranscriptText.node(node)) is up, expected a node that has crashed" }
+      if scriptedCluster.servers[node].isUp {
+        return "\(TranscriptText.node(node)) is up, expected a node that has crashed"
+      }
     case .areInFlight(let numbers):
-      let known = Set(stage.network.map(\.number))
-      if let number = numbers.first(where: { !known.contains($0) }) { return "no message m\(number) is under way" }
+      let known = Set(scriptedCluster.network.map(\.number))
+      if let number = numbers.first(where: { !known.contains($0) }) { return "no message m\(number) is in flight" }
     }
-    guard !ignoresLimit, stage.network.count > Self.networkLimit else { return nil }
-    return "\(stage.network.count) messages are under way, expected at most \(Self.networkLimit); drop some first"
+    guard !ignoresLimit, scriptedCluster.network.count > Self.networkLimit else { return nil }
+    return
+      "\(scriptedCluster.network.count) messages are in flight, expected at most \(Self.networkLimit); drop some first"
   }
 
   // MARK: Commands
 
   private static func command(
-    _ word: String, _ reader: inout LineReader, _ stage: ScriptedCluster
+    _ word: String, _ reader: inout LineReader, _ scriptedCluster: ScriptedCluster
   ) throws(ScriptError) -> ScriptCommand {
     switch word {
     case "add":
@@ -98,17 +104,17 @@ struct ScriptCommand {
       let node = try reader.node()
       let token = reader.next
       let length = try reader.duration(upTo: .seconds(1_000), "a duration")
-      let timing = stage.servers[node].raft.rules.timing
+      let timing = scriptedCluster.servers[node].raft.rules.timing
       guard length >= timing.minElectionTimeout, length < timing.maxElectionTimeout else {
         let range =
           "\(TranscriptText.duration(timing.minElectionTimeout)) to below \(TranscriptText.duration(timing.maxElectionTimeout))"
-        throw ScriptError(at: token, expected: "a time-out in the cluster's range, \(range)")
+        throw ScriptError(at: token, expected: "a timeout in the cluster's range, \(range)")
       }
       return ScriptCommand { $0.servers[node].timeout = length }
     case "campaign": return try forServer(&reader) { $0.campaign($1) }
     case "heartbeat": return try forServer(&reader) { $0.heartbeat($1) }
     case "stabilise":
-      return ScriptCommand { if !$0.stabilize() { $0.emit("the servers do not fall silent") } }
+      return ScriptCommand { if !$0.stabilize() { $0.emit("the cluster did not become idle") } }
 
     case "propose":
       let node = try reader.node()
@@ -116,13 +122,15 @@ struct ScriptCommand {
       repeat {
         let token = reader.take()
         guard token.kind == .quoted || token.kind == .word, !token.text.isEmpty else {
-          throw ScriptError(at: token, expected: "a command for the log such as \"x=1\", of one letter at least")
+          throw ScriptError(at: token, expected: "a non-empty log command such as \"x=1\"")
         }
         texts.append(token.text)
       } while !reader.isAtEnd
       return ScriptCommand(condition: .isUp(node)) { $0.propose(texts, to: node) }
     case "replicate":
-      return try forServer(&reader) { stage, node in stage.step(node) { $0.replicate(at: $1, &$2) } }
+      return try forServer(&reader) { scriptedCluster, node in
+        scriptedCluster.step(node) { $0.replicate(at: $1, &$2) }
+      }
     case "batching":
       let isOn = try reader.choice(["on", "off"]) == "on"
       return ScriptCommand { $0.batching = isOn }
@@ -178,16 +186,16 @@ struct ScriptCommand {
       } else if !reader.isAtEnd {
         count = try reader.count(1...1_000, of: "a count of writes or all")
       }
-      return ScriptCommand(condition: .isWriting(node)) { stage in
-        for _ in 0..<count where !stage.servers[node].writes.isEmpty { stage.finishWrite(node) }
+      return ScriptCommand(condition: .isWriting(node)) { scriptedCluster in
+        for _ in 0..<count where !scriptedCluster.servers[node].writes.isEmpty { scriptedCluster.finishWrite(node) }
       }
     case "fail-write":
       let node = try reader.node()
-      return ScriptCommand(condition: .isWriting(node)) { stage in
-        stage.emit(
-          "\(TranscriptText.node(node))'s write \(stage.servers[node].writes[0].number) fails, and with it the node"
+      return ScriptCommand(condition: .isWriting(node)) { scriptedCluster in
+        scriptedCluster.emit(
+          "\(TranscriptText.node(node))'s write \(scriptedCluster.servers[node].writes[0].number) fails, and with it the node"
         )
-        stage.crash(node, keepsLog: false)
+        scriptedCluster.crash(node, keepsLog: false)
       }
     default: preconditionFailure("'\(word)' is listed as a command but not implemented")
     }
@@ -213,13 +221,13 @@ struct ScriptCommand {
 
   /// Parses `add n4 n5 learn n6 remove n1`, or `abandon`.
   private static func change(_ reader: inout LineReader) throws(ScriptError) -> MembershipChange {
-    let words = ["add", "learn", "remove"]
-    var word = try reader.choice(words + ["abandon"])
+    let keywords = ["add", "learn", "remove"]
+    var word = try reader.choice(keywords + ["abandon"])
     if word == "abandon" { return .abandon }
     var nodes: [String: [NodeID]] = [:]
     repeat {
       repeat { nodes[word, default: []].append(NodeID(UInt32(try reader.node()))) } while reader.isNode(reader.next)
-      if !reader.isAtEnd { word = try reader.choice(words) }
+      if !reader.isAtEnd { word = try reader.choice(keywords) }
     } while !reader.isAtEnd
     return .become(adding: nodes["add"] ?? [], learning: nodes["learn"] ?? [], removing: nodes["remove"] ?? [])
   }

@@ -11,17 +11,19 @@ package struct ScriptError: Error, Hashable, Sendable, CustomStringConvertible {
     self.message = message
   }
 
-  /// - Parameter words: the accepted words, if any. The error suggests the one that is most similar to the token.
-  init(at token: Token, expected: String, of words: [String] = []) {
-    let hint = Self.nearest(to: token.text, among: words).map { "; did you mean '\($0)'?" } ?? ""
+  /// Creates an error for an unexpected token.
+  ///
+  /// - Parameter keywords: the accepted keywords, if any. The error suggests the closest match.
+  init(at token: Token, expected: String, of keywords: [String] = []) {
+    let hint = Self.nearest(to: token.text, among: keywords).map { "; did you mean '\($0)'?" } ?? ""
     self.init(token.column, "found \(token.shown), expected \(expected)\(hint)")
   }
 
-  /// Returns the word with the smallest edit distance to `text`, or nil if that distance exceeds both 1 and a third
-  /// of the word's length.
-  static func nearest(to text: String, among words: [String]) -> String? {
+  /// Returns the keyword with the smallest edit distance to `text`, or nil if none is close enough. The allowed
+  /// distance is a third of the keyword's length, but at least 1.
+  static func nearest(to text: String, among keywords: [String]) -> String? {
     guard text.count <= 40 else { return nil }
-    let ranked = words.map { (word: $0, distance: distance(Array(text.lowercased()), Array($0.lowercased()))) }
+    let ranked = keywords.map { (word: $0, distance: distance(Array(text.lowercased()), Array($0.lowercased()))) }
     guard let best = ranked.min(by: { $0.distance < $1.distance }) else { return nil }
     return best.distance <= max(1, best.word.count / 3) ? best.word : nil
   }
@@ -29,11 +31,11 @@ package struct ScriptError: Error, Hashable, Sendable, CustomStringConvertible {
   /// The Levenshtein distance: the number of characters to insert, remove or replace.
   private static func distance(_ left: [Character], _ right: [Character]) -> Int {
     var row = Array(0...right.count)
-    for (position, letter) in left.enumerated() {
+    for (position, character) in left.enumerated() {
       var diagonal = row[0]
       row[0] = position + 1
       for (offset, other) in right.enumerated() {
-        let replaced = diagonal + (letter == other ? 0 : 1)
+        let replaced = diagonal + (character == other ? 0 : 1)
         diagonal = row[offset + 1]
         row[offset + 1] = min(replaced, row[offset] + 1, row[offset + 1] + 1)
       }

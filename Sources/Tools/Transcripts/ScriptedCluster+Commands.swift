@@ -53,7 +53,8 @@ extension ScriptedCluster {
     return false
   }
 
-  /// Completes the oldest write, and then any replication that is due.
+  /// Completes the node's oldest pending disk write. Unless batching is on, the node then replicates any entries
+  /// that are waiting.
   mutating func finishWrite(_ node: Int) {
     completeWrite(node)
     if servers[node].raft.mustReplicate, !batching { step(node) { $0.replicate(at: $1, &$2) } }
@@ -64,12 +65,12 @@ extension ScriptedCluster {
   mutating func propose(_ texts: [String], to node: Int) {
     let name = TranscriptText.node(node)
     // All proposals are made in one step, so that they are replicated together.
-    var answers: [(String, Proposal)] = []
+    var results: [(String, Proposal)] = []
     step(node) { raft, _, actions in
-      for text in texts { answers.append((text, raft.propose(Array(text.utf8), &actions))) }
+      for text in texts { results.append((text, raft.propose(Array(text.utf8), &actions))) }
     }
-    for (text, answer) in answers {
-      switch answer {
+    for (text, result) in results {
+      switch result {
       case .accepted: break
       case .notLeader:
         let raft = servers[node].raft
@@ -82,8 +83,8 @@ extension ScriptedCluster {
 
   mutating func read(_ node: Int) {
     let name = TranscriptText.node(node)
-    let answer = servers[node].raft.read()
-    switch answer {
+    let result = servers[node].raft.read()
+    switch result {
     case .waiting(let ticket): emit("\(name) takes read \(TranscriptText.ticket(ticket))")
     case .notLeader: emit("\(name) takes no read: it knows no leader")
     case .overloaded: emit("\(name) takes no read: too many wait")
@@ -140,7 +141,7 @@ extension ScriptedCluster {
     var isSaved = true
     step(node) { raft, _, actions in isSaved = raft.saveSnapshot(snapshot, &actions) }
     if !isSaved {
-      emit("\(TranscriptText.node(node)) takes no snapshot: it has one of as much, or one is being stored")
+      emit("\(TranscriptText.node(node)) takes no snapshot: its snapshot is up to date or is being stored")
     }
   }
 
@@ -176,7 +177,7 @@ extension ScriptedCluster {
       guard let position = network.firstIndex(where: { selection.covers($0) && !$0.isHeld }) else { return }
       deliver(at: position)
     }
-    emit("the servers do not fall silent")
+    emit("the cluster did not become idle")
   }
 
   mutating func drop(_ selection: Selection) {
@@ -203,7 +204,8 @@ extension ScriptedCluster {
     }
   }
 
-  /// Reverses the order of the selected messages. Messages that are selected by number take the order of these numbers.
+  /// Reorders the selected messages. Messages selected by number are put in the listed order; any other selection
+  /// is reversed.
   mutating func reorder(_ selection: Selection) {
     let chosen = positions(selection)
     let order = selection.numbers.isEmpty ? Array(chosen.reversed()) : chosen
@@ -214,7 +216,8 @@ extension ScriptedCluster {
 
   // MARK: Faults
 
-  /// Cuts the links between all groups, or only those from the first group to the second.
+  /// Cuts the links between groups of nodes. If `isOneWay` is true, only traffic from the first group to the second
+  /// is dropped.
   mutating func cut(_ groups: [[Int]], isOneWay: Bool) {
     for (position, group) in groups.enumerated() {
       for sender in groups[..<position].joined() {
@@ -254,7 +257,7 @@ extension ScriptedCluster {
   }
 
   mutating func setDisks(isPrompt: Bool) {
-    promptDisks = isPrompt
+    completesWritesImmediately = isPrompt
     guard isPrompt else { return }
     for node in servers.indices { while !servers[node].writes.isEmpty { finishWrite(node) } }
   }

@@ -3,17 +3,17 @@ import FaultlineRaft
 
 /// The servers and the network that a script controls. Records a line of output for each event.
 struct ScriptedCluster: Sendable {
-  /// The category of an output line. `report outcomes` suppresses all but outcomes.
+  /// The category of an output line. The script command `report outcomes` hides all categories except `outcome`.
   enum Subject: Sendable { case outcome, traffic, disk, timer }
 
   var servers: [ScriptedServer] = []
   var network: [Envelope] = []
   private var sent: UInt64 = 0
-  /// Pairs of sender and receiver between which messages are lost.
+  /// The cut links, as `[sender, receiver]` pairs. Messages on these links are dropped.
   var cuts: Set<[Int]> = []
-  var promptDisks = true
+  var completesWritesImmediately = true
   var batching = false
-  /// Whether the output contains outcomes only.
+  /// Whether output about network traffic, disk writes and timers is suppressed.
   var isTerse = false
   private(set) var output: [String] = []
 
@@ -28,11 +28,11 @@ struct ScriptedCluster: Sendable {
 
   // MARK: Steps
 
-  /// Passes an event to a server, and carries out everything that follows from it without further timers or messages.
+  /// Passes an event to a server and performs the resulting actions, without firing timers or delivering messages.
   mutating func step(_ node: Int, _ event: (inout Raft, Instant, inout Outbox<Action>) -> Void) {
     perform(node, event)
     while servers[node].isUp {
-      if promptDisks, !servers[node].writes.isEmpty {
+      if completesWritesImmediately, !servers[node].writes.isEmpty {
         completeWrite(node)
       } else if servers[node].raft.mustReplicate, !batching {
         perform(node) { $0.replicate(at: $1, &$2) }
@@ -81,7 +81,7 @@ struct ScriptedCluster: Sendable {
       if servers[node].hold(message, to: to.index, after: after) {
         // With prompt disks the message is sent immediately afterwards, so the delay is not reported.
         let reason = after.map { "write \($0)" } ?? "its turn"
-        if !promptDisks {
+        if !completesWritesImmediately {
           emit(
             "\(name) keeps for \(TranscriptText.node(to)) until \(reason): \(TranscriptText.message(message))",
             .traffic)
@@ -124,7 +124,7 @@ struct ScriptedCluster: Sendable {
       emit("\(name) forgets its log up to \(index)")
     case .sync(let number):
       servers[node].sync(number)
-      if !promptDisks { emit("\(name) begins write \(number)", .disk) }
+      if !completesWritesImmediately { emit("\(name) begins write \(number)", .disk) }
     case .examine(let snapshot):
       let isGood = servers[node].examine(snapshot)
       perform(node) { raft, _, actions in
@@ -150,7 +150,7 @@ struct ScriptedCluster: Sendable {
     emit("\(line) m\(sent): \(TranscriptText.message(message))", .traffic)
   }
 
-  /// Inserts a copy directly after the message.
+  /// Duplicates the in-flight message at `position`, and queues the copy directly after it.
   mutating func duplicate(at position: Int) {
     let original = network[position]
     sent += 1
@@ -161,7 +161,8 @@ struct ScriptedCluster: Sendable {
     emit("m\(sent) is a copy of m\(original.number)")
   }
 
-  /// Flips a bit in a snapshot chunk. Other messages are left unchanged, because they would fail to decode.
+  /// Flips a bit in the message at `position` if it is a snapshot chunk. Other messages are left unchanged, because
+  /// corrupting them would only make them fail to decode.
   mutating func corrupt(at position: Int) {
     guard case .installSnapshot(var message) = network[position].message, !message.chunk.isEmpty else { return }
     message.chunk[0] ^= 1

@@ -7,7 +7,8 @@ struct ScriptedServer: Sendable {
   struct Content: Sendable {
     var state: HardState
     var snapshot: Snapshot?
-    /// The index of the first entry, or of the next one if there are none.
+    /// The log index of the first element of `entries`. If `entries` is empty, the index that the next entry will
+    /// get.
     var first: LogIndex = 1
     var entries: ContiguousArray<Entry>
   }
@@ -15,15 +16,15 @@ struct ScriptedServer: Sendable {
   struct Held: Sendable {
     let message: Message
     let to: Int
-    /// The write that must be durable before the message is sent; 0 if it only waits for earlier messages to the same
-    /// server.
+    /// The number of the write that must be durable before the message is sent; 0 if the message only has to wait
+    /// for earlier messages to the same server.
     let after: WriteNumber
   }
 
   var raft: Raft
   /// The content of the server's state machine: the commands that it has applied.
   private(set) var applied: (texts: [String], last: LogIndex) = ([], 0)
-  /// The commands from the snapshot that was decoded last, until it is installed.
+  /// The commands decoded from the most recent snapshot, kept until that snapshot is installed.
   private var restored: [String] = []
   var isUp = true
   var time = Instant.zero
@@ -56,7 +57,7 @@ struct ScriptedServer: Sendable {
     return heartbeatDue ?? (electionTimerRuns ? raft.electionTimerResetAt + timeout : nil)
   }
 
-  /// The state of the server if it runs, and otherwise the content of its disk.
+  /// The server's in-memory state while it is running, or its durable state while it is down.
   var content: Content {
     guard isUp else { return durable }
     return Content(state: raft.state, snapshot: raft.snapshot, first: raft.log.base + 1, entries: raft.log.entries)
@@ -65,7 +66,7 @@ struct ScriptedServer: Sendable {
   // MARK: Disk
 
   mutating func append(first: LogIndex, count: Int) {
-    precondition(first == volatile.first + LogIndex(volatile.entries.count), "an append leaves a hole or overlaps")
+    precondition(first == volatile.first + LogIndex(volatile.entries.count), "an append must start at the log's end")
     volatile.entries += raft.log.slice(from: first, limit: count)
   }
 
@@ -133,8 +134,8 @@ struct ScriptedServer: Sendable {
     return (number, released)
   }
 
-  /// Holds a message back if it depends on a write that is not durable, or follows such a message to the same server.
-  /// Returns false if the message can be sent now.
+  /// Holds a message back if it depends on a write that is not yet durable, or if an earlier message to the same
+  /// server is being held. Returns false if the message can be sent now.
   mutating func hold(_ message: Message, to: Int, after: WriteNumber?) -> Bool {
     let waits = after.map { $0 > completed } ?? false
     guard waits || held.contains(where: { $0.to == to }) else { return false }
@@ -146,7 +147,8 @@ struct ScriptedServer: Sendable {
 
   /// Stops the server. Everything that is not durable is lost.
   ///
-  /// - Parameter keepsLog: whether the entries of the oldest write in flight became durable, but not its term and vote.
+  /// - Parameter keepsLog: if true, the oldest in-flight write partly survives: its log entries become durable, but
+  ///   its term and vote do not.
   mutating func crash(keepsLog: Bool) {
     if keepsLog, let write = writes.first {
       durable.first = write.content.first

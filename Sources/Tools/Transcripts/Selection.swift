@@ -19,7 +19,7 @@ struct Selection: Hashable, Sendable {
   enum Amount: Hashable, Sendable {
     /// All messages that are in flight when the command begins.
     case present
-    /// At most this number of messages, from the front of the network's queue.
+    /// Selects up to the given number of messages from the front of the network's queue.
     case first(Int)
     /// All messages, including those that are sent while the command is carried out.
     case all
@@ -27,10 +27,10 @@ struct Selection: Hashable, Sendable {
 
   var from: Int?
   var to: Int?
-  /// A name from `Message.scriptNames`. `AppendEntries` includes heartbeats.
+  /// The kind of message to select, as a name from `Message.scriptNames`, or nil for any kind. `AppendEntries` also
+  /// matches heartbeats.
   var kind: String?
-  /// The numbers of individual messages, in the order in which they are processed. If not empty, the other properties
-  /// do not matter.
+  /// The IDs of explicitly selected messages, in processing order. A non-empty list overrides all other filters.
   var numbers: [UInt64] = []
   var amount = Amount.present
 

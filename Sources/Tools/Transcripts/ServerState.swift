@@ -11,7 +11,7 @@ package struct ServerState: Sendable {
   package let commit: LogIndex
   /// The index and term of the last entry that the snapshot covers.
   package let snapshot: (LogIndex, Term)?
-  /// The index and term of each entry.
+  /// The index and term of each entry in the server's log.
   package let log: [(LogIndex, Term)]
   package let configuration: Configuration
   /// Whether the configuration is the initial one.
@@ -34,7 +34,7 @@ package struct ServerState: Sendable {
     isUp = server.isUp
   }
 
-  /// The state as a readable line.
+  /// A human-readable, one-line description of the server's state.
   var summary: String {
     let name = TranscriptText.node(id)
     guard isUp else {

@@ -24,56 +24,56 @@ struct Token: Hashable, Sendable {
 
   /// Returns the tokens of a line, including a final `end` token. A `#` at the beginning of a token starts a comment.
   static func all(in line: String) throws(ScriptError) -> [Token] {
-    let letters = Array(line)
+    let characters = Array(line)
     var tokens: [Token] = []
     var position = 0
-    while position < letters.count {
-      let letter = letters[position]
-      if letter.isWhitespace {
+    while position < characters.count {
+      let character = characters[position]
+      if character.isWhitespace {
         position += 1
-      } else if letter == "#" {
+      } else if character == "#" {
         break
-      } else if letter == "\"" {
-        tokens.append(try quoted(letters, &position))
-      } else if letter == "|" {
+      } else if character == "\"" {
+        tokens.append(try quoted(characters, &position))
+      } else if character == "|" {
         tokens.append(Token(kind: .sign, text: "|", column: position + 1))
         position += 1
-      } else if isArrow(letters, position) {
+      } else if isArrow(characters, position) {
         tokens.append(Token(kind: .sign, text: "->", column: position + 1))
         position += 2
       } else {
         let start = position
-        while position < letters.count, !letters[position].isWhitespace, letters[position] != "|",
-          letters[position] != "\"",
-          !isArrow(letters, position)
+        while position < characters.count, !characters[position].isWhitespace, characters[position] != "|",
+          characters[position] != "\"",
+          !isArrow(characters, position)
         { position += 1 }
-        tokens.append(Token(kind: .word, text: String(letters[start..<position]), column: start + 1))
+        tokens.append(Token(kind: .word, text: String(characters[start..<position]), column: start + 1))
       }
     }
     tokens.append(Token(kind: .end, text: "", column: position + 1))
     return tokens
   }
 
-  private static func isArrow(_ letters: [Character], _ position: Int) -> Bool {
-    letters[position] == "-" && position + 1 < letters.count && letters[position + 1] == ">"
+  private static func isArrow(_ characters: [Character], _ position: Int) -> Bool {
+    characters[position] == "-" && position + 1 < characters.count && characters[position + 1] == ">"
   }
 
-  private static func quoted(_ letters: [Character], _ position: inout Int) throws(ScriptError) -> Token {
+  private static func quoted(_ characters: [Character], _ position: inout Int) throws(ScriptError) -> Token {
     let start = position
     var text = ""
     position += 1
-    while position < letters.count, letters[position] != "\"" {
-      if letters[position] == "\\" {
+    while position < characters.count, characters[position] != "\"" {
+      if characters[position] == "\\" {
         position += 1
-        guard position < letters.count, letters[position] == "\"" || letters[position] == "\\" else {
-          throw ScriptError(position, "found a lone '\\' in a quoted text, expected \\\" or \\\\")
+        guard position < characters.count, characters[position] == "\"" || characters[position] == "\\" else {
+          throw ScriptError(position, "found a lone '\\' in a quoted string, expected \\\" or \\\\")
         }
       }
-      text.append(letters[position])
+      text.append(characters[position])
       position += 1
     }
-    guard position < letters.count else {
-      throw ScriptError(start + 1, "found a quoted text without an end, expected a closing '\"'")
+    guard position < characters.count else {
+      throw ScriptError(start + 1, "found an unterminated string, expected a closing '\"'")
     }
     position += 1
     return Token(kind: .quoted, text: text, column: start + 1)

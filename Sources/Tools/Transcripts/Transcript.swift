@@ -34,8 +34,8 @@ package struct Transcript: Sendable {
     self.blocks = blocks
   }
 
-  /// A block with unexpected output. From the first difference on, the description marks expected lines with `-` and
-  /// actual lines with `+`.
+  /// A transcript block whose output differs from the expected output. Starting at the first differing line,
+  /// `description` marks expected lines with `-` and actual lines with `+`.
   package struct Difference: Sendable, CustomStringConvertible {
     let commands: [String]
     let expected: [String]

@@ -37,7 +37,7 @@ enum TranscriptText {
     entries.enumerated().map { "\(position(first + LogIndex($0), $1.term)) \(text($1))" }.joined(separator: ", ")
   }
 
-  /// Returns the number of a read. Each incarnation of a node numbers its reads from 1.
+  /// Formats a read ticket. Each incarnation of a node numbers its reads from 1.
   static func ticket(_ ticket: ReadTicket) -> String {
     let incarnation = ticket >> 32
     let number = ticket & 0xFFFF_FFFF

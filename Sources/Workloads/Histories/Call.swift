@@ -18,8 +18,8 @@ package struct Call: Sendable {
   package internal(set) var stop = Int64.max
 
   package var isOK: Bool { outcome?.kind == .ok }
-  /// Whether the operation is one of the run's final reads. Reads that monitor propagation have much higher
-  /// numbers.
+  /// Whether the operation is one of the run's final reads, which use a reserved range of request numbers. Reads
+  /// that monitor propagation are numbered above that range and do not count.
   package var isFinal: Bool { (RequestID.firstFinal..<2 * RequestID.firstFinal).contains(number) }
   /// The node that the request was sent to, or nil if the history does not record it.
   package var server: String? { outcome?.server ?? operation.server }

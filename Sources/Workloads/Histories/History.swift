@@ -35,23 +35,24 @@ package struct History: Sendable {
     case linearizable, session, stale
   }
 
-  /// An operation in the compact form that searches use.
+  /// An operation in the compact form used by the linearizability search.
   package struct Entry: Sendable {
     package var process: Int32
     package var function: Access
     package var outcome = Completion.unknown
     package var consistency = ReadConsistency.linearizable
     package var key: Int32
-    /// The value that is written or added, or that a read returned.
+    /// The value that the operation wrote, added or read, as an index into the history's `data`.
     package var value: Int32
     /// The value that a compare-and-set expects.
     package var expected: Int32
-    /// The invocation time. Only the relative order of times matters: in a run they are virtual nanoseconds, and in
-    /// a file they are event ranks, with simultaneous events sharing a rank.
+    /// The invocation time. Only the relative order of times matters. In a simulated run, times are virtual
+    /// nanoseconds. In a history read from a file, they are sequence numbers, and simultaneous events share a
+    /// number.
     package var call: Int64
     /// The time of the response; `Int64.max` if there was none or the outcome is unknown.
     package var end: Int64
-    /// The number of log entries that the response reflects; 0 if that is not known.
+    /// The replicated log index that the response reflects, or 0 if it is unknown.
     package var index: UInt64 = 0
     /// The operation's number in the history or, if it has none, the line number of its invocation.
     package var number: UInt64
@@ -63,8 +64,8 @@ package struct History: Sendable {
     fileprivate mutating func called(at position: Int) { callPosition = position }
     fileprivate mutating func ended(at position: Int) { endPosition = position }
 
-    /// Whether this operation definitely completed before `other` was invoked: at an earlier time or, within one
-    /// process, at the same time but earlier in the history.
+    /// Whether this operation definitely completed before `other` was invoked. If the two times are equal, this is
+    /// true only if both operations belong to the same process and this one comes first in the history.
     package func precedes(_ other: Entry) -> Bool {
       end < other.call || (end == other.call && process == other.process && endPosition < other.callPosition)
     }
@@ -94,7 +95,7 @@ package struct History: Sendable {
     package static let unknown = Int64.min
 
     package var line: Int32
-    /// The line of the outcome; 0 if the file has none.
+    /// The line number of the operation's outcome, or 0 if the file records no outcome.
     package var endLine: Int32 = 0
     /// Jepsen's `:index` of the invocation and of the outcome.
     package var index = Self.unknown
@@ -113,7 +114,7 @@ package struct History: Sendable {
   package var origins: ContiguousArray<Origin> = []
   /// Whether the history supplies its own operation numbers.
   package var isNumbered = true
-  /// The value of each object before the first operation, or 0 if objects are initially absent.
+  /// The initial value of every object, as an index into `data`. Index 0 means that objects are initially absent.
   package private(set) var initial: Int32 = 0
   private var eventCount = 0
   private var values = ValueNumbers()
@@ -154,12 +155,13 @@ package struct History: Sendable {
     return operations.count - 1
   }
 
-  /// Records the outcome of the operation at an index.
+  /// Records the outcome of the operation at the given index.
   ///
   /// - Parameters:
-  ///   - value: the value read or written according to the outcome, or nil to keep the invocation's value.
-  ///   - expected: the expected value of a compare-and-set according to the outcome, or nil to keep the
-  ///     invocation's.
+  ///   - value: the value that the outcome reports as read or written, or nil to keep the value from the
+  ///     invocation.
+  ///   - expected: the expected value that the outcome reports for a compare-and-set, or nil to keep the one from
+  ///     the invocation.
   package mutating func end(
     _ position: Int, _ outcome: Completion, value: Int32?, expected: Int32? = nil, index: UInt64, at time: Int64
   ) {
@@ -175,7 +177,7 @@ package struct History: Sendable {
 
   package func text(_ number: Int32) -> String { data[Int(number)].description }
 
-  /// Whether the appends among these operations add list elements rather than extend a string.
+  /// Whether the append operations at `positions` add list elements rather than extend a string.
   package func appendsElements(_ positions: [Int]) -> Bool {
     func isList(_ number: Int32) -> Bool { if case .list = data[Int(number)] { true } else { false } }
     func isText(_ number: Int32) -> Bool { if case .text = data[Int(number)] { true } else { false } }

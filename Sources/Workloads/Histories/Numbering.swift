@@ -1,8 +1,8 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// Assigns consecutive numbers from 0 to integer pairs, in order of first appearance. A `Dictionary` would dominate
-/// the time to parse a history.
+/// Assigns consecutive numbers from 0 to integer pairs, in order of first appearance. This type avoids
+/// `Dictionary`, whose lookups would dominate the time to parse a history.
 struct Numbering: Sendable {
   private(set) var entries: ContiguousArray<(value: Int64, group: Int32)> = []
   /// An open-addressing hash table with a load factor of at most 0.5. Free slots hold -1.
@@ -21,8 +21,8 @@ struct Numbering: Sendable {
     return number
   }
 
-  /// Finds the slot for a pair. Runs of eight consecutive values map to adjacent slots, which reduces cache misses
-  /// in a large table.
+  /// Finds the hash table slot for a pair of values. Each group of eight consecutive values maps to adjacent slots,
+  /// which reduces cache misses in a large table.
   @inline(__always)
   private func slot(of value: Int64, in group: Int32) -> Int {
     let hash = avalanche(UInt64(bitPattern: value >> 3 &+ Int64(group) &* 0x1E37_79B9_7F4A_7C15))
@@ -45,7 +45,7 @@ struct Numbering: Sendable {
 struct ValueNumbers: Sendable {
   private(set) var values: [Value] = [.null]
   private var integers = Numbering()
-  /// The value number of each entry in `integers`.
+  /// The ID assigned to each integer value, indexed by the value's position in `integers`.
   private var numbersOfIntegers: [Int32] = []
   // Never iterated: the order would not be deterministic.
   private var others: [Value: Int32] = [:]

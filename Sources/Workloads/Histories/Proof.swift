@@ -8,7 +8,8 @@ package struct Proof: Hashable, Sendable, Codable {
     /// A description of the operation's client, arguments, results and location in the history.
     package var text: String
     package var number: UInt64
-    /// The invocation time: nanoseconds in a run, or the event's rank in a file.
+    /// The invocation time. For a simulated run, it is in nanoseconds. For a history file, it is the position of
+    /// the invocation in the order of events.
     package var call: Int64
     /// The completion time, or nil if the outcome is unknown.
     package var end: Int64?
@@ -29,20 +30,20 @@ package struct Proof: Hashable, Sendable, Codable {
   package var operations: [Line]
   /// The edges of the dependency cycle, or empty if the proof is not a cycle.
   package var edges: [Edge] = []
-  /// Whether no shorter cycle of this kind exists.
+  /// Whether the dependency cycle is known to be the shortest one for this anomaly.
   package var isShortest = true
-  /// A note on other findings in the history.
+  /// A note about other anomalies found in the same history, if any.
   package var remark: String?
 
   /// The latest completion time among the operations.
   package var end: Int64? { operations.compactMap(\.end).max() }
 
-  /// The summary sentence, followed by the reason for each edge if there are at most four.
+  /// The summary sentence, followed by the reason for each dependency if the cycle has at most four edges.
   package var brief: String {
     edges.isEmpty || edges.count > 4 ? sentence : "\(sentence): " + edges.map(\.reason).joined(separator: "; ")
   }
 
-  /// The heading that introduces the list of edges.
+  /// The heading printed above the edges of the dependency cycle.
   package var cycleHeading: String {
     "Each would have to come before the next one, in the shortest cycle"
       + (isShortest ? "" : " found within the search budget")
@@ -98,7 +99,8 @@ extension Call {
 }
 
 extension Value {
-  /// The value as text, shortened in the middle if it is long. More is kept of the end, because appends change the end.
+  /// The value's description, shortened in the middle if it is long. More of the end is kept than of the beginning,
+  /// so that recently appended elements stay visible.
   package var brief: String {
     let text = description
     return text.count <= 100 ? text : "\(text.prefix(20))…\(text.suffix(70))"

@@ -2,17 +2,17 @@ import FaultlinePrimitives
 
 /// Checks the guarantee that applies even to stale reads: a read returns a state that actually existed.
 extension SessionGuarantee {
-  /// The definite and possible writes to one key.
+  /// The writes to one key that definitely or possibly took effect.
   private struct Writes {
     /// The writes that definitely took effect, sorted by log index.
     var certain: [(index: UInt64, value: Int32)] = []
-    /// Values that the key may have had at any time, because the outcome or the log index of their write is unknown; 0
-    /// for a deletion.
+    /// The values of writes whose outcome or log index is unknown. The key may have held any of these values at any
+    /// time. A deletion is represented by 0.
     var possible: Set<Int32> = []
     /// Whether the key has appends or set additions, in which case its reads are not checked.
     var isUnchecked = false
 
-    /// The value after the first `index` log entries; 0 (`none`) before the first write.
+    /// Returns the key's value after the first `index` log entries, or 0 (absent) if it was not written yet.
     func value(after index: UInt64) -> Int32 {
       let next = certain.indices.partitioningIndex { certain[$0].index > index }
       return next == 0 ? 0 : certain[next - 1].value

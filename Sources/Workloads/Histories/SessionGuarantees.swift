@@ -25,9 +25,9 @@ package enum SessionGuarantee: String, Sendable, CaseIterable {
   /// The reason to report if a history has no operations to which the guarantee applies.
   package var uncheckedReason: String {
     switch self {
-    case .readYourWrites: "no client read after a write of its own"
-    case .monotonicReads: "no client read again after a read"
-    case .monotonicWrites: "no client wrote again after a write"
+    case .readYourWrites: "no client issued a read after one of its own writes"
+    case .monotonicReads: "no client completed two reads in sequence"
+    case .monotonicWrites: "no client completed two writes in sequence"
     case .committedReads: "no read succeeded"
     }
   }

@@ -29,7 +29,7 @@ package struct Bank: Workload {
     [
       Key(
         "accounts", \.accounts, .integer(2...1_000),
-        "For the `bank` workload: the number of accounts. Each starts with a balance of 10.")
+        "The number of accounts in the `bank` workload. Each account starts with a balance of 10.")
     ]
   }
   package var functions: [Function] { [.transfer, .readBalances] }
@@ -51,7 +51,8 @@ package struct Bank: Workload {
     return Operation(.transfer, value: .map(members.mapValues { .integer(Int64($0)) }))
   }
 
-  /// Returns the balances that a read returned, in account order. Jepsen histories use a map instead of a list.
+  /// Extracts the account balances from the result of a read, in account order. Accepts a list, or a map as used in
+  /// Jepsen histories.
   private static func balances(_ call: Call) -> [(key: String, value: Value)] {
     let value = call.outcome?.value ?? .null
     return value.list?.enumerated().map { ("\($0)", $1) } ?? value.members
@@ -87,7 +88,7 @@ package struct Bank: Workload {
       }
       guard sum == total else {
         let concurrent = transfers.filter { $0.isOK && $0.call <= read.end && read.call <= $0.end }.prefix(3)
-        let phrase = "returned balances with the total \(sum), but the bank has \(total)"
+        let phrase = "returned balances that add up to \(sum), but the bank has \(total)"
         return .violated(
           Anomaly("total-is-constant", read, phrase, related: (count == nil ? [first] : []) + concurrent))
       }
@@ -113,7 +114,8 @@ package struct Bank: Workload {
     return .passed("\(HumanFormat.count(UInt64(reads.count), "read")) had the total \(total)")
   }
 
-  /// Checks the final balances for an entirely lost transfer, which would leave the total unchanged.
+  /// Checks the final balances for a transfer whose debit and credit were both lost. Checking the total alone would
+  /// miss this, because the total stays the same.
   private func lostTransfer(_ read: Call, _ transfers: [Call], initial: Int64) -> Anomaly? {
     var bounds: [String: (minimum: Int128, maximum: Int128)] = [:]
     for transfer in transfers where transfer.outcome?.value != .truth(false) && transfer.call <= read.end {
@@ -132,7 +134,7 @@ package struct Bank: Workload {
       let expected = minimum == maximum ? "\(minimum)" : "between \(minimum) and \(maximum)"
       return Anomaly(
         "no-transfer-is-lost", read,
-        "has \(value) in account \(name) at the end, but the transfers leave \(expected)")
+        "has \(value) in account \(name) at the end, but the transfers imply a balance of \(expected)")
     }
     return nil
   }

@@ -17,7 +17,7 @@ package struct Broadcast: Workload {
 
   package var name: String { "broadcast" }
   package var keys: [Key<Self>] {
-    [Key("topology", \.topology, .word, "For the `broadcast` workload: the neighbor topology of the nodes.")]
+    [Key("topology", \.topology, .word, "The neighbor topology of the nodes in the `broadcast` workload.")]
   }
   package var functions: [Function] { self.set.functions }
   package var otherFunctions: [Function] { self.set.otherFunctions }

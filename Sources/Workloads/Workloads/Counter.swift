@@ -9,8 +9,8 @@ extension Function {
   public static let readCounter = Function("read", of: "counter")
 }
 
-/// A workload that adds to and reads a single counter. Each read must lie between the minimum and maximum possible
-/// sums, as in Jepsen's `counter` checker.
+/// A workload in which clients add amounts to a single counter and read its value. As in Jepsen's `counter`
+/// checker, each value read must lie between the smallest and the largest sum possible at that time.
 package struct Counter: Workload {
   static let strict = Counter(name: "counter", amounts: 1..<5, isEventual: false)
   static let growing = Counter(name: "g-counter", amounts: 0..<5, isEventual: true)
@@ -41,8 +41,8 @@ package struct Counter: Workload {
     return anomaly(in: history) { latest.contains($0.number) }
   }
 
-  /// Returns the first read outside the possible range. `isCurrent` selects the reads that must include all
-  /// acknowledged additions.
+  /// Returns an anomaly for the first read that returned a value outside the counter's possible range. `isCurrent`
+  /// returns true for reads that must reflect all previously acknowledged additions.
   private func anomaly(in history: History, isCurrent: (Call) -> Bool) -> Anomaly? {
     var possible = Amounts()
     var acknowledged = Amounts()
@@ -72,7 +72,7 @@ package struct Counter: Workload {
     return nil
   }
 
-  /// Separate sums of the positive and the negative amounts.
+  /// The amounts added to the counter, with positive and negative amounts summed separately.
   private struct Amounts {
     var positive: Int128 = 0
     var negative: Int128 = 0

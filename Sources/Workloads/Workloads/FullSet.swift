@@ -6,8 +6,9 @@ import FaultlinePrimitives
 /// A workload that adds elements to one set and tracks each element across all reads, like Jepsen's `set-full`
 /// checker.
 ///
-/// An element is known once its addition, or a read that contains it, completes. It is lost if the last read began
-/// after that and lacks it. It is stale if a read that began after that lacks it, but a later read contains it.
+/// An element is confirmed once it has been added successfully or returned by a read. Every read that begins after
+/// that should contain it. An element missing from such a read counts as stale if it reappears in a later read, and
+/// as lost otherwise.
 package struct FullSet: Workload {
   package var allowsStaleReads = true
   private let set = GrowingSet()
@@ -17,7 +18,7 @@ package struct FullSet: Workload {
     [
       Key(
         "stale_reads", \.allowsStaleReads, .word(["allowed": true, "forbidden": false]),
-        "For the `set-full` workload: whether reads may temporarily miss an acknowledged element.")
+        "Whether reads in the `set-full` workload may temporarily miss an acknowledged element.")
     ]
   }
   package var functions: [Function] { self.set.functions }
@@ -36,11 +37,12 @@ package struct FullSet: Workload {
 
   private struct Element {
     let addition: Call
-    /// The earliest completed operation that proves the element's presence.
+    /// The earliest completed operation that proves that the element is in the set, or nil if there is none.
     var proof: Call?
     /// The index, in invocation order, of the last read that contains the element.
     var lastPresent = -1
-    /// The index, in invocation order, of the last read that lacks the element.
+    /// The index, in invocation order, of the last read that did not return the element, or -1 if there is no such
+    /// read.
     var lastAbsent = -1
   }
 

@@ -50,14 +50,14 @@ package struct Lock: Workload {
       case .linearizable: break
       case .unexplained(let call): return .violated(Self.explain(call, grants))
       case .violated, .inconclusive:
-        return .inconclusive("the search for an order of the operations used up its budget")
+        return .inconclusive("the linearizability search used up its budget")
       }
     } else if !isFenced, let anomaly = Self.checkHolders(history) {
       return .violated(anomaly)
     }
     guard Set(grants.map(\.client)).count > 1, Self.isContended(history) else {
       return .inconclusive(
-        "the lock was not contended: no client requested it while another held it and then acquired it")
+        "the lock was not contended: no client acquired it after requesting it while another client held it")
     }
     return .passed("the lock was granted \(HumanFormat.count(UInt64(grants.count { !$0.wasHolding }), "time"))")
   }

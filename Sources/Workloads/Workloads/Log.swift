@@ -22,11 +22,12 @@ package struct Log: Workload {
   private var logs = KeyDistribution.uniform(count: 16)
 
   package var name: String { "kafka" }
-  package var keys: [Key<Self>] { [Key("keys", \.logs, .keys, "The number of logs.")] }
+  package var keys: [Key<Self>] { [Key("keys", \.logs, .keys, "The number of logs in the `kafka` workload.")] }
   package var functions: [Function] { [.send, .poll, .commitOffsets, .listOffsets] }
   package var probedFunctions: [Function] { [.send, .poll, .listOffsets] }
-  /// Returns several polls, so that some client polls twice. A server may limit the batch size, so only an empty
-  /// poll proves that the end was reached.
+  /// Returns the polls to issue at the end of the run. There are enough of them that at least one client polls
+  /// twice, because a server may limit the batch size and only an empty poll proves that the end of a log was
+  /// reached.
   package func finalReads(after operations: UInt64) -> [Operation] {
     Array(repeating: Operation(.poll, value: names), count: Int(min(operations, 8)))
   }
@@ -111,12 +112,14 @@ private struct KnownLogs {
     var messages: [Int64: Value] = [:]
     /// The offsets that clients may have tried to commit.
     var committed: Set<Int64> = []
-    /// The offsets of acknowledged messages, ascending, each with the number of invocations before its acknowledgment.
+    /// The offsets of acknowledged messages, in ascending order. `after` is the number of operations that were
+    /// invoked before the message was acknowledged.
     var acknowledged: [(offset: Int64, after: Int, send: Call)] = []
     var polled: Set<Int64> = []
     /// The polls, each with its starting offset and the offsets that it returned.
     var polls: [(from: Int64, offsets: [Int64], call: Call)] = []
-    /// The last final poll that returned nothing, and its starting offset.
+    /// The most recent poll that returned no messages during the final reads. Its starting offset marks the end of
+    /// the log.
     var end: (offset: Int64, call: Call)?
     /// The sends that took effect, in completion order.
     var sends: [(message: Value, call: Call)] = []
@@ -126,14 +129,14 @@ private struct KnownLogs {
   private var invocations = 0
   /// The Jepsen consumers that use `subscribe`, whose positions a rebalance can change at any time.
   private var subscribers: Set<String> = []
-  /// The next offset to read, by consumer and log. Ignored for consumers in `subscribers`.
+  /// The next offset to read, keyed by consumer and then by log. Ignored for consumers in `subscribers`.
   private var positions: [String: [String: Int64]] = [:]
-  /// The last poll of a Jepsen history, which ends by polling all logs completely.
+  /// The last poll in a Jepsen history. Jepsen tests finish by reading all logs to the end.
   private var lastJepsenPoll: Call?
 
-  /// The successful operations that polled each pair of key and message.
+  /// The successful operations that polled each message, keyed by `[key, message]`.
   private var readers: [[Value]: [Call]] = [:]
-  /// The operations that both send and poll.
+  /// The transactions, which are the operations that both send messages and poll for them.
   private var transactions: [Call] = []
 
   init(_ history: History) {
@@ -219,7 +222,7 @@ private struct KnownLogs {
     return nil
   }
 
-  /// Records the polls of an uncommitted transaction, which must not skip messages either.
+  /// Records the polls of a transaction that did not commit. Like all other polls, they must not skip messages.
   private mutating func notePolls(ofAborted call: Call) {
     guard !subscribers.contains(call.client), var next = positions[call.client] else { return }
     for case .poll(let response) in LogStep.steps(of: call, call.outcome) {
@@ -231,8 +234,8 @@ private struct KnownLogs {
     }
   }
 
-  /// The first case of a transaction polling an uncommitted message: either its own, or another's in a cycle of
-  /// transactions (Adya's G1c).
+  /// The first anomaly in which a transaction polled an uncommitted message, sent either by the same transaction or
+  /// by another transaction in a dependency cycle (Adya's G1c).
   var transactionAnomaly: Anomaly? {
     var open = Dictionary(uniqueKeysWithValues: transactions.map { ($0.position, readers(of: $0)) })
     for first in transactions {
@@ -257,7 +260,7 @@ private struct KnownLogs {
     return nil
   }
 
-  /// The verdict of the checks that require the offsets of all messages to be known.
+  /// The verdict of the final checks, which can run only once the offsets of all messages are known.
   var verdict: WorkloadVerdict {
     var polled = 0
     var unseen = 0

@@ -84,7 +84,8 @@ package struct LongFork: Workload {
           let other = second.found.subtracting(first.found).map(\.description).min()
         else { continue }
         let phrase =
-          "showed \(second.call.client) the write of key \(other) without that of key \(own), and \(first.call.client) the opposite"
+          "showed \(second.call.client) the write of key \(other) but not of key \(own), "
+          + "and \(first.call.client) the opposite"
         return .violated(Anomaly("no-long-fork", second.call, phrase, related: [first.call]))
       }
     }

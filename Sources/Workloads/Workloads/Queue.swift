@@ -35,8 +35,8 @@ package struct Queue: Workload {
 
   package var probedFunctions: [Function] { [.enqueue, .dequeue] }
 
-  /// Reports elements that an at-least-once queue has not delivered yet. A broker redelivers an unacknowledged
-  /// element only after a timeout.
+  /// Reports elements that an at-least-once queue has not delivered yet. They are not necessarily lost, because a
+  /// broker redelivers an unacknowledged element only after a timeout.
   package func missingData(in history: History) -> Anomaly? {
     guard isAtLeastOnce, case .violated(let anomaly) = check(history) else { return nil }
     return anomaly.invariant == "no-element-is-lost" ? anomaly : nil
@@ -88,10 +88,10 @@ package struct Queue: Workload {
     let unknown = takes.filter { $0.end == .max && (!isAtLeastOnce || $0.operation.function == .drain) }
     guard !unknown.contains(where: { $0.operation.function == .drain }) else {
       return .inconclusive(
-        "\(HumanFormat.count(UInt64(lost.count), "element")) may have been taken by a drain of unknown outcome")
+        "\(HumanFormat.count(UInt64(lost.count), "element")) may have been taken by a drain whose outcome is unknown")
     }
     guard lost.count > unknown.count else {
-      return .passed("\(delivered); dequeues of unknown outcome explain \(lost.count) more")
+      return .passed("\(delivered); dequeues with an unknown outcome may have taken \(lost.count) more")
     }
     let caveat = unknown.isEmpty ? "" : ", and only \(unknown.count) dequeues have an unknown outcome"
     let count = HumanFormat.count(UInt64(lost.count), "acknowledged element")

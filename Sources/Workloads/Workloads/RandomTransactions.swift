@@ -35,22 +35,23 @@ package struct RandomTransactions: Workload {
     [
       Key(
         "active_keys", \.activeKeys, .integer(1...20),
-        "For transactions: the number of keys that are in use at a time. Each is twice as likely as the one before."
+        "The number of keys that transactions use at a time. Each key is chosen twice as often as the previous key."
       ),
       Key(
         "steps", \.steps, .integer(1...Self.maxSteps),
-        "For transactions: the maximum number of reads and writes per transaction."),
+        "The maximum number of reads and writes per transaction."),
       Key(
         "writes_per_key", \.writesPerKey, .integer(1...100_000),
-        "For transactions: after about this many writes, a key is replaced by a new one."),
+        "The approximate number of transactional writes to a key before a new key replaces it."),
     ]
   }
 
   package var functions: [Function] { [function] }
   package var needsFinalReads: Bool { true }
 
-  /// Returns the active key in `slot` at an operation number. The key has weight 2^slot, and is replaced at a
-  /// proportional rate.
+  /// Returns the key that occupies `slot` when operation `number` is generated. Each slot holds one active key.
+  /// Operations choose a slot with weight 2^slot, and the keys of busier slots are replaced proportionally more
+  /// often.
   private func key(in slot: UInt64, at number: UInt64) -> Int64 {
     // A transaction has (steps + 1) / 4 writes on average.
     let writes = UInt128(number) * UInt128(steps + 1) << slot / UInt128(4 * totalWeight)

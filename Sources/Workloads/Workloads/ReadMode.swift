@@ -12,8 +12,8 @@ public enum ReadMode: UInt8, Hashable, Sendable, CaseIterable {
   case lease
   /// Any server serves the read after applying the log up to an index obtained from the leader. Linearizable.
   case follower
-  /// Any server that has applied everything the client has seen serves the read. Guarantees read-your-writes and
-  /// monotonic reads.
+  /// Any server can serve the read once it has applied all entries that the client has already seen. Guarantees
+  /// read-your-writes and monotonic reads.
   case session
   /// Any server serves the read from its applied state, which is committed but may be stale.
   case stale
@@ -33,7 +33,8 @@ public enum ReadMode: UInt8, Hashable, Sendable, CaseIterable {
     }
   }
 
-  /// The read mode weights that select only this mode, in thousandths of a percent and in case order.
+  /// The weights of a read mode mix in which all reads use this mode. There is one weight for each element of
+  /// `allCases`, in thousandths of a percent.
   package var exclusiveWeights: [UInt64] { Self.allCases.map { $0 == self ? 100_000 : 0 } }
 
   /// Whether a server always serves the read without contacting other servers.

@@ -7,11 +7,12 @@ import FaultlinePrimitives
 extension Function {
   /// Returns the value of the key; `null` if it is absent.
   public static let get = Function("get", of: "store")
-  /// Sets the key to the value.
+  /// Stores a value under a key.
   public static let put = Function("put", of: "store")
   /// Removes the key.
   public static let delete = Function("delete", of: "store")
-  /// Sets the key to the value if its current value equals the expected one. Otherwise the outcome is `mismatch`.
+  /// Stores a new value under a key if the key currently holds the expected value. Otherwise, the outcome is
+  /// `mismatch`.
   public static let cas = Function("cas", of: "store")
   /// Appends the value to the key's list.
   public static let append = Function("append", of: "store")
@@ -32,7 +33,8 @@ package struct Register: Workload {
   /// The weight of each entry in `Register.functions`, in thousandths of a percent. The weights sum to 100,000.
   package private(set) var weights: [UInt64]
   package private(set) var distribution: KeyDistribution { didSet { cumulative = [] } }
-  /// The cumulative weights of the keys, scaled to 2⁶³, if the workload is `prepared`; empty for uniform keys.
+  /// The cumulative key weights, scaled to 2⁶³. Empty for a uniform distribution and until `prepared` computes
+  /// them.
   private var cumulative: [UInt64] = []
 
   private static let kindPurpose = Purpose(128, "workload-kind")
@@ -63,11 +65,12 @@ package struct Register: Workload {
   package var keys: [Key<Self>] {
     guard isGenerated else { return [] }
     return [
-      Key("mix", \.weights, Self.mix, "The share of each kind of operation. The shares must add up to 100 %.")
+      Key("mix", \.weights, Self.mix, "The percentage of each operation type. The percentages must add up to 100%.")
         .page("reference/scenarios.md#operations"),
       Key(
         "keys", \.distribution, .keys,
-        "The number of different keys, or their distribution: `{uniform: {count: N}}` or `{zipf: {count: N, exponent: 0.99}}`."
+        "The number of distinct keys, or a key distribution: `{uniform: {count: N}}` or "
+          + "`{zipf: {count: N, exponent: 0.99}}`."
       ),
     ]
   }
@@ -108,7 +111,8 @@ package struct Register: Workload {
 
   // MARK: Generating operations
 
-  /// A copy with precomputed cumulative key weights, which are slow to compute for a million keys.
+  /// A copy of this workload with its cumulative key weights precomputed. The weights are cached because computing
+  /// them is slow for a million keys.
   package var prepared: Register {
     var workload = self
     workload.cumulative = distribution.cumulativeWeights
@@ -118,7 +122,8 @@ package struct Register: Workload {
   /// An operation kind. The raw value is its index in `Register.functions`.
   package enum Kind: Int { case get, put, delete, cas, append, add }
 
-  /// An operation as plain numbers, which are faster to copy and compare. `expected` is nil for an absent key.
+  /// A numeric form of an operation that is fast to copy and compare. For a compare-and-set, `expected` is nil if
+  /// the key is expected to be absent.
   package typealias Numbers = (kind: Kind, key: Int, value: Int64, expected: Int64?)
 
   package func operation(number: UInt64, choices: Choices) -> Operation {
@@ -129,8 +134,8 @@ package struct Register: Workload {
     return operation
   }
 
-  /// Generates an operation in numeric form. Each operation writes its own number, so that a read identifies the
-  /// write it observed.
+  /// Generates the operation with the given sequence number, in numeric form. A write uses its sequence number as
+  /// its value, so the result of a read identifies the write that it observed.
   package func numbers(of number: UInt64, _ choices: Choices) -> Numbers {
     let kind = kind(of: number, choices)
     let key = key(of: number, choices)
@@ -147,8 +152,9 @@ package struct Register: Workload {
 
   private static let valueCount: UInt64 = 5
 
-  /// Predicts the key's value for a compare-and-set, assuming that operations succeed in numerical order. One in
-  /// four predictions is deliberately the previous value, to cause a mismatch.
+  /// Predicts a key's current value, for use as the expected value of a compare-and-set. Assumes that operations
+  /// succeed in the order of their sequence numbers. To cause mismatches, one in four predictions deliberately
+  /// returns the key's previous value.
   private func latest(before number: UInt64, _ choices: Choices) -> Int64? {
     let key = key(of: number, choices)
     var isOutdated = expectsOutdated(number, choices)
@@ -166,7 +172,7 @@ package struct Register: Workload {
     return nil
   }
 
-  /// The number of earlier operations that `latest` searches for a write.
+  /// How many operations `latest` looks back when it searches for a recent write.
   private static let horizon: UInt64 = 256
 
   private func expectsOutdated(_ number: UInt64, _ choices: Choices) -> Bool {

@@ -5,7 +5,7 @@ import FaultlinePrimitives
 public enum KeyDistribution: Hashable, Sendable {
   /// `count` keys with equal probability.
   case uniform(count: Int)
-  /// The k-th key has the weight 1/kˢ. The exponent s is in thousandths: 990 is 0.99.
+  /// A Zipf distribution, in which the k-th key has weight 1/kˢ. The exponent s is in thousandths: 990 means 0.99.
   case zipf(count: Int, exponentThousandths: Int)
 
   public var count: Int {
@@ -43,8 +43,8 @@ extension Format<KeyDistribution> {
   package static var keys: Format {
     let count = Format<Int>.integer(1...1_000_000)
     let exponent = Format<Int>.thousandths(0, 5_000, "a number from 0 to 5")
-    let uniform = "All keys are equally likely."
-    let zipf = "Key k has the weight 1/kˢ, where s is the exponent."
+    let uniform = "A uniform distribution, in which all keys are equally likely."
+    let zipf = "A Zipf distribution: key k has weight 1/kˢ, where s is the exponent."
     return Format(
       read: { field throws(ScenarioError) in
         guard case .map = field.value.content else { return .uniform(count: try count.read(field)) }
@@ -103,7 +103,7 @@ extension Format<[UInt64]> {
         return shares
       },
       write: { shares in CanonicalYAML.map(zip(names, shares).filter { $0.1 > 0 }.map { ($0, share.write($1)) }) },
-      schema: ScenarioSchema.map("Shares, which must add up to 100 %.", names.map { ($0, share.schema) }))
+      schema: ScenarioSchema.map("Percentages that must add up to 100%.", names.map { ($0, share.schema) }))
   }
 }
 

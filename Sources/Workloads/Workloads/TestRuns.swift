@@ -22,7 +22,7 @@ package struct TestRuns: Workload {
     // The run may have ended during the last test of each client.
     let earlier = Dictionary(grouping: history.calls, by: \.client).values.flatMap { $0.dropLast() }
     guard earlier.allSatisfy(\.isOK) else {
-      return .inconclusive("a test did not end within `workload.timeout`")
+      return .inconclusive("a test did not finish within `workload.timeout`")
     }
     return .passed("the test passed \(HumanFormat.count(UInt64(history.calls.count(where: \.isOK)), "time"))")
   }

@@ -4,7 +4,7 @@ import FaultlinePrimitives
 
 // Each change of the store has a revision, which is greater than all earlier ones.
 extension Function {
-  /// Sets the key to the value, and returns the revision.
+  /// Stores a value under a key, and returns the revision number of the write.
   public static let putWatched = Function("put", of: "watch")
   /// Removes the key, and returns the revision; `null` if the key was absent.
   public static let deleteWatched = Function("delete", of: "watch")
@@ -39,7 +39,8 @@ package struct Watch: Workload {
     }
   }
 
-  /// Returns the revision at which a watch resumes or, for a compaction, the revision of the client's last change.
+  /// Returns the revision to pass to an operation. A watch gets the revision at which to resume, and a compaction
+  /// gets the revision of the client's last change. Returns nil for other operations.
   package func argument(of operation: Operation, remembering memory: [String: Value]) -> Value? {
     operation.function == .watch
       ? memory["next"] ?? 1 : operation.function == .compact ? memory["written"] ?? .null : nil
@@ -54,7 +55,7 @@ package struct Watch: Workload {
 
   private struct Change {
     let key, value: Value
-    /// The write that made the change or, if unknown, the first watch that reported it.
+    /// The write that made the change. If that write is unknown, this is the first watch that reported the change.
     let call: Call
 
     var phrase: String { value == .null ? "the deletion of key \(key)" : "the write of \(value) to key \(key)" }
@@ -208,7 +209,7 @@ package struct Watch: Workload {
       guard position < known.count, revision >= known[position].key else {
         return Anomaly(
           "events-are-ordered", watch,
-          "reported revision \(revision) again or too late, in a watch from revision \(from)")
+          "reported revision \(revision) twice or out of order in a watch from revision \(from)")
       }
       guard revision == known[position].key else {
         return missing(position, "which continued with revision \(revision)")

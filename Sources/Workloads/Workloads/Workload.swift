@@ -9,7 +9,7 @@ import FaultlineTelemetry
 ///
 /// To add a workload, create a type that conforms to this protocol and list it in `AnyWorkload.all`.
 package protocol Workload: Hashable, Sendable {
-  /// The value of `workload.type`.
+  /// The name that selects the workload in a scenario's `workload.type` key.
   var name: String { get }
   /// The workload-specific keys of the scenario's `workload` section.
   var keys: [Key<Self>] { get }
@@ -20,9 +20,11 @@ package protocol Workload: Hashable, Sendable {
   /// Generates an operation. The result depends only on `number` and `choices`, so that removing other operations
   /// does not change it.
   func operation(number: UInt64, choices: Choices) -> Operation
-  /// Returns reads that together cover everything that the operations numbered below `operations` can have written.
+  /// Returns the reads to issue at the end of a run. Together, they cover all data that the workload may have
+  /// written, given that it issued `operations` operations.
   func finalReads(after operations: UInt64) -> [Operation]
-  /// Whether final reads are enabled by default, because the checker proves little without them.
+  /// Whether final reads are enabled by default. True for workloads whose checker can detect little without final
+  /// reads.
   var needsFinalReads: Bool { get }
   /// Whether final reads are free of side effects and independent of the client that sends them.
   var hasPlainReads: Bool { get }
@@ -35,14 +37,14 @@ package protocol Workload: Hashable, Sendable {
   /// Reports acknowledged data that is missing from the latest final reads, for workloads that allow delayed
   /// delivery. Verification repeats the final reads until this returns nil.
   func missingData(in history: History) -> Anomaly?
-  /// The functions used as recovery probes, which a healthy system performs for any client at any time. The first
-  /// must not overwrite data, unless the workload has no such function.
+  /// The operation types used to probe for recovery. A healthy system must accept them from any client at any time.
+  /// If the workload has an operation that does not overwrite data, such an operation must be listed first.
   var probedFunctions: [Function] { get }
   /// The model that the `linearizable` expectation checks, or nil if linearizability does not apply.
   var model: (any ConsistencyModel)? { get }
-  /// The simplifications of the settings that shrinking tries, in order.
+  /// The changes that the shrinker tries, in order, to simplify the workload's settings.
   var simplifications: [@Sendable (inout Self) -> Void] { get }
-  /// An equal workload with precomputed tables for faster generation.
+  /// A copy of the workload with precomputed tables that speed up operation generation.
   var prepared: Self { get }
 }
 
@@ -60,7 +62,7 @@ extension Workload {
   package var keys: [Key<Self>] { [] }
   package var otherFunctions: [Function] { [] }
   package func finalReads(after operations: UInt64) -> [Operation] { [] }
-  /// The final reads of a short run.
+  /// The final reads that would follow a run of just one operation. Equivalent to `finalReads(after: 1)`.
   package var finalReads: [Operation] { finalReads(after: 1) }
   package var needsFinalReads: Bool { false }
   package var hasPlainReads: Bool { true }
@@ -108,7 +110,7 @@ package struct Anomaly: Sendable {
   /// The other operations that demonstrate the violation.
   private let others: [Call]
 
-  /// Creates an anomaly. The message is phrased to follow the server name.
+  /// Creates an anomaly whose message is the server name followed by `phrase`.
   init(_ invariant: StaticText, _ call: Call, _ phrase: String, related others: [Call] = []) {
     self.invariant = invariant
     self.call = call
@@ -122,8 +124,8 @@ package struct Anomaly: Sendable {
 package typealias WorkloadVerdict = HistoryVerdict<Anomaly>
 
 extension WorkloadVerdict {
-  /// Returns the verdict for a history without anomalies: passed, or inconclusive if it has too few results to
-  /// reveal one.
+  /// Returns the verdict for a history without anomalies: passed if at least `minimum` operations returned a
+  /// result, and inconclusive if fewer did.
   static func results(of history: History, atLeast minimum: Int = 1) -> Self {
     // Jepsen repeats the argument of an `add` as its result.
     let results = history.calls.count { $0.isOK && $0.operation.function.name != "add" }
@@ -157,7 +159,7 @@ package struct ClientMemory: Sendable {
   }
 }
 
-/// Maps a run's operation numbers to its generated operations and final reads.
+/// Generates the operation for each operation number of a run, including the reads at the end of the run.
 package struct Generator: RequestSource {
   package typealias Response = Outcome
 
@@ -166,7 +168,7 @@ package struct Generator: RequestSource {
   /// A hook that adapts each operation to what the client can send.
   package var adapt: (@Sendable (inout Operation, _ number: UInt64, Choices) -> Void)?
 
-  /// Creates a generator and precomputes its final reads.
+  /// Creates an operation generator and precomputes the final reads that verify the data at the end of a run.
   ///
   /// - Parameters:
   ///   - operations: an upper bound on the generated operation numbers, or nil for no final reads.

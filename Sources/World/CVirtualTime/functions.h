@@ -9,15 +9,16 @@ const call_entry *find_call(long number);
 struct sock_filter;
 unsigned short make_filter(struct sock_filter *code, const vt_settings *);
 #define MAX_FILTER_LENGTH 1024
-/// Reads the system call at which the thread stopped. Returns false if the call is only logged or tracked, and
-/// needs no handler.
+/// Reads the system call at which the thread stopped. Returns false if the call needs no handler, because it was
+/// intercepted only for logging or file access tracking.
 bool begin_call(thread *);
 /// Runs the handler of the thread's call. Returns false if the thread is now blocked or no longer exists.
 bool handle_call(thread *);
 void finish_call(thread *, int64_t result);
 /// Completes the call and yields to the other threads. Returns WAITS.
 int64_t finish_and_yield(thread *, int64_t result);
-/// Fails a call that Linux supports but the tracer does not. If the program then exits, the report names the call.
+/// Fails a system call that Linux supports but the tracer does not. If the program then exits, the failure message
+/// names the call.
 int64_t reject_call(thread *, int error, const char *what);
 
 // log.c
@@ -25,7 +26,8 @@ int64_t reject_call(thread *, int error, const char *what);
 __attribute__((format(printf, 2, 3))) void record_approximation(const thread *, const char *format, ...);
 void note_started_files(const thread *);
 void log_call(thread *);
-/// Logs the thread's call with its result, which may also be WAITS, or GONE for a call that does not return.
+/// Logs the thread's system call and its result. `result` is WAITS if the call blocked, and GONE if it never
+/// returns.
 void log_result(thread *, int64_t result);
 
 // tracing.c
@@ -38,7 +40,8 @@ int resume(thread *, int request, int signal);
 /// Injects a system call into a thread that is stopped at a system call, and returns the result.
 int64_t perform_call(thread *, long number, const uint64_t arguments[6]);
 #define perform_as(thread, number, ...) perform_call(thread, number, (uint64_t[6]){__VA_ARGS__})
-/// Executes the thread's own call in the kernel and returns the result. `perform_with` replaces one argument.
+/// Executes the thread's current system call in the kernel and returns the result. `perform_with` first replaces
+/// one argument.
 int64_t perform(thread *);
 int64_t perform_with(thread *, int argument_index, uint64_t argument);
 /// Rewinds the thread so that it repeats its system call when it resumes.
@@ -112,7 +115,7 @@ int call_in_init(vt_machine *, init_function, const char *argument);
 int copy_from_init(const vt_machine *, int descriptor);
 
 // volumes.c
-/// Mounts the volumes among the file system entries. Returns false and sets `errno` on failure.
+/// Mounts each file system entry in the settings that is a volume. Returns false and sets `errno` on failure.
 bool mount_volumes(vt_machine *, const vt_settings *);
 
 // isolation.c
@@ -126,7 +129,8 @@ bool has_device(const buffer *devices, dev_t);
 bool is_own_device(const vt_machine *, dev_t);
 /// Whether the file is a named pipe on the host, whose other end may belong to a host process.
 bool is_host_pipe(const vt_machine *, const struct stat *);
-/// Checks an address to which a Unix socket connects or sends. Returns 0 or a negative `errno`.
+/// Checks that the destination address of a Unix socket does not lead outside the machine. Returns 0 or a negative
+/// `errno`.
 int64_t check_destination(const thread *, pointer name, socklen_t size);
 
 // events.c
@@ -134,11 +138,11 @@ int64_t check_destination(const thread *, pointer name, socklen_t size);
 void run_thread(thread *);
 
 // computing.c
-/// Handles a thread that the watchdog stopped for computing without system calls. Returns whether the thread should
-/// continue.
+/// Handles a CPU-bound thread that the watchdog stopped because it made no system calls. Returns whether the thread
+/// should continue.
 bool handle_computation(thread *);
-/// Resumes the calibration round of a thread that `handle_computation` paused. The pause does not count as clock
-/// reads.
+/// Resumes the measurement of a thread's timing calibration loop after `handle_computation` paused the thread. The
+/// virtual time that passed during the pause does not count as time spent reading the clock.
 void resume_round(thread *);
 
 // run.c
@@ -146,38 +150,45 @@ void resume_round(thread *);
 int64_t next_deadline(const vt_machine *);
 void make_ready(thread *);
 void block(thread *, wait_kind, int64_t due);
-/// Returns the deadline of the thread's call, computed once per call from the timeout `duration`, which may be
-/// NEVER.
+/// Returns the deadline of the thread's current system call, given its timeout `duration` (NEVER for none). The
+/// deadline is computed once and reused when the call is retried.
 int64_t deadline(thread *, int64_t duration);
-/// Like `deadline`, but for an absolute time on `clock`.
+/// Returns the deadline of the thread's current system call, given the absolute timeout `reading` on `clock`.
 int64_t deadline_at(thread *, int clock, int64_t reading);
-/// The deadline of a call that must not block.
+/// The deadline value to pass for a system call that must not block.
 #define NO_WAIT (-1)
 /// Blocks the thread and returns WAITS. Returns `at_timeout` instead if `due` has passed, or `at_signal` if a
 /// signal interrupted the call.
 int64_t wait_for(thread *, wait_kind, int64_t due, int64_t at_timeout, int64_t at_signal);
-/// Counts an unsuccessful poll. If there were too many, blocks the thread for a millisecond and returns true.
+/// Counts an unsuccessful poll with the given weight. If the total exceeds the program's limit, blocks the thread
+/// for a millisecond and returns true.
 bool throttle_polling(thread *, int weight);
 
 // spinning.c
-/// Blocks a stopped thread and returns true if it is in a spin loop without side effects.
+/// Checks whether a stopped thread is in a spin loop without side effects. If so, blocks the thread and returns
+/// true.
 bool waits_in_loop(thread *);
-/// Blocks the thread again and returns true if it is still in its previously detected spin loop.
+/// Checks whether the thread is still in the spin loop that was detected earlier. If so, blocks it again and
+/// returns true.
 bool stays_in_loop(thread *);
 
 // triggers.c
-/// Notifies the observer of the trigger point before the thread's call. Returns WAITS if the machine halts there, a
-/// negative `errno` if the call must fail, SHORT for a short write, and 0 otherwise. The paths are absolute or
-/// NULL.
+/// Notifies the observer that the thread is about to perform an action that can trigger a fault. Each path is
+/// absolute or NULL.
+///
+/// Returns WAITS if the machine halts, a negative `errno` if the call must fail, SHORT for a short write, or 0 if
+/// the call proceeds normally.
 int64_t begin_action(thread *, vt_action, const char *path, const char *other_path);
 #define SHORT 1
-/// Like `begin_action`, but for a call on a file descriptor. Only files on the simulated disk have trigger points.
+/// Calls `begin_action` for an open file. Does nothing and returns 0 if the file is not on the simulated disk.
 int64_t begin_file_action(thread *, vt_action, const open_file *);
-/// Notifies the observer of the trigger point after the thread's call, if there is one.
+/// Notifies the observer that the action reported by `begin_action` is complete. Does nothing if no action was
+/// reported.
 void end_action(thread *);
 void note_output(thread *, const char *bytes, size_t count);
-/// Sets breakpoints on the observed functions of a file whose `offset` is mapped at `start`. If `size` is 0, covers
-/// the whole executable, and `start` is its load bias.
+/// Sets breakpoints on the observed functions in a mapped region of a file. The region begins at file offset
+/// `offset` and is mapped at address `start`. If `size` is 0, the region is the whole executable, and `start` is
+/// its load bias.
 void set_breakpoints(thread *, int descriptor, pointer start, uint64_t offset, size_t size);
 /// Handles SIGTRAP from a breakpoint, which may block the thread. Returns false if the signal has another cause.
 bool reaches_breakpoint(thread *);
@@ -196,9 +207,11 @@ bool reaches_probe(thread *);
 /// Emulates the trapped `rdtsc`, `cpuid`, `rdrand` or similar instruction that raised `signal`. Returns false if
 /// the signal has another cause.
 bool emulate_instruction(thread *, int signal, bool *reads_time);
-/// Patches `rdrand`, `rdseed` and `rdpid` so that they trap, in a file whose `offset` is mapped at `start`.
+/// Patches the `rdrand`, `rdseed` and `rdpid` instructions in a memory-mapped file so that they trap. The mapping
+/// begins at address `start`, which corresponds to `offset` in the file.
 void patch_mapping(thread *, const open_file *, pointer start, uint64_t offset, size_t size);
-/// Records an approximation for executable memory that the tracer cannot scan for `rdrand` and `rdseed`.
+/// Records a warning that the program created executable memory, which the tracer cannot scan for the
+/// nondeterministic instructions `rdrand` and `rdseed`.
 void note_generated_code(const thread *);
 bool has_random_instructions(const thread *, const open_file *);
 /// Patches a newly loaded executable like `patch_mapping`, and sets its breakpoints and probes. `entry` is its
@@ -215,7 +228,7 @@ void share_processor(thread *);
 void release_processor(void);
 
 // traps.c
-/// Makes `rdtsc` and `cpuid` trap for the calling thread, until they are allowed again.
+/// Makes `rdtsc` and `cpuid` trap in the calling thread until `allow_rdtsc` or `allow_cpuid` is called.
 void share_traps(void);
 void allow_rdtsc(void);
 void allow_cpuid(void);
@@ -231,7 +244,7 @@ void begin_watch(const thread *);
 /// pending.
 watchdog_result end_watch(const thread *);
 int64_t real_cpu_time(pid_t);
-/// Whether the total memory usage of the processes exceeds the limit. Measures at most twice per second of real
+/// Whether the machine's processes together exceed its memory limit. Measures at most twice per second of real
 /// time.
 bool uses_too_much_memory(vt_machine *);
 
@@ -257,7 +270,7 @@ void end_process(vt_machine *, process *, int exit_code, int signal);
 void end_program(vt_machine *, vt_program *, vt_condition, int number);
 
 // lifecycle.c
-/// Prepares a program that was just loaded.
+/// Prepares a process for virtual time after `exec`: patches the executable and installs the clock page.
 void prepare_image(thread *);
 
 // users.c
@@ -278,7 +291,8 @@ struct rusage usage_of(int64_t cpu_time);
 #define ASSERTION_DESCRIPTOR (-2000)
 bool write_library(const char *path);
 bool is_library(const vt_machine *, const char *path);
-/// Like `perform_call`, but redirects the path at `argument_index` if it names the assertion library.
+/// Injects a system call that takes a path at `argument_index`. If the path names the assertion library, it is
+/// redirected to VT_LIBRARY_PATH.
 int64_t perform_on_file(thread *, long number, const uint64_t arguments[6], int argument_index);
 bool is_assertion_file(const vt_machine *, const open_file *);
 void note_assertions(vt_machine *, const char *bytes, size_t count);
@@ -289,7 +303,8 @@ int64_t capture_assertions(thread *, const buffers *, bool is_message);
 /// Reports a crash to the observer if the fatal signal indicates a bug, such as SIGSEGV or SIGABRT.
 void report_crash(const thread *, int signal);
 
-/// Sends a signal from the init process, so that the sender does not depend on the host user. Defined in start.c.
+/// Sends a signal from the machine's init process, so that the sender identity that the receiver sees is the same
+/// regardless of which user runs the simulator. Defined in start.c.
 void signal_from_init(vt_machine *, const process *receiver, int signal);
 
 // signals.c
@@ -300,8 +315,8 @@ uint64_t signals_to_read(const thread *);
 bool has_interrupting_signal(const thread *);
 /// Wakes one blocked thread that has a pending signal. Returns false if there is none.
 bool deliver_signal(vt_machine *);
-/// Returns the main thread if it can handle a new signal for the process, as Linux prefers. Otherwise returns the
-/// given thread.
+/// Returns the thread to run next, which is normally the given thread. If the process has a new signal that its
+/// main thread can handle, returns the main thread instead, as Linux would choose it.
 thread *prefer_main_thread(thread *);
 /// Clears the child's real CPU times in the `siginfo_t` of a SIGCHLD.
 void hide_child_time(siginfo_t *);
@@ -320,14 +335,16 @@ bool is_wall_clock(int clock);
 int64_t uptime(const vt_machine *);
 /// Returns the counter behind a CPU-time clock, or NULL for other clocks and for threads that do not exist.
 const int64_t *cpu_clock(const thread *, int clock);
-/// Returns the machine's monotonic time, including the advance caused by clock reads.
+/// Returns the machine's monotonic time. Reading the clock advances it slightly, and the result includes these
+/// increments.
 int64_t current_time(vt_machine *);
 /// Returns the monotonic time at which a wait of `duration` expires.
 int64_t deadline_after(vt_machine *, int64_t duration);
 /// Converts a time to nanoseconds. Returns a negative `errno` if it is invalid.
 int64_t from_timespec(struct timespec);
 int64_t from_timeval(struct timeval);
-/// Reads a `timespec` from the program, in nanoseconds. Returns NEVER for address 0, or a negative `errno`.
+/// Reads a `timespec` from the program's memory and returns it in nanoseconds. Returns NEVER for a null pointer,
+/// and a negative `errno` on failure.
 int64_t read_timespec(const thread *, pointer);
 struct timespec to_timespec(int64_t);
 struct timeval to_timeval(int64_t);
@@ -342,14 +359,16 @@ void reset_monitor(process *);
 int adjust_poll_timeout(const thread *, int milliseconds);
 
 // page.c
-/// Maps the clock page into a new program and redirects its vDSO functions to that page.
+/// Maps the clock page, which holds the virtual time, into a new program and redirects the program's vDSO functions
+/// to that page.
 void install_clock_page(thread *, pointer vdso);
-/// Updates a thread's clock page before the thread runs.
+/// Writes the current virtual time to the clock page of the thread's process. Called before the thread runs.
 void update_clock_page(const thread *);
-/// Accounts for the reads that the current clock page served. Must be called before that page is unmapped.
+/// Advances the machine's clocks by the time that a process spent reading its clock page. Must be called before
+/// that page is unmapped.
 void collect_clock_reads(vt_machine *);
 int64_t clock_lead(vt_machine *);
-/// Advances the clocks for one read that the tracer served.
+/// Advances the machine's clocks by the duration of one emulated clock read.
 void count_clock_read(vt_machine *);
 bool is_in_clock_page(pointer);
 /// The address of a scratch area in each program for the arguments and results of injected system calls.
@@ -401,14 +420,14 @@ bool has_ready_file(thread *);
 // disk.c
 bool is_disk_device(const vt_machine *, dev_t);
 bool is_on_disk(const vt_machine *, const open_file *);
-/// Reports a disk change to the observer, if it subscribed to changes.
+/// Reports a disk change to the machine's observer, if the observer subscribed to disk changes.
 void report_change(vt_machine *, dev_t, vt_change);
 /// Updates the timestamps of a resized file and reports its new size.
 void note_size(vt_machine *, const open_file *, int64_t size);
 int64_t write_to_file(thread *, const open_file *, const transfer *);
 /// Writes to a file from the tracer on behalf of the thread. An offset of -1 uses the file position.
 int64_t write_for(thread *, const open_file *, const void *bytes, size_t count, int64_t offset);
-/// Whether each write with these `RWF_` flags is also a sync.
+/// Whether writes to the file are synchronous, because of O_DSYNC or the `RWF_` flags in `file_flags`.
 bool syncs_writes(const open_file *, int file_flags);
 /// Requests a sync of the file's data from the simulator. Returns NULL if the file is not on the simulated disk.
 pending_sync *request_sync(vt_machine *, const open_file *, void *owner, void (*finish)(pending_sync *));
@@ -421,12 +440,12 @@ void remove_aio_contexts(vt_machine *, const process *);
 
 // accesses.c
 bool accesses_files(long call);
-/// Reports the paths in the thread's current call to the machine's access tracker.
+/// Reports the file paths used by the thread's current system call to the machine's access tracker.
 void report_accesses(const thread *);
 
 // names.c
-/// If the path starts with a `/proc` symlink to an open directory, sets `directory` and returns the prefix length.
-/// Otherwise returns 0.
+/// Parses a path prefix that refers to an open directory, such as `/proc/self/fd/3`, and stores the descriptor in
+/// `directory`. Returns the length of the prefix, or 0 if there is none.
 int descriptor_prefix(const char *name, int *directory);
 /// Resolves a path as the thread would, relative to its descriptor `directory` or AT_FDCWD. Returns an O_PATH
 /// descriptor in the tracer, or a negative `errno`.
@@ -486,12 +505,12 @@ int64_t socket_timeout(const virtual_socket *, int name);
 void pass_options(vt_machine *, const virtual_socket *);
 
 // readiness.c
-/// The abstract address of `vt_machine.listener`.
+/// The address of the `vt_machine.listener` socket, in Linux's abstract Unix socket namespace.
 #define LISTENER {AF_UNIX, "\0faultline"}
 /// Returns the socket with the given number, or NULL if it is closed or not yet accepted.
 virtual_socket *find_socket(const vt_machine *, int number);
-/// Creates a file descriptor for a simulated socket in the thread, replacing its current call. Returns the
-/// descriptor.
+/// Replaces the thread's current system call with one that creates a file descriptor for a simulated socket.
+/// Returns the descriptor.
 int64_t add_socket(thread *, virtual_socket, int flags);
 /// Updates the socket's descriptor so that `poll` reports its current events.
 void update_events(vt_machine *, const open_file *);
@@ -517,7 +536,7 @@ buffer list_sockets(vt_machine *);
 uint64_t inode_of_socket(vt_machine *, int number);
 /// Generates the content of a file in `/proc/net`. Returns false if the file is not supported.
 bool describe_network(const thread *, const char *name, const char *real_text, buffer *text);
-/// The address of the default gateway, which does not forward packets.
+/// The IP address reported as the default gateway. The gateway does not forward packets.
 #define GATEWAY 0x0AFFFFFE
 
 // netlink.c

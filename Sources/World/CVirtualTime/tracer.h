@@ -36,16 +36,17 @@
 #define SIGNAL_BIT(signal) (1ull << ((signal) - 1))
 /// The user and group ID of programs on an isolated machine.
 #define USER 1000
-/// The value to which new input resets `vt_program.max_polls`.
+/// The initial value of `vt_program.max_polls`. The field is reset to this value whenever the program receives
+/// input.
 #define MAX_POLLS 1000
-/// A machine's uptime at the start of a run (FIRST_UPTIME), and when its first program starts after a power loss
-/// (BOOT_TIME).
+/// A machine's uptime at the start of a run.
 #define FIRST_UPTIME (1000 * SECOND)
+/// A machine's uptime when its first program starts after a power loss.
 #define BOOT_TIME (10 * SECOND)
-/// The virtual duration of one clock read, in nanoseconds. Runtimes such as .NET double a loop until it takes over
-/// a microsecond.
+/// The virtual duration of one clock read, in nanoseconds. It must exceed a microsecond, because runtimes such as
+/// .NET keep doubling the length of a calibration loop until the loop takes at least a microsecond.
 #define READ_TIME 1024
-/// The accumulated duration of clock reads after which a thread is preempted.
+/// The virtual time that a thread may spend reading the clock before it is preempted.
 #define TIME_SLICE MILLISECOND
 #define RELEASE "6.1.0"
 
@@ -63,7 +64,7 @@ typedef struct {
 // MARK: System calls
 
 // A handler returns the result of its call, a negative `errno`, or one of the following values.
-/// Handler result: the kernel executes the call.
+/// The value that a system call handler returns to let the kernel execute the call.
 #define NATIVE INT64_MIN
 /// Handler result: the thread is blocked. The handler runs again when it wakes, unless `finish_call` completes the
 /// call.
@@ -95,25 +96,34 @@ typedef struct {
 typedef struct {
   long number;
   uint64_t arguments[6];
-  /// Whether the handler has not completed the call yet.
+  /// Whether the call is still waiting to be completed by its handler.
   bool is_pending;
-  /// Whether the thread blocked in this call, was throttled for polling too often, and was interrupted by a signal.
-  bool has_waited, was_throttled, is_interrupted;
-  /// The time at which the call times out, or 0 until computed. If `follows_wall` is set, wall-clock jumps shift
-  /// it.
+  /// Whether the thread blocked during this call.
+  bool has_waited;
+  /// Whether this call was already delayed because the thread polled too often.
+  bool was_throttled;
+  /// Whether a signal interrupted this call.
+  bool is_interrupted;
+  /// The time at which the system call times out, or 0 if it has not been computed yet. If `follows_wall` is set,
+  /// the deadline moves when the wall clock jumps.
   int64_t deadline;
   bool follows_wall;
-  /// The number of the socket that the call waited for, plus one.
+  /// One plus the number of the socket that the call waited for, or 0 if the call did not wait for a socket.
   int awaited_socket;
   /// The number of bytes transferred so far in a multi-part transfer.
   uint64_t progress;
-  /// The addresses of the signal sets that the call blocks and waits for, or 0 if it has none.
+  /// The addresses of two signal sets: the signals that the call blocks, and the signals that it waits for. Each is
+  /// 0 if the call has no such set.
   pointer blocked_signals, awaited_signals;
-  /// Whether the kernel executed this call or a replacement, and whether the registers were modified for that.
-  bool is_performed, has_other_registers;
+  /// Whether the kernel has executed this system call, or a substitute that the tracer injected.
+  bool is_performed;
+  /// Whether the tracer modified the thread's registers to inject a call.
+  bool has_modified_registers;
   int64_t kernel_result;
-  /// Whether the trigger point before the call was reported, and whether the one after it must still be reported.
-  bool is_announced, has_trigger_point;
+  /// Whether the start of the call was reported to the observer.
+  bool is_announced;
+  /// Whether the end of the call must still be reported to the observer.
+  bool has_trigger_point;
   vt_action action;
   /// The flags of a `clone` call. `clone_clear_tid` becomes the new thread's `clear_child_tid`.
   uint64_t clone_flags;
@@ -139,7 +149,7 @@ typedef struct {
 
 // MARK: Threads and processes
 
-/// The event that a thread waits for, in addition to its deadline.
+/// The kind of event that wakes a blocked thread. The thread also wakes when its deadline passes.
 typedef enum {
   READY,
   FUTEX,
@@ -153,11 +163,12 @@ typedef enum {
   CHILD,
   /// Waiting for any activity of another thread or the network. The handler then retries the call.
   CHANGE,
-  /// Like CHANGE, but for a thread that spins on memory.
+  /// Waiting in a spin loop for memory to change. Any activity of another thread or the network ends the wait.
   SPIN,
   /// Waiting for a `vfork` child to call `exec` or exit.
   SPAWN,
-  /// Waiting only for the deadline, so that virtual time advances while a thread polls or computes.
+  /// Waiting until a deadline, with no other wake-up condition. The tracer imposes this wait so that virtual time
+  /// advances while a thread polls or computes.
   DELAY,
   /// Waiting for the simulator to complete a sync.
   SYNC,
@@ -183,13 +194,17 @@ typedef struct {
 
 /// State for detecting a calibration loop: rounds of computation separated by clock reads; see computing.c.
 typedef struct {
-  /// The value of `current_time` during the current round. `stops` is the matching value of `thread.busy_stops`.
+  /// The virtual time during the current round of the calibration loop. `stops` is the value of `thread.busy_stops`
+  /// at that time.
   int64_t clock;
   uint64_t stops;
-  /// The start and length of the current round, and the length of the previous round, in real CPU time.
+  /// The start and length of the current round of a timing calibration loop, and the length of the previous round.
+  /// All are in real CPU time.
   int64_t start, length, previous_length;
-  /// The number of earlier rounds of increasing length, and the number of rounds that were charged virtual time.
-  unsigned rounds, charges;
+  /// The number of consecutive, increasingly long rounds of the timing calibration loop before the current one.
+  unsigned rounds;
+  /// The number of iterations of a program's calibration loop for which virtual time has been charged.
+  unsigned charges;
   bool has_unseen_rounds, is_charged, is_paused;
 } calibration;
 
@@ -216,7 +231,7 @@ struct thread {
   watchdog_result watchdog_result;
   int64_t cpu_time;
 
-  /// The two NUL-terminated paths of the current call's trigger point.
+  /// The storage for `path` and `other_path` of the current `vt_trigger_point`, as two NUL-terminated strings.
   buffer trigger_paths;
   /// Whether the thread is suspended by `vt_hold`.
   bool is_held;
@@ -232,22 +247,27 @@ struct thread {
   /// The poll set during a FILES wait: the thread's descriptors, and the tracer's duplicates of them.
   struct pollfd *files, *copies;
   nfds_t file_count;
-  /// The result of `signals_to_read` when the wait began.
+  /// The signals that were already readable from a `signalfd` when the thread began to wait.
   uint64_t polled_signals;
   /// The value of `vt_machine.changes` at the start of a CHANGE or SPIN wait.
   uint64_t seen_changes;
   /// The number of instructions in the loop during a SPIN wait.
   int loop_length;
-  /// The child's PID during a SPAWN wait, and the virtual PID of the lock holder while waiting for a file lock.
-  pid_t child, lock_holder;
+  /// The PID of the `vfork` child that the thread is waiting for.
+  pid_t child;
+  /// The virtual PID of the process that holds the file lock that the thread is waiting for.
+  pid_t lock_holder;
 
   /// The number of ptrace stops since the thread last blocked.
   uint64_t busy_stops;
-  /// The number of stops invisible to the program, and of watchdog stops, since the last system call.
-  /// `computing_since` is the real CPU time of the process at the first of those watchdog stops.
-  uint64_t silent_stops, computing_stops;
+  /// The number of ptrace stops since the last emulated system call, counting only stops that took no virtual time.
+  uint64_t silent_stops;
+  /// The number of times that the watchdog stopped the thread since the last emulated system call.
+  uint64_t computing_stops;
+  /// The real CPU time that the process had used when the watchdog first stopped the thread after its last system
+  /// call.
   int64_t computing_since;
-  /// The monotonic time of the first watchdog stop since the last system call.
+  /// The monotonic time at which the watchdog first interrupted the thread after its most recent system call.
   int64_t computing_began;
   calibration calibration;
   /// The index of the host CPU to which the thread is pinned, plus one.
@@ -267,11 +287,16 @@ struct process {
   /// The parent process, or NULL if the parent is the init process.
   process *parent;
   int pidfd;
-  /// The machine's uptime when the process started, the CPU time of its threads, and the CPU time of its reaped
-  /// children.
-  int64_t started, cpu_time, children_time;
-  /// Whether the process may have a pending signal, was sent SIGKILL, and is stopped by SIGSTOP.
-  bool has_signals, is_killed, is_stopped;
+  /// The machine's uptime when the process started.
+  int64_t started;
+  /// The virtual CPU time used by the process and by its reaped children, respectively.
+  int64_t cpu_time, children_time;
+  /// Whether the process may have a pending signal.
+  bool has_signals;
+  /// Whether the process was sent SIGKILL.
+  bool is_killed;
+  /// Whether the process is stopped by SIGSTOP.
+  bool is_stopped;
   /// Whether a process-directed signal was sent since a thread of this process last ran.
   bool has_new_signal;
   /// The signals that the process reads from a `signalfd`.
@@ -284,10 +309,12 @@ struct process {
   /// The goroutine suspended by `vt_hold`, or 0 if there is none. Stays set until the goroutine resumes.
   pointer goroutine;
   bool holds_goroutine;
-  /// Whether the process is a Go program, and whether its monitor thread is in an extended sleep. `required_checks`
-  /// counts the normal wakeups that must precede the next extended sleep; see go.c.
-  bool is_go, is_monitor_resting;
+  bool is_go;
+  /// Whether the tracer is keeping Go's monitor thread (`sysmon`) asleep; see go.c.
+  bool is_monitor_parked;
   thread *monitor;
+  /// The number of times that the Go runtime's monitor thread must be allowed to wake on schedule before the tracer
+  /// may suppress its wakeups again.
   int required_checks;
   process *next;
 };
@@ -308,9 +335,9 @@ struct vt_program {
   } streams[3];
   uint64_t random, shuffle, timestamps;
   bool shuffles_threads, is_covered;
-  /// With random thread scheduling, one in 2^`delay_bits` system calls is delayed.
+  /// Controls the rate of delays under random thread scheduling: one in 2^`delay_bits` system calls is delayed.
   int delay_bits;
-  /// The weighted number of unsuccessful polls after which a thread is throttled.
+  /// A thread is throttled once its weighted count of unsuccessful polls passes this limit.
   int max_polls;
   vt_status status;
   /// The monotonic time at which the tracer last rejected a call of this program.
@@ -328,8 +355,10 @@ typedef struct {
   int number, family, type, protocol;
   /// The tracer's end of the Unix socket, or -1 after it is closed.
   int end;
-  /// The events that `poll` reports for the program's end, and the number of bytes that make it readable.
-  int events, tokens;
+  /// The events that `poll` reports for the program's descriptor.
+  int events;
+  /// The number of dummy bytes queued on the program's descriptor to make it readable.
+  int tokens;
   bool listens;
   inode *inode;
   /// The socket options that the program set; see options.c.
@@ -361,7 +390,8 @@ struct inode {
 
 /// The tracer's duplicate of a program's file descriptor.
 typedef struct {
-  /// The handler result if duplication failed (a negative `errno` or NATIVE), or 0 on success.
+  /// The value for the system call handler to return if the file descriptor could not be duplicated: a negative
+  /// `errno` or NATIVE. It is 0 on success.
   int64_t error;
   int copy;
   struct stat status;
@@ -387,7 +417,7 @@ typedef struct {
   /// A pointer to the peer address. For a receive call, `name_size_at` points to its `socklen_t`.
   pointer name, name_size_at;
   socklen_t name_size;
-  /// The addresses of the `msghdr` and of its control messages, or 0 if the call has none.
+  /// The addresses of the call's `msghdr` and of its control messages. Each is 0 if absent.
   pointer header, control;
   size_t control_size;
   buffers *data;
@@ -398,10 +428,11 @@ typedef struct pending_sync {
   uint64_t number;
   /// Whether a sync error is returned to the program.
   bool may_fail;
-  /// The inode if a directory is being synced. `changes` is its change count at the start of the sync.
+  /// The directory being synced, or NULL for any other sync. `changes` is the directory's change count at the start
+  /// of the sync.
   inode *directory;
   uint64_t changes;
-  /// The blocked thread, or the AIO context of an asynchronous request.
+  /// The originator of the request: the blocked thread or, if the request is asynchronous, its AIO context.
   void *owner;
   /// The completion callback. The result is in `event.res`.
   void (*finish)(struct pending_sync *);
@@ -423,17 +454,20 @@ enum { LOOPBACK_INDEX = 1, ETHERNET_INDEX = 2 };
 // MARK: Machines
 
 struct vt_machine {
-  /// The init process, which starts programs. `launch` is its shared memory with the tracer, and `root` its root
-  /// directory.
+  /// The host PID of the init process, which starts programs.
   pid_t init;
+  /// The memory shared between the tracer and the init process.
   struct launch *launch;
+  /// A file descriptor for the machine's root directory.
   int root;
   vt_program *programs;
   process *processes;
   thread **threads;
   size_t thread_count;
-  /// The storage behind `threads`, and an array of `zombie`.
-  buffer thread_storage, zombies;
+  /// The backing storage of `threads`.
+  buffer thread_storage;
+  /// The terminated processes that may not have been reaped yet, as an array of `zombie`.
+  buffer zombies;
   struct timer *timers;
   pending_sync *syncs;
   struct aio_context *aio_contexts;
@@ -441,8 +475,10 @@ struct vt_machine {
   char *directory;
   /// `tsearch` trees of the known inodes, the listed directory entry names, and the recorded approximations.
   void *inodes, *listed_names, *approximations;
-  /// The listed directory entry names indexed by ID, and the real inotify cookies in order of first appearance.
-  buffer names, cookies;
+  /// The file names returned by directory listings so far, indexed by ID.
+  buffer names;
+  /// The host's inotify rename cookies, in order of first appearance.
+  buffer cookies;
   /// The sorted entries of the directory that was listed last.
   struct {
     const inode *directory;
@@ -458,19 +494,23 @@ struct vt_machine {
   int64_t monotonic, wall;
   /// The monotonic time at which the machine booted, or NEVER between a power loss and the next `vt_run`.
   int64_t booted;
-  /// Offsets added to the wall clock and the uptime. They differ between machines, because programs seed their
-  /// random number generators with the time, and servers that choose identical timeouts never elect a leader.
+  /// Offsets added to the wall clock and the uptime. Each machine has different offsets because programs seed their
+  /// random number generators with the time. With identical seeds, servers would choose identical timeouts and
+  /// never elect a leader.
   int64_t wall_offset, uptime_offset;
-  /// The amount by which clock reads advanced the clocks beyond `monotonic` and `wall`, and the amount at which the
-  /// next reader is preempted. `clock_lead` updates `lead`.
-  int64_t lead, lead_limit;
-  /// The only process whose clock page is up to date. `has_uncollected_reads` is set if it ran since the tracer
-  /// read that page.
+  /// How far the clocks that programs see are ahead of `monotonic` and `wall`. They get ahead because reading a
+  /// clock advances it slightly. Updated by `clock_lead`.
+  int64_t lead;
+  /// The value of `lead` at which a thread that reads a clock is preempted.
+  int64_t lead_limit;
+  /// The only process whose clock page holds the current time, or NULL if there is none.
   const process *clock_owner;
+  /// Whether `clock_owner` ran since the tracer last read its clock page.
   bool has_uncollected_reads;
-  /// The wall-clock times of the first `vt_run`, and of the first `vt_run` after the latest program start. 0 until
-  /// then.
-  int64_t first_wall, launch_wall;
+  /// The wall-clock time of the first `vt_run`, or 0 before that call.
+  int64_t first_wall;
+  /// The wall-clock time at which the most recently started program first ran, or 0 if it has not run yet.
+  int64_t launch_wall;
   /// The total CPU time of all processes, including terminated ones.
   int64_t cpu_time;
   /// The most recently assigned virtual thread ID.
@@ -510,9 +550,11 @@ struct vt_machine {
   dev_t pipe_device, socket_device, proc_device, terminal_device;
   /// An array of `virtual_socket *` indexed by socket number. Closed sockets are NULL.
   buffer sockets;
-  /// The listener that accepts the tracer's end of each socket, and an `epoll` instance that detects hangups on
-  /// those ends.
-  int listener, hangups;
+  /// A listening Unix socket. Programs hold a real socket as a placeholder for each simulated socket, and every
+  /// placeholder is connected to this listener.
+  int listener;
+  /// An `epoll` instance that detects when a program closes a simulated socket.
+  int hangups;
 };
 
 /// The maximum number of bytes that the tracer transfers in one step. Exceeds the size of a socket's buffers.

@@ -24,7 +24,7 @@
   /// A summary bitmap: bit w is set if word w of `occupancy` is nonzero.
   @usableFromInline var words: UInt32 = 0
   @usableFromInline var pool = Buffer<Entry>()
-  /// For each chunk, the next one in its bucket or in the free list.
+  /// For each chunk, the index of the next chunk in the same bucket or in the free list.
   @usableFromInline var nextChunk = Buffer<UInt32>()
   @usableFromInline var firstFree: UInt32 = .max
 
@@ -42,7 +42,7 @@
     nextChunk.free()
   }
 
-  /// The bucket for a time, relative to `cursor`.
+  /// Returns the index of the bucket that holds `time` when the wheel is at `cursor`.
   @inlinable
   @inline(__always)
   static func number(of time: UInt64, from cursor: UInt64) -> Int {
@@ -57,7 +57,7 @@
     return ((time &>> shift) &+ 1) &<< shift
   }
 
-  /// The first bucket in use; nil if all are empty.
+  /// The index of the first non-empty bucket; nil if all buckets are empty.
   @inlinable
   var first: Int? {
     guard words != 0 else { return nil }

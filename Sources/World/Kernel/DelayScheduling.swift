@@ -113,9 +113,9 @@ extension DelayScheduling {
   /// A candidate for the next event. `time` is when it may run, including any delay.
   @usableFromInline typealias Pick = (time: Instant, tie: UInt64, event: EventPosition, lane: Lane?)
 
-  /// A lane's events that were set aside from the queue's order. They precede all other events of the lane.
+  /// The events of one lane that the scheduler is holding back. They run before all other events of that lane.
   @usableFromInline struct WaitingLane: Sendable {
-    /// The lane; nil for events without a lane, which are never delayed.
+    /// The lane that the event belongs to, or nil if it has none. Events without a lane are never delayed.
     @usableFromInline let lane: Lane?
     /// The time until which the whole lane is blocked, so that later events do not overtake a delayed one.
     @usableFromInline var until = Instant.zero

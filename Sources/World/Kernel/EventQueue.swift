@@ -16,7 +16,7 @@ import FaultlinePrimitives
   @inlinable
   package var count: Int { storage.wheel.count }
 
-  /// The peak number of slots in use, which determines memory usage and the cost of a fork.
+  /// The peak number of event slots in use. It determines the queue's memory usage and the cost of copying it.
   @inlinable
   package var slotCount: Int { storage.wheel.nodes.count }
 
@@ -119,7 +119,8 @@ extension EventQueue {
 // MARK: - Dequeuing the next event
 
 extension EventQueue {
-  /// The time of the earliest event. O(1) if it is in the ready run, otherwise O(events in its bucket).
+  /// The time of the earliest event. O(1) if the event is in the wheel's `ready` buffer, otherwise O(events in its
+  /// bucket).
   @inlinable
   package var nextTime: Instant? { storage.wheel.firstTime.map { Instant(nanoseconds: Int64(bitPattern: $0)) } }
 
@@ -141,8 +142,8 @@ extension EventQueue {
     )
   }
 
-  /// Returns the event that will probably be dequeued after `distance` others, or nil if that is not known yet.
-  /// O(1).
+  /// Returns the event that is currently `distance` positions from the front of the queue, or nil if that part of
+  /// the queue is not sorted yet. O(1).
   @inlinable
   @inline(__always)
   package func peek(ahead distance: Int) -> Payload? {
@@ -186,8 +187,8 @@ extension EventQueue {
     )
   }
 
-  /// Returns the earliest event, or nil if it is after `limit`. Afterward, no event may be pushed before the
-  /// returned one. Amortized O(levels).
+  /// Returns the earliest event, or nil if it is due after `limit`. Events that are pushed later must not be
+  /// scheduled earlier than the returned event. Amortized O(levels).
   @inlinable
   package mutating func first(notAfter limit: Instant) -> EventPosition? {
     guard limit.nanoseconds >= 0 else { return nil }
@@ -218,7 +219,8 @@ extension EventQueue {
     body(storage.payloads[Int(handle.slot)])
   }
 
-  /// Calls `body` for every pending event up to `limit`, in an order that depends only on the history of the queue.
+  /// Calls `body` for every pending event up to `limit`. The order is unspecified but deterministic: it depends
+  /// only on the operations performed on the queue.
   @inlinable
   package func forEachPending(notAfter limit: Instant, _ body: (EventPosition, borrowing Payload) -> Void) {
     let wheel = storage.wheel
@@ -231,7 +233,8 @@ extension EventQueue {
 // MARK: - Iterating over all events
 
 extension EventQueue {
-  /// Calls `body` for every pending event, in the order of slots, which depends only on the queue's history. O(slots).
+  /// Calls `body` for every pending event, in storage order rather than time order. The order is deterministic,
+  /// because it depends only on earlier queue operations. Takes time proportional to the number of slots.
   @inlinable
   package func forEachPending(_ body: (EventPosition, borrowing Payload) -> Void) {
     let nodes = storage.wheel.nodes

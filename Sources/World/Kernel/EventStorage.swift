@@ -1,4 +1,5 @@
-/// An event queue's timing wheel and payloads, kept in one object so that a single uniqueness check covers both.
+/// An event queue's timing wheel and payloads. They share one object so that copy-on-write needs only one
+/// uniqueness check for both.
 @usableFromInline final class EventStorage<Payload> {
   // Unchecked because accesses cannot overlap: each one is within a single call of the queue that owns this object.
   @exclusivity(unchecked)

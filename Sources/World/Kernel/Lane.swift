@@ -1,11 +1,11 @@
-/// An event that a scheduler can reorder according to its lane.
+/// An event that a scheduler can reorder relative to the events of other lanes (see `Lane`).
 @usableFromInline package protocol Schedulable {
-  /// The lane of the event; nil if it must happen exactly at its time, such as a fault.
+  /// The event's lane; nil for an event that must run exactly at its scheduled time, such as a fault.
   var lane: Lane? { get }
 }
 
-/// A directed link between two processes, or a single process's own events if both ends are the same. Every scheduler
-/// runs the events of a lane in (time, sequence) order, so that streams are not reordered.
+/// An ordered stream of events: either a directed link between two processes or, if `from` equals `to`, one
+/// process's local events. Every scheduler runs a lane's events in (time, sequence) order.
 @usableFromInline package struct Lane: Hashable, Sendable {
   @usableFromInline package let from: UInt32
   @usableFromInline package let to: UInt32
@@ -16,7 +16,7 @@
     self.to = to
   }
 
-  /// The lane for a process's own events.
+  /// Creates the lane for events that are local to a process, as opposed to messages that it receives.
   @inlinable
   package init(of process: UInt32) { self.init(from: process, to: process) }
 }

@@ -3,22 +3,22 @@ import FaultlinePrimitives
 /// Probabilistic concurrency testing (Burckhardt, Kothari, Musuvathi and Nagarakatti, ASPLOS 2010) on virtual time.
 /// Every lane has a random priority, and the next event is one with the highest priority among the eligible events.
 ///
-/// Events within `window` of the oldest pending event are eligible. An event with a high priority happens at its own
-/// time. Events that were due before it happen late, as if the latency were higher or the process slower, which is
-/// possible in a real system too. So no event happens early or is delayed by more than the window, time never runs
-/// backwards, and lanes keep their order.
+/// Events within `window` of the oldest pending event are eligible. A high-priority event runs at its scheduled
+/// time. Events that were due before it run late, as if the latency were higher or the process slower, which can
+/// also happen in a real system. As a result, no event runs early or is delayed by more than the window, time never
+/// runs backwards, and lanes keep their order.
 ///
-/// There are `depth` − 1 change points at random moments of the run. At each one, the lane that would be next is
-/// lowered: its priority falls below those of all lanes that have not been lowered. Lowered lanes are ordered by the
-/// numbers of their change points, as in the paper. Priorities belong to links instead of threads, after the chains of
-/// Ozkan, Majumdar, Niksic, Befrouei and Weissenbacher (OOPSLA 2018).
+/// There are `depth` − 1 priority change points at random times in the run. At each point, the lane that would run
+/// next is demoted below all lanes that were never demoted. Demoted lanes are ordered by change point number, as in
+/// the paper. Priorities are assigned to links instead of threads, following the event chains of Ozkan, Majumdar,
+/// Niksic, Befrouei and Weissenbacher (OOPSLA 2018).
 @usableFromInline package struct PriorityScheduling: Sendable {
   @usableFromInline var choices: Choices
   @usableFromInline let window: Nanoseconds
   /// Whether all links to a process have the same priority.
   @usableFromInline let byProcess: Bool
   @usableFromInline var points: SchedulePoints
-  /// Lanes that were lowered at a change point, with their new priorities.
+  /// The lanes that were demoted at a priority change point, with their new priorities.
   @usableFromInline var lowered: ContiguousArray<(lane: Lane, priority: UInt64)> = []
   /// The time of the last dequeued event.
   @usableFromInline var clock = Instant.zero
@@ -52,7 +52,8 @@ import FaultlinePrimitives
     }
   }
 
-  /// The event with the highest priority within the window, and whether it is also the earliest one in the queue.
+  /// Returns the highest-priority event within the scheduling window, and whether it is also the earliest event in
+  /// the queue.
   @inlinable
   func highest<Payload: Schedulable>(
     in queue: EventQueue<Payload>, _ first: Instant
@@ -77,8 +78,8 @@ import FaultlinePrimitives
     return (best.event, best.lane, best.event == earliest)
   }
 
-  /// Returns a lane's priority. Lanes that were never lowered rank above all lowered lanes. Events without a lane
-  /// have priority 0, so they run after all other events that are due by their time.
+  /// Returns a lane's priority. Demoted lanes rank below all other lanes. An event without a lane has priority 0,
+  /// so it runs after all other events that are due at the same time or earlier.
   @inlinable
   func priority(of lane: Lane) -> UInt64 {
     for each in lowered where each.lane == lane { return each.priority }

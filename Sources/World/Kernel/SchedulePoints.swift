@@ -1,7 +1,8 @@
 import FaultlinePrimitives
 
-/// Random points at which a scheduler deviates from its normal order. Each point is a time plus a number of events
-/// to skip, so that it is as likely to hit the middle of a burst as the start.
+/// Random points at which a scheduler deviates from its normal order. Each point consists of a time and a number of
+/// events to skip after that time. Skipping lets a point fall in the middle of a burst of events, not just at its
+/// start.
 @usableFromInline struct SchedulePoints: Hashable, Sendable {
   @usableFromInline struct Point: Hashable, Sendable {
     /// The point's zero-based index in the order of generation.
@@ -37,14 +38,14 @@ import FaultlinePrimitives
     return ContiguousArray(points.sorted { ($0.moment, $0.number) > ($1.moment, $1.number) })
   }
 
-  /// Replaces the remaining points with new random ones.
+  /// Redraws the scheduling points at random, and keeps those that fall after `now`.
   mutating func draw(from choices: Choices, after now: Instant) {
     remaining = drawn(from: choices)
     remaining.removeAll { $0.moment <= now }
   }
 
-  /// Removes and returns the point that applies to an event at `time`, if there is one. This counts the skipped events,
-  /// so it must be called once for each event that would be next.
+  /// Removes and returns the scheduling point that applies to an event at `time`, if any. Call this method exactly
+  /// once per event, because each call decrements the `skip` counter of the next due point.
   @usableFromInline mutating func take(at time: Instant) -> Point? {
     guard let next = remaining.last, next.moment <= time else { return nil }
     guard next.skip == 0 else {

@@ -2,9 +2,10 @@ import FaultlinePrimitives
 
 /// Decides which pending event is next.
 ///
-/// A scheduler is a value that is stored and forked together with the queue. It has access to the whole queue,
-/// because a strategy may do more than break ties. Every scheduler must follow two rules: an event without a lane
-/// runs at its scheduled time, and the events of a lane stay in order (see `Schedulable`).
+/// A scheduler is a value that is stored and forked together with the event queue. It has access to the whole
+/// queue, because a strategy may do more than order simultaneous events. Every scheduler must follow two rules:
+/// events in the same lane (an ordered sequence of events; see `Schedulable`) stay in order, and an event without a
+/// lane runs at its scheduled time.
 @usableFromInline package enum Scheduler: Sendable {
   /// Runs events in (time, sequence) order.
   case earliest
@@ -53,8 +54,8 @@ import FaultlinePrimitives
     }
   }
 
-  /// Calls `body` for each pending event that the scheduler set aside. These events are already due, but
-  /// `EventQueue.forEachPending(notAfter:)` does not visit them.
+  /// Calls `body` for each event that is already due but that the scheduler has postponed.
+  /// `EventQueue.forEachPending(notAfter:)` does not visit these events.
   package func forEachWaiting<Payload>(in queue: EventQueue<Payload>, _ body: (EventPosition, Lane?) -> Void) {
     guard case .delays(let delays) = self else { return }
     for lane in delays.waiting {
@@ -81,7 +82,8 @@ import FaultlinePrimitives
   }
 }
 
-/// Breaks ties between simultaneous events randomly. Each choice is keyed by the number of earlier ties.
+/// Breaks ties between simultaneous events randomly. Each random choice is determined by the seed and the number of
+/// ties broken so far.
 @usableFromInline package struct SeededTies: Hashable, Sendable {
   @usableFromInline var choices: Choices
   @usableFromInline var occurrence: UInt64 = 0
@@ -102,7 +104,8 @@ import FaultlinePrimitives
     return queue.take(next.handle)
   }
 
-  /// Returns the index of the event to run. A single event does not consume a random choice.
+  /// Chooses which of `count` tied events runs next, and returns its index. If there is only one event, no random
+  /// choice is consumed.
   @inlinable
   mutating func choose(among count: Int) -> Int {
     guard count > 1 else { return 0 }
@@ -112,6 +115,6 @@ import FaultlinePrimitives
 }
 
 extension Purpose {
-  /// The choice of which simultaneous event runs next.
+  /// Identifies the random choice that decides which of several simultaneous events runs next.
   @usableFromInline package static var tie: Purpose { @inlinable get { Purpose(1, "tie") } }
 }

@@ -11,10 +11,11 @@ extension TimingWheel {
     }
   }
 
-  /// Inserts an entry into the ready run, after entries with the same time. If that would shift more than
-  /// `shortRun` entries, the run is redistributed into buckets relative to the cursor. O(shortRun) amortized: a run
-  /// is longer only if the extra entries were pushed into it, or if all entries have the same time and none needs
-  /// to move.
+  /// Inserts an entry into the `ready` buffer, after entries with the same time. If that would shift more than
+  /// `shortRun` entries, the buffer is redistributed into buckets instead.
+  ///
+  /// O(shortRun) amortized. The buffer exceeds `shortRun` entries only through earlier insertions, or when all
+  /// entries have the same time and none needs to move.
   @usableFromInline mutating func enqueueReady(_ entry: Entry) {
     if enqueueAtFront(entry) { return }
     compactReady()
@@ -32,9 +33,9 @@ extension TimingWheel {
     }
   }
 
-  /// Inserts an entry near the front of the ready run by reusing the space of a dequeued entry. Messages are due
-  /// before most timers, so this avoids shifting the timers. Returns false if there is no free space or the entry
-  /// belongs in the second half of the run.
+  /// Inserts an entry near the front of the `ready` buffer by reusing the space of a dequeued entry. Messages are
+  /// due before most timers, so this avoids shifting the timers. Returns false if there is no free space or the
+  /// entry belongs in the second half of the buffer.
   private mutating func enqueueAtFront(_ entry: Entry) -> Bool {
     let middle = readyHead + Swift.min((ready.count - readyHead) / 2, TimingWheel.shortRun)
     guard readyHead > 0, middle < ready.count, entry.time < ready[middle].time else { return false }
@@ -48,7 +49,7 @@ extension TimingWheel {
     return true
   }
 
-  /// Removes dequeued entries from the ready run, which would otherwise grow without bound if it is refilled as
+  /// Removes dequeued entries from the `ready` buffer, so that it cannot grow without bound when it is refilled as
   /// fast as it drains.
   @inlinable
   mutating func compactReady() {
@@ -65,7 +66,8 @@ extension TimingWheel {
 // MARK: - Dequeuing entries
 
 extension TimingWheel {
-  /// The first entry of the ready run, which is refilled if necessary; nil if the entry is after `limit`.
+  /// Returns the first entry of the `ready` buffer, refilling the buffer if necessary. Returns nil if no entry is
+  /// due by `limit`.
   @inlinable
   @inline(__always)
   mutating func firstReady(notAfter limit: UInt64) -> Entry? {
@@ -80,8 +82,8 @@ extension TimingWheel {
     return nil
   }
 
-  /// Moves the earliest buckets to the ready run. Returns true if the run may have an entry, due or not, and false
-  /// if nothing is due. The cursor advances only to an event that is about to be dequeued.
+  /// Moves the earliest buckets to the `ready` buffer. Returns false if nothing is due by `limit`; a true result
+  /// does not guarantee that an entry is due. The cursor advances only to an event that is about to be dequeued.
   ///
   /// Several short buckets are moved at once, so that the cache misses of `dropStaleReady` and `EventQueue.prefetch`
   /// overlap.
@@ -108,8 +110,8 @@ extension TimingWheel {
     return true
   }
 
-  /// Cascades a bucket's entries to lower levels. `time` is that of the bucket's first event, which is about to be
-  /// dequeued, or nil if all entries are stale.
+  /// Moves a bucket's entries to lower levels of the wheel. `time` is the time of the bucket's earliest event,
+  /// which is about to be dequeued. Pass nil if the bucket contains only stale entries.
   @inlinable
   mutating func cascade(_ number: Int, from time: UInt64?) {
     if let time { cursor = time }
@@ -150,7 +152,8 @@ extension TimingWheel {
     }
   }
 
-  /// Performs one stable insertion-sort step on `ready[start...]`, which is either short or has a single timestamp.
+  /// Inserts `entry` into `ready[start...]` in time order, after any entries with the same time. A linear scan is
+  /// fast enough, because that range is either short or contains only entries with the same time.
   @inlinable
   @inline(__always)
   mutating func appendSorted(_ entry: Entry, from start: Int) {
@@ -168,7 +171,7 @@ extension TimingWheel {
 // MARK: - Stale entries
 
 extension TimingWheel {
-  /// Counts a newly stale entry, and purges all stale entries once they are in the majority.
+  /// Records that one more entry has become stale. Purges the stale entries once they outnumber the valid ones.
   @inlinable
   mutating func recordStale() {
     staleCount &+= 1

@@ -3,17 +3,17 @@
 /// This is a 256-ary radix timing wheel, monotone like the radix heap of Ahuja, Mehlhorn, Orlin and Tarjan (J. ACM 37,
 /// 1990). The level of an event is the highest byte in which its time differs from the cursor, and the value of that
 /// byte is its bucket. The next event is always in the lowest bucket in use. A bucket with many events is distributed
-/// over the levels below it. A bucket with few events is sorted into the `ready` run for dequeuing; the run
+/// over the levels below it. A bucket with few events is sorted into the `ready` buffer for dequeuing, which
 /// corresponds to the bottom of a ladder queue (Tang, Goh and Thng, ACM TOMACS 15, 2005).
 ///
 /// Buckets store 16-byte entries in small contiguous chunks, which are read sequentially; a linked list of slots
 /// would cause a cache miss at every step. When an event is removed or rescheduled, its old entry is recognized by
 /// its stamp and dropped lazily.
 ///
-/// Simultaneous events always share a bucket or the ready run, and their entries never overtake each other, so they
-/// are dequeued in FIFO order. The owner must copy and free the wheel explicitly.
+/// Simultaneous events always share a bucket or the `ready` buffer, and their entries never overtake each other, so
+/// they are dequeued in FIFO order. The owner must copy and free the wheel explicitly.
 @usableFromInline package struct TimingWheel: Sendable {
-  /// The state of a slot. Two nodes share a cache line.
+  /// The scheduling state of one event slot. The struct is small enough for two instances to fit in a cache line.
   @usableFromInline package struct Node: BitwiseCopyable, Sendable {
     @usableFromInline package var time: UInt64
     @usableFromInline package var sequence: UInt64
@@ -53,7 +53,8 @@
     }
   }
 
-  /// A reference to a slot from a bucket or the ready run. The entry is stale if its stamp differs from the slot's.
+  /// A reference to an event slot, stored in a bucket or the `ready` buffer. The entry is stale if its stamp
+  /// differs from the slot's stamp.
   @usableFromInline struct Entry: BitwiseCopyable, Sendable {
     @usableFromInline var time: UInt64
     @usableFromInline var slot: UInt32
@@ -67,16 +68,18 @@
     }
   }
 
-  /// The slot count at which nodes and payloads no longer fit in the faster CPU caches.
+  /// The number of slots at which the wheel counts as large, because its nodes and event payloads no longer fit in
+  /// the faster CPU caches.
   @usableFromInline static var large: Int { @inlinable get { 16_384 } }
   @usableFromInline static var none: UInt32 { @inlinable get { .max } }
-  /// The maximum number of entries to sort instead of cascading, or to shift for an insertion.
+  /// The size of the largest bucket that is sorted directly instead of cascaded to a lower level. Also limits how
+  /// many entries one insertion may shift.
   @usableFromInline static var shortRun: Int { @inlinable get { 64 } }
 
   @usableFromInline var nodes = Buffer<Node>()
   @usableFromInline var buckets = Buckets()
-  /// The ready run: the sorted entries with times before `readyEnd`. Entries before `readyHead` are already
-  /// dequeued.
+  /// The sorted buffer of upcoming entries, whose times are before `readyEnd`. Entries before index `readyHead` are
+  /// already dequeued.
   @usableFromInline var ready = Buffer<Entry>()
   @usableFromInline var readyHead = 0
   @usableFromInline var readyEnd: UInt64 = 0
@@ -87,8 +90,8 @@
   @usableFromInline package var count = 0
   /// A sink for the bytes that `EventQueue.prefetch` reads. The value is never used.
   @usableFromInline var prefetchSink: UInt8 = 0
-  /// The number of stale entries from removed or rescheduled slots. A slot that was previously set aside is counted
-  /// twice, which only causes an earlier cleanup.
+  /// The number of stale entries left behind by removed or rescheduled slots. The count may be too high, because a
+  /// slot that was previously set aside is counted twice. This is harmless: it only triggers a cleanup earlier.
   @usableFromInline var staleCount = 0
 
   func copy() -> TimingWheel {
@@ -130,7 +133,7 @@ extension TimingWheel {
     return slot
   }
 
-  /// Removes a pending slot from the order and frees it. O(1) amortized.
+  /// Unschedules a pending slot and frees it. O(1) amortized.
   @inlinable
   package mutating func remove(_ slot: UInt32) {
     nodes[Int(slot)].stamp &+= 1
@@ -138,7 +141,7 @@ extension TimingWheel {
     recordStale()
   }
 
-  /// Removes a pending slot from the order without freeing it. O(1) amortized.
+  /// Unschedules a pending slot without freeing it. O(1) amortized.
   @inlinable
   package mutating func setAside(_ slot: UInt32) {
     nodes[Int(slot)].stamp &+= 1
@@ -157,10 +160,10 @@ extension TimingWheel {
     enqueue(Entry(time: time, slot: slot, stamp: nodes[Int(slot)].stamp))
   }
 
-  /// Removes and returns the first slot, unless its time is after `limit`. In that case the cursor does not move, so
-  /// that a later insertion may still come before this slot.
+  /// Removes and returns the slot of the earliest event, unless that event is due after `limit`. In that case the
+  /// wheel's cursor does not advance, so that an earlier event can still be inserted.
   ///
-  /// The slot's node stays readable until the next insertion.
+  /// The removed slot's node stays readable until the next insertion.
   @inlinable
   @inline(__always)
   package mutating func popFirst(notAfter limit: UInt64) -> UInt32? {
@@ -171,8 +174,8 @@ extension TimingWheel {
     return entry.slot
   }
 
-  /// Frees a slot for reuse, unless its generation counter is exhausted, so that a handle never identifies two
-  /// events.
+  /// Frees a slot for reuse. A slot whose generation counter is exhausted is retired instead, so that no two events
+  /// ever share a handle.
   @inlinable
   @inline(__always)
   mutating func release(_ slot: UInt32) {
@@ -192,7 +195,7 @@ extension TimingWheel {
   @inline(__always)
   func isLive(_ entry: Entry) -> Bool { nodes[Int(entry.slot)].stamp == entry.stamp }
 
-  /// The time of the earliest pending slot. O(1) if that slot is in the ready run, otherwise O(entries in its
+  /// The time of the earliest pending slot. O(1) if that slot is in the `ready` buffer, otherwise O(entries in its
   /// bucket).
   @inlinable
   package var firstTime: UInt64? {
@@ -206,7 +209,7 @@ extension TimingWheel {
     return nil
   }
 
-  /// Calls `body` for all pending slots up to `limit`. Buckets that only contain later ones are skipped.
+  /// Calls `body` for each pending slot that is due by `limit`, without scanning later buckets.
   @inlinable
   func forEachLive(notAfter limit: UInt64, _ body: (UInt32) -> Void) {
     for position in readyHead..<ready.count {

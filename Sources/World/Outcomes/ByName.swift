@@ -1,4 +1,4 @@
-/// A value that is stored under its name, which is therefore not part of its own encoding.
+/// A value that is encoded in a map with its name as the key. The value's own encoding therefore omits the name.
 package protocol Named: Hashable, Sendable, Codable {
   var name: String { get }
 }
@@ -33,6 +33,6 @@ struct NameKey: CodingKey, ExpressibleByStringLiteral {
 }
 
 extension Decoder {
-  /// The name under which the value is stored.
+  /// The key of the current value in its enclosing container, or an empty string for a top-level value.
   var name: String { codingPath.last?.stringValue ?? "" }
 }

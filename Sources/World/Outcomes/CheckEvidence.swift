@@ -29,7 +29,7 @@ package struct CheckEvidence: Hashable, Sendable, Codable {
   }
 
   /// The reason why the evidence is insufficient; nil if it is sufficient.
-  fileprivate var gap: String? {
+  fileprivate var insufficiencyReason: String? {
     guard count > 0 else { return "not checked: none of the \(kind.rawValue) succeeded" }
     guard let fault, afterFault == 0 else { return nil }
     let reason =
@@ -45,9 +45,9 @@ extension Finding {
   package func supported(by evidence: CheckEvidence?) -> Finding {
     var finding = self
     finding.evidence = evidence
-    guard outcome == .passed, let gap = evidence?.gap else { return finding }
+    guard outcome == .passed, let reason = evidence?.insufficiencyReason else { return finding }
     finding.outcome = .inconclusive
-    finding.detail = gap
+    finding.detail = reason
     return finding
   }
 }

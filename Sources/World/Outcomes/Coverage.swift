@@ -9,15 +9,16 @@ package struct Coverage: Sendable {
     package fileprivate(set) var firstSeed: UInt64?
   }
 
-  /// The number of states that were known after a number of runs.
+  /// A point on the coverage curve: the number of distinct states reached by the first `runs` runs.
   package struct Point: Hashable, Sendable, Encodable {
     package let runs: UInt64
     package let states: UInt64
-    /// The number of states that were added since the previous point.
+    /// The number of new states reached since the previous point on the coverage curve.
     package let new: UInt64
   }
 
-  /// The number of runs that reached each state. Never iterated if the order would affect a result.
+  /// The number of runs that reached each state, keyed by state hash. The dictionary's iteration order is
+  /// nondeterministic, so results must not depend on it.
   private var reached: [UInt64: UInt32] = [:]
   private var incidences: UInt64 = 0
   /// The points of the coverage curve after 1, 2, 4, 8, … runs.
@@ -34,6 +35,8 @@ package struct Coverage: Sendable {
     self.seeds = seeds
   }
 
+  /// Records the states and rare events that one run reached.
+  ///
   /// - Parameters:
   ///   - states: the states of one run, without duplicates.
   ///   - counts: all rare events that the scenario can have, in the same order for each run.
@@ -54,14 +57,15 @@ package struct Coverage: Sendable {
 
   private var point: Point { Point(runs: runs, states: states, new: states - (doublings.last?.states ?? 0)) }
 
-  /// The number of known states after 1, 2, 4, 8, … runs, and after all of them.
+  /// The coverage curve: the number of distinct states after 1, 2, 4, 8, … runs, and after the last run.
   package var curve: [Point] { doublings.last.map { $0.runs == runs } ?? true ? doublings : doublings + [point] }
 
   /// The number of states reached by exactly one run.
   package var singletons: UInt64 { UInt64(reached.values.count { $0 == 1 }) }
 
-  /// The Good–Turing estimate (I. J. Good, Biometrika 40, 1953) of the fraction of the next run's states that are
-  /// new. It is 1 after a single run, because every state was reached only once.
+  /// The estimated fraction of states in the next run that will be new, using the Good–Turing estimator (I. J.
+  /// Good, Biometrika 40, 1953). The estimate is 1 after the first run, because every state has been seen only
+  /// once.
   package var unseenMass: Double { incidences == 0 ? 1 : Double(singletons) / Double(incidences) }
 
   /// The expected number of new states in the next run.

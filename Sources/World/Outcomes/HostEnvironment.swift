@@ -21,7 +21,8 @@ package struct HostEnvironment: Hashable, Sendable, Codable {
     self.executables = executables
   }
 
-  /// Describes each difference between this host and `other`, which must have hashed the same paths.
+  /// Describes each difference between this host environment and `other`. Both must contain hashes for the same set
+  /// of paths.
   package func differences(to other: HostEnvironment) -> [String] {
     var found = executables.filter { !other.executables.contains($0) }.map { file in
       other.executables.contains { $0.path == file.path } ? "\(file.path) has changed" : "\(file.path) is missing"
@@ -36,7 +37,7 @@ package struct HostEnvironment: Hashable, Sendable, Codable {
 package struct Approximation: Hashable, Sendable, Codable {
   /// A one-sentence description of the deviation.
   package let what: String
-  /// The names of the processes that encountered the deviation. `hosts` names their hosts.
+  /// The names of the processes that encountered the deviation from Linux behavior.
   package var processes: [String] = []
   package var hosts: [String] = []
 

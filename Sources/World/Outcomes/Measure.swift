@@ -7,7 +7,7 @@ package enum Statistic: String, Sendable, CaseIterable {
   /// The percentile: 50 for the median, 100 for the maximum, and nil for the mean.
   package var percent: Int? { self == .max ? 100 : Int(rawValue.dropFirst()) }
 
-  /// - Parameter sorted: at least one observation, in ascending order.
+  /// Computes this statistic over a non-empty list of observations in ascending order.
   package func value(of sorted: [Double]) -> Double {
     percent.map(sorted.percentile) ?? sorted.reduce(0, +) / Double(sorted.count)
   }

@@ -83,7 +83,8 @@ extension RunSummary: Codable {
   }
 }
 
-/// A fault as stored in `summary.json`. `ledger.json` also stores its occurrences.
+/// The JSON representation of a fault in `summary.json` and `ledger.json`. Only `ledger.json` includes the fault's
+/// individual occurrences.
 private struct StoredFault: Codable {
   let id: UInt32
   let name: String
@@ -99,14 +100,14 @@ private struct StoredFault: Codable {
 }
 
 extension FaultRecord {
-  /// The effects that occurred.
+  /// The name and count of each effect that the fault had at least once.
   package var counts: [MarkCount] {
     Effect.allCases.filter { effects[$0.rawValue] > 0 }.map {
       MarkCount(name: "\($0.name)", count: effects[$0.rawValue])
     }
   }
 
-  /// - Parameter counts: the effect counts. Unknown effect names are ignored.
+  /// Creates a fault record from effect counts keyed by name. Unknown effect names are ignored.
   package init(id: UInt32, name: String, timed: Bool, effects counts: ByName<MarkCount>) {
     self.init(id: id, name: name, timed: timed)
     for effect in Effect.allCases {

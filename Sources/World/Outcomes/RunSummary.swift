@@ -94,12 +94,11 @@ package struct RunSummary: Hashable, Sendable {
     package var subject: String
     /// Whether an injected fault explains the diagnosis.
     package var isTrue: Bool
-    /// The measurement behind the diagnosis: `loss 18.8 %, above 10.0 %`; nil if there was none, or if an earlier
-    /// version wrote the file.
+    /// The measurement that led to the diagnosis, such as `loss 18.8 %, above 10.0 %`. Nil if there was no
+    /// measurement, or if the summary was written by an earlier version of Faultline.
     package var diagnosedBy: String?
     package var actions: [Action] = []
-    /// The final state: `closed`, `contained`, `withdrawn`, `lost` or `open`. Unless open, `endNS` is when it was
-    /// entered.
+    /// The final state of the incident: `closed`, `contained`, `withdrawn`, `lost` or `open`.
     package var end = "open"
     package var endNS: Int64?
     package var isOpen: Bool { end == "open" }
@@ -136,7 +135,7 @@ package struct RunSummary: Hashable, Sendable {
   package var verdict: Verdict
   /// The run's digest as 32 lowercase hexadecimal digits; empty if the process terminated before the run finished.
   package var digest = ""
-  /// The digest of a rerun, if it differed from `digest`.
+  /// The digest of a second run with the same seed, or nil unless such a run produced a value other than `digest`.
   package var otherDigest: String?
   /// The reason why a run of real processes may be nondeterministic; nil if the run is deterministic.
   package var nondeterminismReason: String?
@@ -147,7 +146,7 @@ package struct RunSummary: Hashable, Sendable {
   package var verification: String?
   /// One sentence for each node whose server exited and was restarted automatically.
   package var restarts: [String] = []
-  /// How real processes ran, such as "5 processes over gRPC"; nil for a simulated run.
+  /// A description of the live cluster, such as "5 processes over gRPC"; nil for a simulated run.
   package var live: String?
   package var virtualNS: Int64 = 0
   /// The time at which a cluster of real servers became ready; nil if the run did not wait for readiness.
@@ -164,15 +163,16 @@ package struct RunSummary: Hashable, Sendable {
   package var incidents: [Incident] = []
   /// The measures of the run. Their names are unique.
   package var measures: [Measure] = []
-  /// Counts of the rare events that occurred, and of the assertions that real programs must reach.
+  /// How often each rare event occurred, and how often real programs reached each assertion that they are required
+  /// to reach.
   package var marks: [MarkCount] = []
   /// Operation success counts over time, for the terminal chart. Not stored in `summary.json`.
   package var service: [ServiceSlice] = []
   /// The command that reproduces this run.
   package var replay = ""
-  /// The scenario path as given on the command line; `artifacts` is the run's output directory. Both appear in
-  /// `--format json` output but not in `summary.json`, which is location-independent.
+  /// The scenario path as given on the command line. Included in `--format json` output, but not in `summary.json`.
   package var file: String?
+  /// The run's output directory. Included in `--format json` output, but not in `summary.json`.
   package var artifacts: String?
 
   package init(seed: UInt64, verdict: Verdict) {

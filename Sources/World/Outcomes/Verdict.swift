@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 
-/// The verdict of a run, ordered from worst to best. The first three mean that the process terminated before the
-/// run finished.
+/// The verdict of a run, ordered from worst to best. `crashed`, `outOfMemory` and `hung` mean that the simulator
+/// process terminated before the run finished.
 package enum Verdict: String, Hashable, Sendable, CaseIterable, Codable, Comparable {
   case crashed
   case outOfMemory = "out_of_memory"
@@ -20,7 +20,7 @@ package enum Verdict: String, Hashable, Sendable, CaseIterable, Codable, Compara
   private var rank: Int { Self.allCases.firstIndex(of: self)! }
 
   /// The human-readable verdict, for reports.
-  package var words: String {
+  package var displayName: String {
     switch self {
     case .crashed: "crashed"
     case .outOfMemory: "out of memory"
@@ -55,7 +55,7 @@ extension [Verdict: Int] {
   /// Describes each verdict that occurred, best first: `195 passed`, `1 inconclusive`, `4 failed`.
   package var inWords: [(verdict: Verdict, words: String)] {
     filter { $0.value > 0 }.sorted { $0.key > $1.key }.map {
-      ($0.key, "\(HumanFormat.count(UInt64($0.value)))\u{A0}\($0.key.words)")
+      ($0.key, "\(HumanFormat.count(UInt64($0.value)))\u{A0}\($0.key.displayName)")
     }
   }
 }
@@ -66,19 +66,20 @@ package struct Finding: Hashable, Sendable, Codable {
     case passed = "held"
     case violated, inconclusive
 
-    /// Decodes unknown outcomes as inconclusive.
+    /// Decodes an outcome from its name. An unrecognized name is decoded as `inconclusive`.
     package init(from decoder: any Decoder) throws {
       self = Self(rawValue: try decoder.singleValueContainer().decode(String.self)) ?? .inconclusive
     }
   }
 
-  /// Names of findings without an expectation. `limit`: a Faultline limit ended the run. `service`: part of the
-  /// cluster never served requests.
+  /// The name of the finding reported when a Faultline limit ends the run.
   package static let limit = "limit"
+  /// The name of the finding reported when part of the cluster never served requests.
   package static let service = "service"
-  /// Names of findings without an expectation. `client`: a client is broken. `liveness`: the system did not
-  /// recover, but the servers may not be the cause.
+  /// The name of the finding reported when a client is broken.
   package static let client = "client"
+  /// The name of the finding reported when the system did not recover and it is unclear whether the servers are at
+  /// fault.
   package static let liveness = "liveness"
 
   /// The expectation's key in a scenario's `expect`, such as `safety`, `recovers` or `leader_changes`.
@@ -86,7 +87,8 @@ package struct Finding: Hashable, Sendable, Codable {
   package var outcome: Outcome
   /// A short description of the result.
   package var detail: String
-  /// The evidence for the outcome; nil if the check needs none, or observes every step of a simulated program.
+  /// The evidence that supports the check's outcome. It is nil if the check needs no evidence, or if the check
+  /// observes every step of a simulated program.
   package var evidence: CheckEvidence?
 
   private enum CodingKeys: String, CodingKey {

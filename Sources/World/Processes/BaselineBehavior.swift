@@ -4,8 +4,10 @@ import FaultlineSystem
 import FaultlineWorld
 import Synchronization
 
-/// What the nodes of a scenario do without faults. A hung job looks like an idle worker, and a worker that keeps
-/// exiting with code 0 looks like a periodic job. Only a baseline run can tell them apart.
+/// The behavior of a scenario's nodes in a fault-free baseline run.
+///
+/// The baseline is needed to distinguish a hung job from an idle worker, and a worker that keeps exiting with code
+/// 0 from a periodic job.
 package struct BaselineBehavior: Sendable {
   /// The seed of the baseline run, fixed so that all runs of a campaign can share it.
   private static let seed: UInt64 = 1
@@ -17,13 +19,13 @@ package struct BaselineBehavior: Sendable {
   package let jobs: Set<Int>
   /// The nodes that exit with code 0 and are restarted.
   package let restartedJobs: Set<Int>
-  /// The restarted jobs that keep completing on their own, without a workload.
+  /// The nodes that repeatedly exit with code 0 and restart. Empty if the scenario has a workload.
   package let periodicJobs: Set<Int>
   /// The nodes that listen on a port at the end of the run.
   package let listeners: Set<Int>
 
-  /// Runs the baseline, or returns its cached result. Returns nil if the scenario has no faults, if the baseline does
-  /// not complete, or after Ctrl-C.
+  /// Runs the scenario without faults and caches the result. Returns nil if the scenario has no faults to remove,
+  /// or if the baseline run does not complete, for example after Ctrl-C.
   package static func of(_ scenario: Scenario) -> BaselineBehavior? {
     guard let baseline = scenario.withoutFaults.map(normalized) else { return nil }
     if let behavior = cache.withLock({ $0[baseline] }) { return behavior }
@@ -32,7 +34,8 @@ package struct BaselineBehavior: Sendable {
     return behavior
   }
 
-  /// Resets the settings that a hunt varies from run to run, and rounds the duration up to a power of two seconds.
+  /// Returns a canonical form of the scenario, so that the runs of a hunt can share one baseline. Resets the
+  /// settings that a hunt varies, and rounds the duration in seconds up to a power of two.
   private static func normalized(_ scenario: Scenario) -> Scenario {
     var baseline = scenario
     baseline.seed = seed

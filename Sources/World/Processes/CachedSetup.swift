@@ -15,11 +15,13 @@ package struct CachedSetup: Sendable {
     fileprivate let ip: UInt32
     fileprivate let limits: MachineLimits
     fileprivate let midnight: Int64
-    /// The current scenario. Each scenario of a sweep reruns the command, so that the files it reads are recorded
-    /// as inputs.
+    /// The name of the current scenario. It is part of the cache key so that each scenario in a sweep runs the
+    /// setup command itself. Otherwise, the files read by the command would be recorded as inputs of only the first
+    /// scenario.
     private let scope = FileAccessLog.scope
 
-    /// Creates a cache key. Only the date of `wall` is used, because a node's start time depends on the seed.
+    /// Creates a cache key. The key includes the date of `wall` but not the time of day, because a node's exact
+    /// start time depends on the seed.
     package init(
       _ command: ProcessCommand, files: [String: String], image: MachineImage, ip: UInt32, limits: MachineLimits,
       wall: Instant
@@ -39,15 +41,17 @@ package struct CachedSetup: Sendable {
   private static let maxDuration = Nanoseconds.seconds(120)
   private static let cache = Mutex<[SetupKey: CachedSetup?]>([:])
 
-  /// The virtual duration of the command, with syncs completing instantly.
+  /// How long the setup command takes in virtual time, assuming that disk syncs complete instantly.
   package let duration: Nanoseconds
   package let output: [String]
   private let image: MachineImage
-  /// The saved files of the disk, followed by those of each temporary directory.
+  /// The directory snapshots taken after setup: first the disk, then each temporary directory.
   private let directories: [[NodeDirectory.SavedFile]]
 
-  /// Returns the cached result, running the command if necessary. Returns nil if it must run on the node itself,
-  /// because it fails, uses the network, times out or creates hard links.
+  /// Returns the cached result of a setup command, running the command if necessary.
+  ///
+  /// Returns nil if the command fails, uses the network, times out or creates hard links. Such a command must run
+  /// on the node itself.
   package static func of(_ key: SetupKey) -> CachedSetup? {
     cache.withLock { cache in
       if let setup = cache[key] { return setup }

@@ -2,21 +2,22 @@ import FaultlineSystem
 import Foundation
 
 extension ProcessCommand {
-  /// The host directories that the command probably reads: the directories or repositories of files named in its
-  /// arguments or environment, and the installation prefixes of programs in `PATH`, such as a Python virtual
-  /// environment.
+  /// The host directories that the command probably reads.
+  ///
+  /// Includes the repository or directory of each file argument, and any path in an environment variable. Also
+  /// includes the installation prefix of each `PATH` entry, such as a Python virtual environment.
   package var hostDirectories: [String] {
     func parent(_ path: String) -> String { (path as NSString).deletingLastPathComponent }
     func exists(_ path: String) -> Bool { path.hasPrefix("/") && FileManager.default.fileExists(atPath: path) }
-    let tooWide = ["/", "/tmp", environment["HOME"]]
+    let excludedRoots = ["/", "/tmp", environment["HOME"]]
     let variables = environment.filter { !["PATH", "HOME"].contains($0.key) }.values.filter(exists)
     let files = arguments.filter(exists).flatMap { [$0, ($0 as NSString).resolvingSymlinksInPath] }
     let searched = (environment["PATH"] ?? "").split(separator: ":").map(String.init).filter(exists)
     let installations = (searched + files.map(parent).filter { $0.hasSuffix("/bin") }).map { directory in
-      tooWide.contains(parent(directory)) ? directory : parent(directory)
+      excludedRoots.contains(parent(directory)) ? directory : parent(directory)
     }
     let projects = files.map { file in
-      let directories = sequence(first: parent(file), next: parent).prefix { !tooWide.contains($0) }
+      let directories = sequence(first: parent(file), next: parent).prefix { !excludedRoots.contains($0) }
       return directories.first { exists($0 + "/.git") } ?? parent(file)
     }
     return (installations + projects + variables).map { absolutePath($0, in: "/") }

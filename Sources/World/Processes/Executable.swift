@@ -84,7 +84,7 @@ final class Executable: Sendable {
     return low > 0 && functions[low - 1].addresses.contains(address) ? Self.shortName(functions[low - 1].name) : nil
   }
 
-  /// The functions in `.text` at which a breakpoint can be set, each with one name, by ascending address.
+  /// The functions in `.text` at which a breakpoint can be set, sorted by address. Aliases are omitted.
   var entries: [(name: String, address: UInt64, firstByte: UInt8)] {
     guard let text = bytes.sections.first(where: { $0.name == ".text" }) else { return [] }
     return functions.indices.compactMap { index in
@@ -134,7 +134,7 @@ struct FileBytes: Sendable {
     self.data = data
   }
 
-  /// Reads a little-endian integer of up to 8 bytes.
+  /// Reads a little-endian integer of up to 8 bytes. Returns 0 if it lies outside the file.
   subscript(offset: UInt64, size: UInt64 = 8) -> UInt64 {
     guard offset < data.count, size <= UInt64(data.count) - offset else { return 0 }
     var number: UInt64 = 0

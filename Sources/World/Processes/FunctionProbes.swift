@@ -20,7 +20,7 @@ package final class FunctionProbes {
   /// Matches the names of interpreters, whose function coverage says nothing about the programs they run.
   private static let interpreters = TextPattern(
     known: #"^(bash|dash|busybox|python|pypy|perl|ruby|node|java|beam\.smp|dotnet|php|lua|[gm]awk)[\d.]*$"#)
-  /// The first name components of Go's standard library and compiler-generated functions.
+  /// The top-level package names that identify Go's standard library and compiler-generated functions.
   private static let libraries: Set<Substring> = Set(
     """
     archive bufio bytes cmp compress container context crypto database debug embed encoding errors expvar flag fmt go hash html \
@@ -33,7 +33,8 @@ package final class FunctionProbes {
   /// The probed executables, each with its function names.
   package private(set) var files: [ProgramFile] = []
 
-  /// Creates a probe set that skips the functions whose behavior IDs are in `known`.
+  /// Creates a probe set that skips already covered functions. `known` holds their IDs, as computed by
+  /// `ProgramFile.behavior(of:)`.
   package init(known: Set<UInt64>) { self.known = known }
 
   deinit { for (_, probes) in installed { probes.deallocate() } }
@@ -63,7 +64,7 @@ package final class FunctionProbes {
   private static func table(of file: Executable) -> Table {
     if let table = file.probeTable.withLock({ $0 }) { return table }
     var table = Table()
-    for (name, address, byte) in file.entries where isOwn(name, inGo: file.isGo) {
+    for (name, address, byte) in file.entries where isApplicationFunction(name, inGo: file.isGo) {
       table.functions.append(Function(address: address, firstByte: byte, behavior: ProgramFile.behavior(of: name)))
       table.names.append(name)
     }
@@ -71,10 +72,10 @@ package final class FunctionProbes {
     return table
   }
 
-  private static func isOwn(_ name: String, inGo isGo: Bool) -> Bool {
+  private static func isApplicationFunction(_ name: String, inGo isGo: Bool) -> Bool {
     if name.hasPrefix("_") {
-      let standard = ["_ZNSt", "_ZNKSt", "_ZSt", "_ZN3std", "_ZN4core", "_ZN5alloc"]
-      return (name.hasPrefix("_Z") || name.hasPrefix("_R")) && !standard.contains(where: name.hasPrefix)
+      let libraryPrefixes = ["_ZNSt", "_ZNKSt", "_ZSt", "_ZN3std", "_ZN4core", "_ZN5alloc"]
+      return (name.hasPrefix("_Z") || name.hasPrefix("_R")) && !libraryPrefixes.contains(where: name.hasPrefix)
     }
     guard isGo else { return true }
     let path = name.utf8.prefix { $0 != UInt8(ascii: "[") && $0 != UInt8(ascii: ":") }

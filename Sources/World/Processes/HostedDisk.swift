@@ -15,19 +15,20 @@ package final class HostedDisk {
     /// The inode number of the file to sync, or 0 for all files.
     var inode: UInt64 = 0
     var isShared = false
-    /// The number of the latest change on each target disk when the sync began.
+    /// For each disk that the sync covers, the sequence number of the latest change when the sync began.
     var upTo: [UInt64] = []
     var isDataOnly = false
     var error: Int32 = 0
   }
 
-  /// The interval at which mapped files are compared with the model, so that background writeback also covers them.
+  /// The interval at which memory-mapped files are scanned for changes, so that simulated writeback also covers
+  /// them.
   private static let mappingInterval = Nanoseconds.seconds(5)
 
   package let directory: NodeDirectory
   /// The volumes shared with other machines. Their syncs and errors are attributed to this disk.
   package var shared: [SharedVolume] = []
-  /// An empty model used for resets, or nil if this run cannot lose data.
+  /// The empty file system model from which `model` is rebuilt, or nil if this run cannot lose data.
   private let emptyModel: FileSystem?
   private var model: FileSystem?
   private var nodes: [UInt64: FileSystem.Node] = [:]
@@ -37,8 +38,8 @@ package final class HostedDisk {
   private var startedSyncs: [Sync] = []
   private var syncs: [UInt64: Sync] = [:]
   private var generation: UInt64 = 0
-  /// Whether the setup command is running. Setup is rerun after a crash, so it has no trigger points and loses no
-  /// data.
+  /// Whether the node's setup command is running. Setup is rerun after a crash, so it neither triggers faults nor
+  /// loses data.
   package private(set) var isBeingSetUp = false
   package var isFull = false
   package var clock = Instant.zero {
@@ -65,8 +66,8 @@ package final class HostedDisk {
 
   var tracksChanges: Bool { model != nil || shared.contains(where: \.disk.tracksChanges) }
 
-  /// Whether any change is not yet durable. Checks the content of mapped files, because many are mapped only for
-  /// reading.
+  /// Whether any change is not yet durable. A memory-mapped file counts only if its content actually changed,
+  /// because many files are mapped only for reading.
   var hasUnsyncedChanges: Bool {
     guard var model else { return false }
     if model.isClean { readMappings(into: &model) }
@@ -75,7 +76,7 @@ package final class HostedDisk {
 
   // MARK: Incarnations
 
-  /// Rebuilds the model from the current files and treats them all as durable.
+  /// Rebuilds the file system model from the current files and treats them all as durable.
   package func makeDurable() {
     isBeingSetUp = false
     closeMappings()
@@ -125,7 +126,7 @@ package final class HostedDisk {
     syncs = [:]
   }
 
-  /// Applies a power loss to the files, and returns a description of each loss.
+  /// Applies a power loss to the files, and returns a description of each lost change.
   package func losePower(keeping survival: Survival, mayLose: ((String) -> Bool)? = nil) -> [String] {
     guard let current = model else { return [] }
     let state = current.crash(keeping: survival, base: directory.base, mayLose: mayLose)
@@ -134,7 +135,7 @@ package final class HostedDisk {
     return state.losses.map(\.sentence)
   }
 
-  /// Returns the states that a process crash or a power loss could leave at this moment.
+  /// Returns the disk states that a process crash or a power loss could leave at this moment.
   ///
   /// - Parameter parts: the number of states in which only some unsynced changes survive.
   func crashStates(parts: Int) -> [CrashPoint.State] {
@@ -150,7 +151,8 @@ package final class HostedDisk {
     }
   }
 
-  /// Corrupts one matching file and returns a description of the damage, or nil if no file matches.
+  /// Corrupts a random file that matches `damage`, and returns a description of the corruption. Returns nil if no
+  /// file matches.
   package func damage(_ damage: Damage, seed: UInt64) -> String? {
     guard var model else { return nil }
     var generator = Digest()
@@ -204,12 +206,12 @@ package final class HostedDisk {
     if change.kind == VT_SYNC_BEGUN { return beginSync(change) }
     guard change.is_shared else { return apply(change) }
     // Shared volumes have disjoint inode numbers, and each ignores unknown ones.
-    for volume in shared where change.kind != VT_CREATED || volume.disk.mayHave(change.name) {
+    for volume in shared where change.kind != VT_CREATED || volume.disk.mayContain(change.name) {
       volume.disk.apply(change)
     }
   }
 
-  private func mayHave(_ name: vt_name) -> Bool { name.directory == 0 || nodes[name.directory] != nil }
+  private func mayContain(_ name: vt_name) -> Bool { name.directory == 0 || nodes[name.directory] != nil }
 
   private func apply(_ change: vt_change) {
     guard model != nil else { return }
@@ -244,7 +246,8 @@ package final class HostedDisk {
     return FileSystem.Entry([UInt8](UnsafeRawBufferPointer(start: text, count: strlen(text))), in: directory)
   }
 
-  /// Updates the model with the content of the mapped file `only`, or of all mapped files if it is nil.
+  /// Copies the contents of memory-mapped files into the file system model. If `only` is set, copies just that
+  /// file.
   private func readMappings(of only: FileSystem.Node? = nil, into model: inout FileSystem) {
     for (node, file) in mapped.sorted(by: <) where node == only ?? node && file >= 0 {
       model.update(node, to: NodeDirectory.content(of: file))
@@ -308,8 +311,8 @@ package final class HostedDisk {
     if sync.error == EIO { model?.failSync(node, upTo: upTo) }
   }
 
-  /// Removes a completed sync and returns its machine-assigned ID and its `errno` or 0. Returns nil if no thread
-  /// waits for it.
+  /// Removes a completed sync, and returns its ID on the machine and its `errno` (0 for success). Returns nil if no
+  /// thread is waiting for the sync.
   package func takeResult(of token: WriteToken) -> (number: UInt64, error: Int32)? {
     guard let sync = syncs.removeValue(forKey: token.rawValue), let number = sync.number else { return nil }
     return (number, sync.error)

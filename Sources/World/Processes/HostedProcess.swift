@@ -1,8 +1,8 @@
 import Foundation
 
-/// Runs unmodified programs, one turn at a time.
+/// A machine that runs unmodified programs in turns. In each turn, the programs run until they all block.
 package protocol HostedMachine: AnyObject {
-  /// Starts a program, which runs in the next turn.
+  /// Starts a program. It begins executing the next time that the machine runs its programs.
   ///
   /// - Parameters:
   ///   - seed: determines all random numbers that the program obtains from the system.
@@ -11,13 +11,15 @@ package protocol HostedMachine: AnyObject {
   /// - Throws: an error whose description names the executable file.
   func start(_ command: ProcessCommand, seed: UInt64, hasInput: Bool, mergesOutput: Bool) throws
     -> any HostedProcess
-  /// Runs the programs until all of them block. Both times are in nanoseconds and do not advance during the call.
+  /// Runs the programs until all of them block. The clock values are in nanoseconds and do not advance during the
+  /// call.
   ///
   /// - Parameters:
   ///   - monotonic: the monotonic time, which must not decrease.
   ///   - wall: the wall-clock time since 1970.
   func run(monotonic: Int64, wall: Int64) -> ProcessTurn
-  /// Returns the candidate paths of executables and scripts started since the last call.
+  /// Returns the paths of the executables that were started since the last call. The result includes any of their
+  /// arguments that may be script paths.
   func takeStartedFiles() -> [String]
 }
 
@@ -36,8 +38,8 @@ package protocol HostedProcess: AnyObject {
   func takeLines() -> [[UInt8]]
   /// Returns the lines written to standard error since the last call.
   func takeErrors() -> [String]
-  /// Sends a signal, which is delivered in the next turn, and returns the receiver's name. Works only on isolated
-  /// machines.
+  /// Sends a signal, and returns the name of the receiving process. The signal is delivered when the machine next
+  /// runs. Works only on isolated machines.
   func signal(_ number: Int32) -> String
 }
 
@@ -69,7 +71,7 @@ package struct ProcessCommand: Hashable, Sendable {
   }
 }
 
-/// The reason why a process terminated. `description` is a phrase that follows the process name.
+/// The reason why a process terminated. Messages append its `description` to the process name to form a sentence.
 package enum ProcessEnd: Equatable, CustomStringConvertible {
   case exited(Int32)
   case killed(signal: Int32)
@@ -79,12 +81,12 @@ package enum ProcessEnd: Equatable, CustomStringConvertible {
   case exceeded(limit: String)
   case killedOutside
 
-  /// The name of the Faultline or host limit that terminated the process, or nil if the program itself is the
-  /// cause.
+  /// The name of the limit, imposed by Faultline or by the host, that caused the process to be terminated. Nil if
+  /// the program itself caused the termination.
   package var limit: String? {
     switch self {
     case .exited, .killed: nil
-    case .computeTimeout: "computing without a system call"
+    case .computeTimeout: "the CPU time between system calls"
     case .blocked(let call): "waiting in \(call)"
     case .exceeded(let limit): "the \(limit) of a node"
     case .killedOutside: "the host"
@@ -94,9 +96,9 @@ package enum ProcessEnd: Equatable, CustomStringConvertible {
   package var description: String {
     switch self {
     case .exited(let code): "ended with exit code \(code)"
-    case .killed(let signal): "was ended by signal \(signal) (\(String(cString: strsignal(signal))))"
+    case .killed(let signal): "was terminated by signal \(signal) (\(String(cString: strsignal(signal))))"
     case .computeTimeout:
-      "used too much CPU time without a system call: it may be in an infinite loop or busy-waiting for another thread"
+      "used too much CPU time without making a system call: it may be in an infinite loop or busy-waiting"
     case .blocked(let call):
       "was blocked in the system call \(call), in a way that is not supported on virtual time"
     case .exceeded(let limit): "exceeded the node's `limits.\(limit)`"
@@ -111,7 +113,7 @@ package struct ProcessTurn {
   /// The monotonic time in nanoseconds at which a process must run next, or nil if only input can wake one.
   package let next: Int64?
   package var readsWall = false
-  /// Whether the turn halted at a trigger point before all threads blocked.
+  /// Whether the machine stopped early because a thread reached a fault trigger.
   package var isHalted = false
   /// Whether a write failed because the disk is full.
   package var lacksSpace = false

@@ -29,7 +29,8 @@ package struct MachineImage: Hashable, Sendable {
   /// The directories that a power loss empties.
   private static let temporaryDirectories = ["/tmp", "/run"]
   static let assertionDirectory = "/run/assertions"
-  /// The path of a script that requests a number of fault-free seconds. Exists only if `runsTemplates` is set.
+  /// The path of the script that programs run to pause fault injection for a given number of seconds. Exists only
+  /// if `runsTemplates` is set.
   package static let stopFaultsProgram = "/dev/stop-faults"
   package static let environment = [
     "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": workingDirectory,
@@ -74,8 +75,8 @@ package struct MachineImage: Hashable, Sendable {
       && !reserved.contains { path.isWithin($0) || $0.isWithin(path) }
   }
 
-  /// Returns mounts that expose the given host paths at the same locations, or nil if one would hide a reserved
-  /// directory.
+  /// Returns the mounts that make each host path available at the same path inside the machine. Returns nil if one
+  /// of the mounts would hide a reserved directory.
   package static func mounts(showing paths: [String]) -> [Mount]? {
     let needed = Set(paths).filter { path in !(CommandResolver.software + ["/etc"]).contains(where: path.isWithin) }
     let hides = needed.contains { path in
@@ -114,8 +115,8 @@ package struct MachineImage: Hashable, Sendable {
     return privileges.allows(real) || resolvedPath(real).map(hostView.shows) == true ? real : nil
   }
 
-  /// Returns the host file that a machine path depends on. For any file of a container image, this is the image's
-  /// `record`.
+  /// Returns the host file that a machine path depends on. For a file in a container image, returns the image's
+  /// cache record (`ContainerImage.record`).
   package func origin(of machinePath: String) -> String? {
     let real = hostPath(of: machinePath)
     guard let image = container?.image, real?.isWithin(image.files.root) == true else { return real }
@@ -124,7 +125,7 @@ package struct MachineImage: Hashable, Sendable {
 
   func isMounted(_ machinePath: String) -> Bool { mounts.contains { machinePath.isWithin($0.machinePath) } }
 
-  /// The paths of all entries, relative to the root. Disk faults do not affect them.
+  /// The paths of the image's file system entries, relative to the root. Disk faults do not affect these entries.
   package var paths: Set<String> { Set(entries.map(\.path)) }
 
   /// Empties the temporary directories of the machine at `root`.
@@ -152,7 +153,7 @@ package struct MachineImage: Hashable, Sendable {
   /// The first mount source that does not exist on the host, if any.
   package var missingMount: String? { mounts.first { !FileManager.default.fileExists(atPath: $0.real) }?.real }
 
-  /// The generated files that replace the host's versions, keyed by path.
+  /// The content of the generated system files, such as `/etc/hosts`, keyed by path.
   private var files: KeyValuePairs<String, String> {
     [
       "/etc/hosts": "127.0.0.1 localhost\n" + hosts.map { "\(SocketAddress.text($0.ip)) \($0.name)\n" }.joined(),
@@ -226,11 +227,11 @@ package struct MachineImage: Hashable, Sendable {
     for device in ["null", "zero", "full", "random", "urandom", "tty"] {
       add(VT_MOUNT, "/dev/\(device)", "/dev/\(device)")
     }
-    func isOwn(_ path: String) -> Bool {
+    func isMachineProvided(_ path: String) -> Bool {
       container == nil || ContainerFiles.reservedPaths.contains(where: path.isWithin)
     }
-    for (path, text) in files where isOwn(path) { add(VT_FILE, path, text) }
-    for (path, target) in Self.symlinks where isOwn(path) { add(VT_SYMLINK, path, target) }
+    for (path, text) in files where isMachineProvided(path) { add(VT_FILE, path, text) }
+    for (path, target) in Self.symlinks where isMachineProvided(path) { add(VT_SYMLINK, path, target) }
     for path in [Self.workingDirectory, "/dev/pts", "/sys/block"] { add(VT_DIRECTORY, path) }
     guard container == nil else { return entries }
     if hostView.shows("/etc") {

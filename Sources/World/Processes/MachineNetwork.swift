@@ -4,8 +4,8 @@ import FaultlineSockets
 
 /// Executes the socket calls of an isolated machine's programs on its network stack.
 package final class MachineNetwork {
-  /// The advertised and actual addresses of the DNS server. As in Docker, it listens on another port so that
-  /// programs can bind port 53.
+  /// The advertised and actual addresses of the DNS server. As in Docker, the server is advertised on port 53 but
+  /// listens on a different port, so that programs can bind port 53 themselves.
   package static let nameServer = (
     shown: SocketAddress(ip: 0x7F00_000B, port: 53), bound: SocketAddress(ip: 0x7F00_000B, port: 61_053)
   )

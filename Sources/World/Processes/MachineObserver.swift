@@ -18,8 +18,8 @@ package final class WatchedTriggers {
   package static let maxFunctions = 64
 
   fileprivate var watches: [Watch] = []
-  /// The function names of all planned triggers. Needed in advance, because breakpoints are set when a file is
-  /// loaded.
+  /// The names of all functions that the planned fault triggers refer to. They must be known in advance, because
+  /// breakpoints are set when an executable or library is loaded.
   fileprivate let functions: [String]
   /// For each function, the number of planned triggers that have not fired.
   fileprivate var open: [Int]
@@ -57,7 +57,8 @@ package final class WatchedTriggers {
           : "similar names: \(similar.joined(separator: ", "))"
         return "\(start): no loaded executable or library defines this function; \(hint)"
       }
-      return "\(start): the run had \(watch.seen == 0 ? "none" : "only \(HumanFormat.count(UInt64(watch.seen)))")"
+      let count = HumanFormat.count(UInt64(watch.seen), "matching event")
+      return "\(start): the run had \(watch.seen == 0 ? "no matching event" : "only \(count)")"
     }
   }
 }
@@ -69,7 +70,8 @@ package final class MachineObserver {
   private let triggers: WatchedTriggers
   package var disk: HostedDisk?
   package var errors: [CallError] = []
-  /// The number of partial crash states per crash point, or nil if crash points are not recorded.
+  /// The number of disk states with partial data loss to sample at each crash point, or nil if crash points are not
+  /// recorded.
   package var crashStates: Int?
   /// The coverage probes, or nil if function and system call observations are not recorded.
   package var probes: FunctionProbes?
@@ -81,13 +83,13 @@ package final class MachineObserver {
   private var counts: [FaultTrigger.Event: Int] = [:]
 
   // Results that the owner drains after each turn.
-  package var news: [SystemNotification] = []
+  package var notifications: [SystemNotification] = []
   /// Pending lines for the output log.
   package var notes: [String] = []
   package var crashPoints: [CrashPoint] = []
   package var observations: [ProcessObservation.Event] = []
-  /// Whether an error was injected into a call. Includes short writes, which a program may treat as a full disk and
-  /// exit on.
+  /// Whether an error was injected into a system call. Short writes count as errors, because a program may
+  /// interpret one as a full disk and exit.
   package var hasFailedCall = false
 
   package init(of node: NodeID = NodeID(0), _ triggers: WatchedTriggers = WatchedTriggers()) {
@@ -160,7 +162,7 @@ package final class MachineObserver {
       observations.append(.call(call, path: String(cString: point.path)))
     }
     let lines = output.lines(after: UnsafeRawBufferPointer(start: point.bytes, count: point.count))
-    let before = news.count
+    let before = notifications.count
     for (position, watch) in triggers.watches.enumerated()
     where watch.trigger.nodes.contains(node) && watch.seen < watch.trigger.nth {
       var count = 0
@@ -174,16 +176,16 @@ package final class MachineObserver {
       }
       guard count > 0, !watch.trigger.needsUnsynced || disk?.hasUnsyncedChanges == true else { continue }
       triggers.watches[position].seen += count
-      if watch.seen + count >= watch.trigger.nth { news.append(.reached(watch.number)) }
+      if watch.seen + count >= watch.trigger.nth { notifications.append(.reached(watch.number)) }
     }
-    guard news.count > before else { return false }
+    guard notifications.count > before else { return false }
     let stack = StackTrace.functions(of: point).joined(separator: " ← ")
     notes.append("(fault triggered \(point.summary)" + (stack.isEmpty ? ")" : ", in \(stack))"))
     return true
   }
 
-  /// Records a crash point before and after each disk change, and after each send, which may reveal state to a
-  /// peer.
+  /// Records a crash point before and after each disk change. Also records one after each network send, because a
+  /// send may reveal state to a peer.
   private func list(_ call: FaultTrigger.Call, _ point: vt_trigger_point, parts: Int) {
     guard FaultTrigger.Call.changes.contains(call) || call == .send && point.is_after else { return }
     let event: FaultTrigger.Event = point.is_after ? .after([call]) : .before([call])
@@ -196,7 +198,7 @@ package final class MachineObserver {
     guard let call = point.call,
       let error = errors.last(where: { $0.calls.contains(call) && point.matches($0.path) })
     else { return 0 }
-    news.append(.callFailed)
+    notifications.append(.callFailed)
     hasFailedCall = true
     let outcome = error.outcome == .short ? "writes only half of its bytes" : "fails with \(error.outcome.rawValue)"
     // Limit the log, because a program may retry the call forever.

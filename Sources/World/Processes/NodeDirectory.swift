@@ -19,7 +19,7 @@ package final class NodeDirectory {
   let base: String
   private let fixed: Set<String>
   private var providedPaths: Set<String>
-  /// The files that a container image provides on an empty disk.
+  /// The files from the container image with which an empty disk is initially populated.
   private let initial: [SavedFile]
 
   /// Wraps the directory at `path`. `fixed` lists the relative paths of files and directories that are never
@@ -32,17 +32,18 @@ package final class NodeDirectory {
     self.fixed = fixed
   }
 
-  /// Converts a root-relative path to the form that programs use: relative to the working directory, or else
-  /// absolute.
+  /// Converts a root-relative path for display. Paths inside the working directory become relative to it, and all
+  /// other paths become absolute.
   func displayPath(_ path: String) -> String {
     path.hasPrefix(base) ? String(path.dropFirst(base.count)) : "/" + path
   }
-  /// Whether a program created the file in a data location: the working directory, or anywhere in a container.
+  /// Whether `path` is a data file that a program created. Outside a container, only files in the working directory
+  /// count.
   func hasData(at path: String) -> Bool {
     (path.hasPrefix(base) || !initial.isEmpty) && !providedPaths.contains(path) && !fixed.contains(path)
   }
 
-  /// Reads a whole file. Skips holes, because servers preallocate large files.
+  /// Reads a whole file, skipping the holes in sparse files. This matters because servers preallocate large files.
   static func content(of file: Int32) -> SparseBytes {
     let size = SparseBytes.pageSize
     let seekData = Int32(3)
@@ -60,7 +61,8 @@ package final class NodeDirectory {
     return content
   }
 
-  /// Adds all files to an empty model as durable files. Returns their nodes, keyed by inode number.
+  /// Adds all files to an empty file system model as durable files. Returns each file's ID in the model, keyed by
+  /// inode number.
   func read(into model: inout FileSystem) -> [UInt64: FileSystem.Node] {
     var nodes: [UInt64: FileSystem.Node] = [:]
     walk(before: { found in
@@ -112,8 +114,8 @@ package final class NodeDirectory {
     })
   }
 
-  /// Creates or replaces a file, owned by the owner of its directory. Returns the inode numbers of the file and the
-  /// directory.
+  /// Creates or replaces a file, which inherits its directory's owner. Returns the inode numbers of the file and
+  /// the directory.
   ///
   /// - Parameter subdirectory: the name of an immediate subdirectory, with a leading slash.
   func create(_ name: String, in subdirectory: String, _ text: String) throws -> (file: UInt64, directory: UInt64) {
@@ -141,7 +143,8 @@ package final class NodeDirectory {
     fileprivate let path: [Name]
     fileprivate let mode: mode_t
     fileprivate let content: SparseBytes
-    /// The modification time that programs see, in seconds since 1970; nil for the virtual time of the copy.
+    /// The modification time that programs see, in seconds since 1970. If nil, they see the virtual time at which
+    /// the file was copied.
     var modified: Int?
 
     fileprivate var text: String { String(decoding: Array(path.joined(separator: "/".utf8)), as: UTF8.self) }
@@ -162,7 +165,8 @@ package final class NodeDirectory {
     return (files, hasHardLinks)
   }
 
-  /// Replaces all files with a snapshot of a directory that has the same fixed entries.
+  /// Replaces the directory's contents with the saved `files`. They must have been saved from a directory with the
+  /// same `fixed` paths as this one.
   func restore(_ files: [SavedFile]) {
     func visit(_ file: SavedFile, _ body: (Int32, [CChar]) -> Void) {
       let directory = openDirectory(file.path.dropLast())

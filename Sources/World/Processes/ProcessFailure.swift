@@ -13,7 +13,7 @@ package struct ProcessFailure: Error, Sendable {
   }
 
   package let cause: Cause
-  /// A description of the failure, as a phrase that follows the host name.
+  /// A description of the failure. Messages append it to the host name to form a sentence.
   package let detail: String
 
   package init(violating invariant: StaticString, _ detail: String) {
@@ -26,8 +26,9 @@ package struct ProcessFailure: Error, Sendable {
     self.detail = detail
   }
 
-  /// This failure, attributed to a client if its cause is the program.
-  package var ofClient: ProcessFailure {
+  /// A copy of this failure that blames a client instead of the program under test. Failures with any other cause
+  /// are unchanged.
+  package var attributedToClient: ProcessFailure {
     if case .program = cause { ProcessFailure(brokenClient: detail) } else { self }
   }
 
@@ -40,13 +41,13 @@ package struct ProcessFailure: Error, Sendable {
 /// A system call that was rejected because it is not supported on virtual time.
 package struct RejectedCall: Sendable {
   package let name: String
-  /// The number of traced calls that the program made after the rejection.
+  /// The number of traced system calls that the program made after the rejected call.
   let laterCalls: UInt64
-  /// The virtual time from the rejection to the program's last traced call.
+  /// The virtual time between the rejected system call and the program's last traced system call.
   let age: Nanoseconds
 
-  /// Whether the rejection is recent enough to explain an exit. A program without a fallback exits soon after the
-  /// error.
+  /// Whether the system call was rejected recently enough to explain the program's exit. Older rejections are
+  /// unlikely causes, because a program that cannot do without the call exits soon after it fails.
   package var isRecent: Bool { laterCalls <= 200 && age <= .seconds(1) }
 }
 
@@ -61,13 +62,15 @@ package struct ProcessCrash: Sendable {
 
   /// The help text of the scenario key that allows crashes.
   package static let allowCrashesHelp =
-    "Regular expressions for crashes and sanitizer reports that do not violate `safety`. They are matched against a description such as `helper died of SIGABRT`, or the first line of a report, such as `WARNING: DATA RACE`."
+    "The crashes and sanitizer reports to allow without violating `safety`, as regular expressions. Each is "
+    + "matched against a crash description, such as `helper died of SIGABRT`, or the first line of a report, "
+    + "such as `WARNING: DATA RACE`."
 
   /// A description such as `python3 died of SIGSEGV`, or the first line of the sanitizer report.
   package let description: String
-  /// The fatal signal, or nil for a sanitizer report.
+  /// The signal that killed the process, or nil if the crash was detected from a sanitizer report.
   let signal: Int32?
-  /// Whether the program's main process crashed, which terminates all others.
+  /// Whether the program's main process crashed, which terminates the whole program.
   package let endsProgram: Bool
 
   /// Creates a crash from a fatal signal. Returns nil for a signal that does not indicate a bug, such as SIGTERM.
@@ -98,18 +101,19 @@ package struct ProcessCrash: Sendable {
 
 /// A program's most recent output lines, used to explain why it terminated.
 package struct RecentOutput: Sendable {
-  /// The number of lines kept. Large, because a Go panic prints all goroutine stacks after the error message.
+  /// The maximum number of output lines to keep. The limit is high because a Go panic prints all goroutine stacks
+  /// after the error message.
   private static let maxLines = 2_000
-  /// The maximum age of lines that are considered relevant to an exit.
+  /// The maximum age of an output line that can explain an exit.
   private static let maxAge = Nanoseconds.seconds(5)
-  /// The maximum age of lines that are considered relevant to a crash. Short, because a crash has no shutdown phase
-  /// and earlier lines may come from other processes.
+  /// How long before a crash a line of output may have been printed and still be reported as its cause. The limit
+  /// is short, because a crash has no shutdown phase and earlier lines may come from other processes.
   private static let maxAgeAtCrash = Nanoseconds.milliseconds(500)
 
   private var lines: ArraySlice<(text: String, at: Instant)> = []
 
-  /// Whether any line reported that a certificate is not yet valid. Servers then keep running but cannot serve
-  /// requests.
+  /// Whether the program logged that a certificate is not yet valid. A server with this error keeps running but
+  /// cannot serve requests.
   package private(set) var hasRejectedCertificate = false
 
   package init() {}
@@ -141,7 +145,8 @@ package struct RecentOutput: Sendable {
   private static let likelyReason = TextPattern(
     known: #"(?i)\b(?:error|fatal|failed|cannot|can't|could not|couldn't|unable|denied|invalid|no such)\b"#)
 
-  /// Returns the line that most likely explains the termination, followed by the last line if it differs.
+  /// Returns the line of output that most likely explains why the process terminated, followed by the last line of
+  /// output if that is a different line.
   private func reason(since start: Instant) -> [String] {
     let recent = lines.filter { $0.at >= start }.map { String($0.text.prefix(400)) }
     let informative = recent.filter { !Self.noise.matches($0) }
@@ -154,8 +159,8 @@ package struct RecentOutput: Sendable {
     return [best, last]
   }
 
-  /// Hints for error messages about features that a machine lacks, each with the name of the limit. A hint without
-  /// a limit indicates a mistake in the scenario.
+  /// Hints to show when a program's error message matches `pattern`. `limit` names the Faultline limitation that
+  /// caused the error, or is nil if the cause is a mistake in the scenario.
   private static let hints: [(pattern: TextPattern, limit: String?, sentence: String)] = [
     (
       #"(?i)\b(be|as|needs?|requires?) (root|superuser)|operation not permitted|\b(set(res|re|e)?[ug]id|chown)\b"#,
@@ -183,7 +188,10 @@ package struct RecentOutput: Sendable {
     ),
     (
       #"(?i)no module named|cannot (find module|load such file|open shared object)|ENOENT|FileNotFoundError"#, nil,
-      "On the host, a node can read only /usr, /opt, /etc and its `mounts`. A server can also read the scenario's directory, and a Maelstrom node its program's directory"
+      """
+      On the host, a node can read only /usr, /opt, /etc and its `mounts`. A server can also read the \
+      scenario's directory, and a Maelstrom node can read its program's directory
+      """
     ),
   ].map { (TextPattern(known: $0), $1, $2) }
 
@@ -199,12 +207,13 @@ package struct RecentOutput: Sendable {
       ["had a process that crashed: \(crash.description)"], rejected, hints: [], since: now - Self.maxAgeAtCrash)
   }
 
-  /// Describes the unexpected termination of a program.
+  /// Returns the failure to report when a program terminates unexpectedly.
   ///
   /// - Parameters:
-  ///   - subject: a prefix for the description of the termination.
+  ///   - subject: text to insert before the description of how the program terminated.
   ///   - remarks: additional sentences about possible causes.
-  ///   - isIsolated: whether the program runs on an isolated machine. Hints apply only in that case.
+  ///   - isIsolated: whether the program runs on an isolated machine. Troubleshooting hints are added only if it
+  ///     does.
   package func failure(
     after end: ProcessEnd, and rejected: RejectedCall?, subject: String = "", remarks: [String] = [],
     isIsolated: Bool, at now: Instant

@@ -2,8 +2,8 @@ import CFaultlineVirtualTime
 import Foundation
 import Synchronization
 
-/// Runs one program in real time, on platforms that do not support virtual time. The simulation waits for the real
-/// clock before each turn. Runs are not deterministic.
+/// Runs one program in real time, on platforms that do not support virtual time. Before each of the program's
+/// turns, the simulation waits for the real clock to catch up. Runs are not deterministic.
 package final class RealTimeMachine: HostedMachine {
   /// The real start time of the run, shared by all processes.
   package final class Start: Sendable {
@@ -39,7 +39,7 @@ package final class RealTimeMachine: HostedMachine {
   {
     precondition(
       process == nil && hasInput && !mergesOutput,
-      "real time supports only one process, with standard input and separate output streams")
+      "a real-time machine supports only one process, with standard input and separate output streams")
     let started = try RealTimeProcess(command, directory: directory)
     process = started
     startedFiles += command.arguments

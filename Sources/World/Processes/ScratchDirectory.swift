@@ -18,7 +18,7 @@ package final class ScratchDirectory {
 
   private static let prefix = "faultline-"
 
-  /// Removes the directories of processes that were killed.
+  /// Removes the scratch directories left behind by Faultline processes that were killed.
   private static func removeLeftovers(in parent: String) {
     for name in (try? FileManager.default.contentsOfDirectory(atPath: parent)) ?? [] where name.hasPrefix(prefix) {
       // Other directories have a UUID after the prefix, whose first eight characters can also be digits.

@@ -48,7 +48,8 @@ enum StackTrace {
   }
 }
 
-/// A rule for computing the caller's stack pointer from the registers. The default applies at function entry.
+/// A rule for computing the caller's stack pointer from the registers. The default values describe the state at the
+/// entry of a function.
 private struct FrameRule {
   /// Whether `offset` is relative to `rbp` rather than `rsp`.
   var usesFramePointer = false

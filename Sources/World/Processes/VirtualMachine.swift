@@ -9,14 +9,15 @@ package struct MachineLimits: Hashable, Sendable {
   package var memory: UInt64 = 4 << 30
   /// The maximum number of threads. A zombie process counts as one thread until it is reaped.
   package var threads = 2_000
-  /// The number of seconds of computing without a system call, or of blocking in the kernel, after which a program
-  /// is considered hung.
+  /// The hang timeout in seconds. A program is considered hung if a thread runs this long without making a system
+  /// call, or blocks in the kernel for this long.
   package var hangTimeout = 10
 
   package init() {}
 }
 
-/// A machine whose programs run on virtual time. The same seeds, and the same input at the same times, give the same output.
+/// A machine whose programs run deterministically on virtual time. Their output depends only on the seeds, the
+/// input and the timing of the input.
 ///
 /// ptrace allows only one thread to control a process, so a machine and its programs must be used only from the
 /// thread that created the machine.
@@ -127,7 +128,7 @@ package final class VirtualMachine: HostedMachine {
       }
   }
 
-  /// The prefix of the approximation message for a sync of a file outside the simulated disk.
+  /// The prefix of the warning that is recorded when a program syncs a file outside the simulated disk.
   package static let syncOutsideDiskPrefix = VT_SYNC_OUTSIDE_DISK
 
   private static func failure(of make: () throws -> VirtualMachine) -> String? {
@@ -146,8 +147,8 @@ package final class VirtualMachine: HostedMachine {
     return try VirtualProcess(command, on: self, seed: seed, hasInput: hasInput, mergesOutput: mergesOutput)
   }
 
-  /// Returns the executables started since the last call, and their arguments as paths, because any of them may be
-  /// a script.
+  /// Returns the paths of the executables started since the last call. Also returns each argument as a path,
+  /// because it may name a script.
   package func takeStartedFiles() -> [String] { take(VT_STARTED_FILES) }
   /// Returns the system calls logged since the last call, in strace notation.
   package func takeCalls() -> [String] { take(VT_CALLS) }
@@ -161,7 +162,7 @@ package final class VirtualMachine: HostedMachine {
     }
   }
 
-  /// Returns the lines that programs sent through the assertion library or file since the last call.
+  /// Returns the assertion messages that programs reported since the last call.
   package func takeAssertions() -> [String] {
     var bytes: UnsafePointer<CChar>?
     let count = vt_take(machine, VT_ASSERTIONS, &bytes)
@@ -170,10 +171,10 @@ package final class VirtualMachine: HostedMachine {
     }
   }
 
-  /// Reseeds all subsequent random numbers of the programs.
+  /// Reseeds the random number generators of all programs on the machine.
   package func reseed(_ seed: UInt64) { vt_reseed(machine, seed) }
 
-  /// The machine's processes as stopped between turns, sorted by PID.
+  /// The machine's processes, sorted by PID. Valid until the machine runs again.
   package var processes: [StoppedProcess] {
     var threads = [vt_thread](repeating: vt_thread(), count: vt_list_threads(machine, nil, 0))
     vt_list_threads(machine, &threads, threads.count)
@@ -200,7 +201,8 @@ package final class VirtualMachine: HostedMachine {
   /// Sets whether the disk is full. Files on a full disk cannot grow.
   package func setDisk(isFull: Bool) { vt_set_disk_full(machine, isFull) }
 
-  /// Delivers new socket events to the programs for their next turn. Returns false if there are none.
+  /// Delivers new socket events to the programs, waking any threads that wait for them. Returns false if there are
+  /// no new events.
   package func wakeSockets() -> Bool {
     let changed = network?.stack.takeChangedSockets() ?? []
     for socket in changed { vt_wake_socket(machine, Int32(socket)) }
@@ -212,8 +214,8 @@ package final class VirtualMachine: HostedMachine {
     let state = vt_run(machine, monotonic, wall)
     let nondeterminism: String? =
       switch state.nondeterminism {
-      case VT_INTERRUPTED: "was interrupted while computing without a system call"
-      case VT_RANDOM_ADDRESSES: "has randomized addresses, because the host does not allow disabling ASLR"
+      case VT_INTERRUPTED: "was preempted after running too long between system calls"
+      case VT_RANDOM_ADDRESSES: "has randomized memory addresses, because the host does not allow disabling ASLR"
       default: nil
       }
     return ProcessTurn(
@@ -224,7 +226,7 @@ package final class VirtualMachine: HostedMachine {
   /// Completes a pending sync. `error` is an `errno`, or 0 for success.
   package func finish(_ sync: UInt64, error: Int32) { vt_finish_sync(machine, sync, error) }
 
-  /// Suspends the thread or goroutine at which the last turn halted. Returns false if there is none.
+  /// Suspends the thread or goroutine that just reached a fault trigger. Returns false if there is none.
   package func holdThread() -> Bool { vt_hold(machine) }
   package func releaseThreads() { vt_release_held(machine) }
 }

@@ -3,23 +3,24 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineWorld
 
-/// The interface through which other modules use a scenario's `identity` section.
+/// The settings of a companion: a second simulation, such as an identity system, that runs alongside the cluster.
+/// Other modules access a scenario's `identity` section through this protocol.
 package protocol CompanionSettings: Hashable, Sendable {
   static var keys: Section<Self> { get }
-  /// The fault types that the companion adds to a scenario. `measures` lists the measures that it adds.
+  /// The fault types that the companion simulation adds to a scenario.
   static var faults: [any Fault.Type] { get }
   static var measures: [Scenario.Measure] { get }
-  /// The names of the hosts that the companion adds.
+  /// The names of the hosts that the companion simulation adds.
   var hosts: [String] { get }
-  /// The reason why this build cannot run the companion; nil if it can.
-  var obstacle: String? { get }
+  /// The reason why this build cannot run the companion simulation; nil if it can.
+  var unmetRequirement: String? { get }
   func companion(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan, logs: Bool)
     -> any MeasuredCompanion
 }
 
 package protocol MeasuredCompanion: Companion {
   func figures(until end: Instant) -> [Figures]
-  /// A note on companion activity that may explain a failed expectation; nil if there is none.
+  /// A note on activity in the companion simulation that may explain a failed expectation; nil if there is none.
   var remark: String? { get }
 }
 
@@ -37,9 +38,11 @@ extension Scenario {
   }
 
   /// The reason why this host or build cannot run the scenario; nil if it can.
-  package var obstacle: String? { cluster.program.processes?.obstacle ?? identity?.settings.obstacle }
+  package var unmetRequirement: String? {
+    cluster.program.processes?.unmetRequirement ?? identity?.settings.unmetRequirement
+  }
 
-  /// Returns the simulation plan for a companion, with one program for each of `hosts.names`. Its disks never fail.
+  /// Returns the plan for a companion simulation, with one program for each of `hosts.names` and fault-free disks.
   package func companionPlan<P: Program>(seed: UInt64, programs: [P], _ telemetry: TelemetryPlan, logs: Bool)
     -> SimulationPlan<P>
   {

@@ -10,7 +10,7 @@ extension Format<Int> {
 }
 
 extension ProgramSettings {
-  /// Rejects a fanout that is not less than the number of nodes.
+  /// Throws unless the fanout (the number of peers that a node contacts) is less than the number of nodes.
   package static func validate(
     fanout: Int, _ field: Field?, _ cluster: FileLocation, nodes: Int
   ) throws(ScenarioError) {
@@ -23,7 +23,8 @@ extension ProgramSettings {
 }
 
 extension Scenario {
-  /// A workload with all operations in the first half of the run, so that the second half shows how they spread.
+  /// Returns a workload that issues all operations in the first half of the run, which leaves the second half for
+  /// their effects to propagate.
   package func scattered<Source: RequestSource>(_ source: Source, count: Int) -> Arrivals<Source> {
     Arrivals(
       source: source, pacing: .scattered(count: UInt64(count)), start: .zero,

@@ -23,22 +23,22 @@ extension Hosts {
     return trigger.describe(name(of:)) + (time == .zero ? "" : " from \(Units.text(time - .zero))")
   }
 
-  fileprivate func shortened(_ words: String) -> String {
-    words.unicodeScalars.count > 200 ? String(words.unicodeScalars.prefix(199)) + "…" : words
+  fileprivate func shortened(_ name: String) -> String {
+    name.unicodeScalars.count > 200 ? String(name.unicodeScalars.prefix(199)) + "…" : name
   }
 }
 
 extension Scenario {
   /// Describes an action whose selectors are resolved, with its parameters: `partition n1,n2 | n3,n4,n5`, `clock
   /// {nodes: n1, step: -30s}`.
-  package func words(of action: FaultAction) -> String {
+  package func faultDescription(of action: FaultAction) -> String {
     guard type(of: action.fault).showsSettings else { return action.fault.name(hosts) }
     return hosts.shortened(
       action.fault.written(FaultContext(hosts: hosts)).map { "\($0.key) \($0.value)" }.joined(separator: ", "))
   }
 
-  /// Describes what a fault does: the name of a fault that happens once, or the given branch of a repeating fault.
-  package func words(ofFault fault: Int, branch: Int) -> String {
+  /// Returns the name of a one-time fault. For a repeating fault, returns the name of the action at index `branch`.
+  package func faultDescription(ofFault fault: Int, branch: Int) -> String {
     guard case .repeating(let nemesis) = faults[fault].schedule else { return faults[fault].name }
     return nemesis.branches[branch].action.fault.name(hosts)
   }

@@ -5,14 +5,15 @@ package struct Figures: Hashable, Sendable {
   package let measure: Scenario.Measure
   /// The observations in ascending order, in the measure's unit: nanoseconds, percent, or a count.
   package let values: [Double]
-  /// Observations truncated by the end of the run, with their values at that time, in ascending order. Not included
-  /// in `values`.
+  /// The observations that were still in progress when the run ended, each with the value that it had reached, in
+  /// ascending order. They are not included in `values`.
   package let unfinished: [Double]
 
   /// Lower bounds for `values`, in ascending order. They differ from `values` if client requests were too
   /// infrequent for an exact measurement.
   package let lowest: [Double]
-  /// The maximum error of the longest observations due to infrequent client requests; nil if it is negligible.
+  /// The maximum measurement error of the largest observation, caused by gaps between client requests; nil if the
+  /// error is negligible.
   package let resolution: Double?
 
   package init(
@@ -26,8 +27,8 @@ package struct Figures: Hashable, Sendable {
     self.lowest = lowest?.sorted() ?? self.values
   }
 
-  /// Returns the range of values that the statistic could have with a longer run or more frequent client requests;
-  /// nil if there are no observations.
+  /// Returns lower and upper bounds for the statistic, or nil if there are no observations. The exact value can be
+  /// uncertain because some intervals were unfinished when the run ended, or ended between two client requests.
   package func range(_ statistic: Statistic) -> ClosedRange<Double>? {
     let endless = unfinished.map { _ in Double.infinity }
     guard let least = Figures(measure, lowest + unfinished).value(statistic),

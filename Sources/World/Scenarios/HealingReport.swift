@@ -1,7 +1,7 @@
 import FaultlineOutcomes
 import FaultlinePrimitives
 
-/// How a program repaired the faults of a run.
+/// A report on how a self-healing program diagnosed and repaired the faults of a run.
 package struct HealingReport: Hashable, Sendable {
   /// One occurrence of a fault.
   package struct Injection: Hashable, Sendable {
@@ -17,7 +17,8 @@ package struct HealingReport: Hashable, Sendable {
 
     /// The outcome for requests affected by the fault. Times are relative to the start of the fault.
     package enum Service: Hashable, Sendable {
-      /// There were too few requests, or the scenario does not expect this kind of fault to be healed.
+      /// The outcome is unknown, because there were too few requests or the scenario does not expect this kind of
+      /// fault to be healed.
       case unknown(lastFailure: Nanoseconds)
       /// Service was restored at some time between the last failure and the next success.
       case restored(ClosedRange<Nanoseconds>)
@@ -26,7 +27,7 @@ package struct HealingReport: Hashable, Sendable {
       case lost(degraded: Double)
     }
 
-    /// The time until the first request after which service was uninterrupted; nil if service was not restored.
+    /// The time from the start of the fault until requests succeeded consistently; nil if service was not restored.
     package var restored: Nanoseconds? { if case .restored(let time) = service { time.upperBound } else { nil } }
     package var isEvaluated: Bool { if case .unknown = service { false } else { true } }
 

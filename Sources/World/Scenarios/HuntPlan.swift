@@ -18,9 +18,9 @@ package struct HuntPlan: Hashable, Sendable {
   package var added: [Kind] = []
   package var removed: [Kind] = []
   /// Whether all faults of a run target the same minority of the nodes.
-  package var sparesMajority = false
+  package var targetsMinority = false
   /// The names of the nodes that are exempt from all faults except network-wide ones.
-  package var spared: [String] = []
+  package var exemptNodes: [String] = []
   /// The maximum wall-clock error that the hunt may introduce.
   package var clockError = Nanoseconds.milliseconds(200)
   /// Custom faults defined by the scenario, which a hunt injects alongside its built-in faults.

@@ -1,8 +1,8 @@
 import FaultlinePrimitives
 import FaultlineWorld
 
-/// Selects the schedule for a seed if the scenario uses mixed schedules. Time order, random priorities and random
-/// delays are equally likely, and their parameters are also random.
+/// Selects the event scheduling strategy for a seed. A `mixed` schedule picks time order, random priorities or
+/// random delays with equal probability, and also randomizes the strategy's parameters.
 extension Scenario.Schedule {
   private static let purpose = Purpose(161, "mixed-schedule")
 
@@ -15,7 +15,7 @@ extension Scenario.Schedule {
     func draw(_ number: UInt64, below bound: UInt64) -> UInt64 {
       choices.choose(purpose, Entities(number), 0, below: bound)
     }
-    /// Returns a uniformly chosen power of two in milliseconds, starting at 1 ms.
+    /// Returns a random duration of 2ⁿ milliseconds, where n is uniformly distributed over `0..<orders`.
     func length(_ number: UInt64, orders: UInt64) -> Nanoseconds {
       .milliseconds(Int64(1 << draw(number, below: orders)))
     }

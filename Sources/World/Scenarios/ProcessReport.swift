@@ -10,7 +10,7 @@ package struct CrashPoint: Hashable, Sendable {
   package struct State: Hashable, Sendable {
     /// The unsynced changes that survive a power loss; nil for a process crash.
     package let survival: Survival?
-    /// A hash that is equal for states of one node with identical files.
+    /// A hash of the file system state. Two states of a node have the same hash if their files are identical.
     package let identity: UInt64
 
     package init(survival: Survival?, identity: UInt64) {
@@ -20,7 +20,8 @@ package struct CrashPoint: Hashable, Sendable {
   }
 
   package let trigger: FaultTrigger
-  /// The states in order: after a process crash, after losing all unsynced changes, and then after partial losses.
+  /// The possible file system states, in this order: after a process crash, after losing all unsynced changes, and
+  /// after losing only some unsynced changes.
   package let states: [State]
   package var at = Instant.zero
 
@@ -37,7 +38,7 @@ package struct ProcessObservation: Hashable, Sendable {
     case call(FaultTrigger.Call, path: String)
     /// The first call of a function in a process.
     case function(String)
-    /// An assertion was satisfied, or the program reported progress toward one. A higher score means closer.
+    /// The program satisfied an assertion or reported progress toward one. A higher score means more progress.
     case progress(String, score: Double)
   }
 
@@ -62,7 +63,8 @@ package struct ProgramFile: Hashable, Sendable {
     self.functions = functions
   }
 
-  /// Returns the hash that identifies a function in a search.
+  /// Returns the hash that represents a call of the named function when a search tracks which program behaviors it
+  /// has seen.
   package static func behavior(of function: String) -> UInt64 {
     var digest = Digest()
     digest.fold(bytes: Array(function.utf8))
@@ -75,7 +77,7 @@ package struct HealthRecord: Sendable {
   package let process: Int
   /// The maximum delay between the node's recovery and a passing health check.
   package let delay: Nanoseconds
-  /// The time of each check, with a clause that describes the command's failure, if any.
+  /// The time of each health check, with a description of the failure if the check failed.
   package var results: [(at: Instant, failure: String?)] = []
 
   package init(process: Int, delay: Nanoseconds) {
@@ -84,7 +86,7 @@ package struct HealthRecord: Sendable {
   }
 }
 
-/// A server exit that no fault forced and that the scenario allows.
+/// A server exit that was not forced by a fault and is allowed by the scenario.
 package struct ProcessExit: Hashable, Sendable {
   package enum Reason: Sendable { case failure, diskError, workDone }
 
@@ -92,7 +94,7 @@ package struct ProcessExit: Hashable, Sendable {
   package let at: Instant
   package let uptime: Nanoseconds
   package let reason: Reason
-  /// A description of the exit, worded to follow the node name.
+  /// A description of how the process exited. Messages append it to the node name to form a sentence.
   package let detail: String
 
   package init(process: Int, at: Instant, uptime: Nanoseconds, reason: Reason, detail: String) {
@@ -109,7 +111,7 @@ extension Scenario.Measure {
     "automatic_restarts", .count, "The number of times a real server exited on its own and was restarted.")
 }
 
-/// A checker's observations of real processes, other than their effects on the simulation.
+/// The data that a checker collects about real processes during a run, such as exits, health checks and violations.
 package struct ProcessReport: Sendable {
   /// The reason why the run may be nondeterministic; nil if it is deterministic.
   package var nondeterminismReason: String?
@@ -117,7 +119,7 @@ package struct ProcessReport: Sendable {
   package var startedFiles: Set<String> = []
   /// The deviations from Linux behavior, in the order in which programs first encountered them.
   package private(set) var approximations: [Approximation] = []
-  /// A clause with a possible explanation for a failure; nil if there is none.
+  /// A possible explanation to append to a failure message; nil if there is none.
   package var remark: String?
   /// The reasons why the run is inconclusive, one sentence each.
   package var inconclusiveReasons: [String] = []
@@ -128,7 +130,8 @@ package struct ProcessReport: Sendable {
   package var monitoringReads: [HistoryEvent] = []
   /// The crash points in chronological order; empty unless enabled by `TelemetryPlan.crashStates`.
   package var crashPoints: [CrashPoint] = []
-  /// Observations for search feedback. This and `files` are empty unless enabled by `TelemetryPlan.knownBehaviors`.
+  /// The observed actions of the programs, which a hunt uses to guide its search. Empty unless
+  /// `TelemetryPlan.knownBehaviors` is set.
   package var observations: [ProcessObservation] = []
   package var files: [ProgramFile] = []
   /// The assertions that the programs must reach, each with the number of times it was satisfied.
@@ -138,14 +141,14 @@ package struct ProcessReport: Sendable {
   /// The packet capture in pcap format; empty unless enabled by `TelemetryPlan.capturesPackets`.
   package var capture: [UInt8] = []
   package private(set) var violations: [Violation] = []
-  /// The first Faultline limit that a process hit.
+  /// A finding that describes the first time a process hit one of Faultline's own limits, or nil if none did.
   package private(set) var limit: Finding?
 
-  /// The automatic restarts, in order.
+  /// The server exits that were followed by an automatic restart, in chronological order.
   package var exits: [ProcessExit] = []
   /// The nodes whose command exited with code 0 and was not restarted.
   package var finished: [ProcessExit] = []
-  /// When a server last started.
+  /// The time of the most recent server start.
   package var lastServerStart = Instant.zero
   /// The number of leader changes since the cluster became ready.
   package var failovers = 0

@@ -2,7 +2,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineWorld
 
-/// The caller stopped a run.
+/// The error thrown when the caller cancels a run.
 package struct Interrupted: Error { package init() {} }
 
 /// Checks the invariants of a program and collects its measures during a run.
@@ -10,13 +10,16 @@ package protocol ProgramChecker: Checker {
   /// Calls `Simulation.run(until:budget:)`. The program's own module implements it, so that the compiler can specialize
   /// the simulation for the program. Generic code would be many times slower.
   static func run(_ simulation: inout Simulation<Watched, Self>, until end: Instant, budget: UInt64) -> StopReason
+  /// Computes the program-specific measures of a finished run.
+  ///
   /// - Parameters:
   ///   - live: the nodes that are up at the end.
   ///   - history: the events of client operations.
   func figures(live: [Int], _ history: [HistoryEvent], until end: Instant) -> [Figures]
-  /// Evaluates how the program repaired the faults of a finished run; nil if it does not repair any.
+  /// Evaluates how well the program healed itself after each fault of a finished run. Returns nil if the program
+  /// does no self-healing.
   ///
-  /// - Throws: `Interrupted` if `shouldContinue` stops a comparison run.
+  /// - Throws: `Interrupted` if `shouldContinue` stops one of the additional runs that are made for comparison.
   func healing(
     in scenario: Scenario, seed: UInt64, _ recording: Recording, until end: Instant,
     while shouldContinue: () -> Bool
@@ -28,9 +31,9 @@ package protocol ProgramChecker: Checker {
   var processes: ProcessReport? { get }
   /// The items, such as rumors or changes, that must propagate to all nodes.
   var spreads: [Spread] { get }
-  /// Whether every live node must receive this item.
+  /// Returns whether every live node must receive the item that `spread` tracks.
   static func mustPropagate(_ spread: Spread, to nodes: [Int], core: [Int]?) -> Bool
-  /// The terms that messages use for the items in `spreads`.
+  /// The wording that verdict messages use for the items in `spreads`.
   static var spreadTerms: SpreadTerms { get }
   /// Explains why a simulation is not making progress; nil if the program provides no explanation.
   static func stall(in simulation: Simulation<Watched, Self>, _ scenario: Scenario) -> Stall?
@@ -38,10 +41,10 @@ package protocol ProgramChecker: Checker {
   ///
   /// - Parameter programs: the nodes at the end of the run.
   func marks(_ programs: [Watched], _ history: [HistoryEvent]) -> [Scenario.Mark: UInt64]
-  /// Returns the abstract state of the cluster, with one code per component and no node names. The order of the
-  /// codes is irrelevant.
+  /// Returns an abstract cluster state for coverage tracking, as an unordered list with one integer per component.
+  /// The result must not depend on node names.
   func abstraction(_ programs: [Watched], _ conditions: [ProcessState]) -> [UInt64]
-  /// The number of events between two calls of `abstraction`; larger if a call is expensive.
+  /// Returns the number of events between calls to `abstraction`. Use a larger interval if the call is expensive.
   static func abstractionInterval(nodes: Int) -> Int
 }
 
@@ -64,24 +67,26 @@ extension ProgramChecker {
   package static func stall(in simulation: Simulation<Watched, Self>, _ scenario: Scenario) -> Stall? { nil }
   package func marks(_ programs: [Watched], _ history: [HistoryEvent]) -> [Scenario.Mark: UInt64] { [:] }
 
-  /// Requires an item only if a live node has it. Otherwise it was lost with its origin node before it became
-  /// durable, and so before it was acknowledged or sent.
+  /// Returns whether an item, such as a rumor, is required to reach the other nodes, which is true if at least one
+  /// live node has it. Otherwise, the item was lost on its origin node before it became durable, so it was never
+  /// acknowledged or sent.
   package static func mustPropagate(_ spread: Spread, to nodes: [Int], core: [Int]?) -> Bool {
     nodes.contains { spread.knownAt[$0] != nil }
   }
 }
 
-/// The terms that messages use for items that propagate to all nodes.
+/// The wording that verdict messages use for items, such as rumors, that propagate to all nodes.
 package struct SpreadTerms: Sendable {
   package let item: String
   /// The measure that counts acknowledged items that were lost.
   package let lost: Scenario.Measure
-  /// The verdict detail for a run with nothing to propagate, such as "no node was ever wrong about the state of
-  /// another"; nil if such a run is inconclusive.
+  /// The explanation to report if a run had nothing to propagate, such as "no node was ever wrong about the state
+  /// of another". If nil, such a run is inconclusive.
   package let nothing: String?
   /// A phrase for what every live node must know at the end, such as "every rumor".
   package let everything: String
-  /// Returns the name of an item, given the names of all processes.
+  /// Returns the display name of a propagated item, such as a rumor. The second argument holds the names of all
+  /// processes.
   package let name: @Sendable (Spread, [String]) -> String
 
   package init(

@@ -8,7 +8,8 @@ package struct ProgramDescription: Sendable {
   package let name: String
   /// The key of the program's section in `cluster`.
   package let section: String
-  /// The role names that select nodes by tag.
+  /// The roles, such as `leader`, by which a scenario can select nodes. Each role corresponds to a tag in a node's
+  /// status.
   package let roles: [ProgramTraits.Role]
   /// The message kinds that faults can select; nil to use the kinds of the program's message type.
   package let messageKinds: [String]?
@@ -16,16 +17,19 @@ package struct ProgramDescription: Sendable {
   package let faults: [any Fault.Type]
   /// The capabilities of the program's clients; nil if the program does not support a `workload`.
   package let client: ClientDescription?
-  /// The scenario key that generates measured operations for the program; nil if there is none.
+  /// The scenario key that configures the program's client operations, which some measures require; nil if the
+  /// program has no such key.
   package let operationsKey: String?
   /// The names of hosts that the program needs besides nodes and clients. Faults can partition them.
   package let services: [String]
-  /// The number in the first node's name, if the scenario specifies only a node count.
+  /// The number from which generated node names start, such as 1 for `n1`. Used if the scenario specifies only a
+  /// node count.
   package let firstNodeNumber: Int
   /// Whether the program repairs faults, as the `heals` expectation requires.
   package let heals: Bool
-  /// The program-specific measures. `marks` lists the program-specific rare events.
+  /// The program-specific measures.
   package let measures: [Scenario.Measure]
+  /// The program-specific rare events.
   package let marks: [Scenario.Mark]
 
   package init(
@@ -49,7 +53,8 @@ package struct ProgramDescription: Sendable {
   }
 }
 
-/// The capabilities of a program's clients. They can run any workload whose functions they support.
+/// The capabilities of a program's clients. Clients can run any workload that uses only the operations they
+/// support.
 package struct ClientDescription: Sendable {
   package let functions: [Function]
   /// The default workload; nil if the scenario must specify one.

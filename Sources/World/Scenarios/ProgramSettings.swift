@@ -12,7 +12,7 @@ package enum FinalReads: Hashable, Sendable {
   case ifTimeAllows
   /// Final reads are required. A run without them is inconclusive.
   case always
-  /// Final reads run in the verify phase of real programs, whenever it starts.
+  /// Final reads run in the verify phase, after a cluster of real programs has settled.
   case afterSettling
 }
 
@@ -31,13 +31,14 @@ package protocol ProgramSettings: Hashable, Sendable {
   static var about: ProgramDescription { get }
   /// The keys of the program's section, with the default settings. Some keys accept the names of `nodes` as values.
   static func keys(_ nodes: [String]) -> Section<Self>
-  /// The keys of `measures`, which define what is measured; nil if there are none.
+  /// The keys that the program accepts in the scenario's `measures` section; nil if there are none.
   static var measureKeys: Section<Self>? { get }
   /// Validates the settings against the node count. `section` is nil if the scenario omits the program's section.
   func check(_ section: Field?, _ cluster: FileLocation, nodes: Int) throws(ScenarioError)
   /// Validates the settings against the run's duration and workload.
   func check(lasting duration: Nanoseconds, _ workload: ClientOperations?, _ cluster: Field) throws(ScenarioError)
-  /// Returns the interval in which nodes receive requests that do not come from clients; nil if there are none.
+  /// Returns the time interval during which the simulator issues requests directly to nodes, without clients; nil
+  /// if the program has no such requests.
   func requestWindow(in duration: Nanoseconds) -> Range<Instant>?
   /// Returns the final read policy to use if neither the workload nor the scenario requests final reads.
   func finalReads(of workload: any Workload) -> FinalReads
@@ -47,7 +48,7 @@ package protocol ProgramSettings: Hashable, Sendable {
   var usesResources: Bool { get }
   /// Whether a run starts an operating system process.
   var startsProcesses: Bool { get }
-  /// Whether the selector `leader` can find a node.
+  /// Whether the program's current leader can be identified, so that faults can use the `leader` selector.
   var findsLeader: Bool { get }
   func plan(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan) -> SimulationPlan<Member>
   func checker(_ scenario: Scenario, seed: UInt64) -> Checker
@@ -55,10 +56,12 @@ package protocol ProgramSettings: Hashable, Sendable {
   func without(node: Int) -> Self?
 }
 
-/// Program settings that support per-node overrides, and variants with which faults can restart a node.
+/// Program settings that can be overridden for individual nodes. They also support variants, which are alternative
+/// settings that a fault can apply when it restarts a node.
 package protocol OverridableSettings: ProgramSettings {
-  /// The program keys allowed in a `cluster.nodes` entry. `variantKeys` are those allowed in `cluster.variants`.
+  /// The program keys allowed in a `cluster.nodes` entry.
   static var nodeKeys: Section<Self> { get }
+  /// The program keys allowed in a `cluster.variants` entry.
   static var variantKeys: Section<Self> { get }
   mutating func read(_ field: Field, ofNode node: NodeID) throws(ScenarioError)
   mutating func read(_ field: Field, ofVariant name: String) throws(ScenarioError)
@@ -68,14 +71,14 @@ package protocol OverridableSettings: ProgramSettings {
   var variantNames: [String] { get }
 }
 
-/// Settings of a program whose nodes are operating system processes with real files. Its simulation cannot be
-/// copied.
+/// Settings of a program whose nodes are operating system processes with real files. A simulation of such a program
+/// cannot be copied.
 package protocol ProcessSettings: OverridableSettings {
   /// The reason why this host cannot run a valid scenario, such as a missing executable; nil if it can.
-  var obstacle: String? { get }
-  /// One sentence for each scenario setting that the run does not honor.
+  var unmetRequirement: String? { get }
+  /// Warnings about scenario settings that the run ignores, one sentence each.
   var notes: [String] { get }
-  /// One sentence for each image setting that the run does not honor. Reading this property loads the images.
+  /// Warnings about container image settings that the run ignores. Reading this property loads the images.
   var imageNotes: [String] { get }
   var hasHealthChecks: Bool { get }
   /// Whether commands can run on a node alongside its program.
@@ -86,17 +89,18 @@ package protocol ProcessSettings: OverridableSettings {
   var realTimeReason: String? { get }
   /// Returns the settings with paths relative to `directory`, so that a scenario file stored there is portable.
   func portable(in directory: String) -> Self
-  /// Rejects a fault trigger at which these programs cannot be stopped.
+  /// Rejects a fault trigger that the configured programs do not support.
   func check(_ trigger: FaultTrigger, _ field: Field) throws(ScenarioError)
 }
 
 /// Program settings that can be randomized by seed and simplified by shrinking.
 package protocol RandomizedSettings: ProgramSettings {
-  /// Returns the concrete settings for a seed. The result no longer depends on the seed.
+  /// Returns a copy of the settings in which every randomized value is replaced by the value drawn for `seed`.
   func drawn(by seed: UInt64, in scenario: Scenario) -> Self
-  /// Returns the distributions of the leading `Member.lengths` for this seed. A scenario can pin their samples.
+  /// Returns the distributions of the program's random durations for this seed, in the order of `Member.lengths`.
+  /// Trailing entries may be omitted. A scenario can pin the sampled values.
   func lengths(seed: UInt64) -> [Distribution]
-  /// Changes that may make the settings simpler, in the order in which they are tried.
+  /// The changes that the shrinker tries, in order, to simplify these settings.
   static var simplifications: [@Sendable (inout Self) -> Void] { get }
 }
 
@@ -132,7 +136,7 @@ extension ProgramSettings {
     return simulation
   }
 
-  /// The measures and rare events of a run.
+  /// Returns the measures that are available for a run of this program.
   ///
   /// - Parameter operations: whether the run has operations.
   package static func measures(operations: Bool) -> [Scenario.Measure] {

@@ -4,7 +4,8 @@ extension Scenario {
   /// The hosts, groups and roles that faults can refer to.
   package var hosts: Hosts { Hosts(cluster, clients: workload?.clients ?? 0, identity) }
 
-  /// The name of each process of the program, and of its host: the nodes, then the clients `c1`, `c2`, …, then the services.
+  /// The process names, which are also the host names: first the nodes, then the clients (`c1`, `c2`, …), then the
+  /// services.
   package var processNames: [String] { hosts.names.dropLast(identity?.settings.hosts.count ?? 0) }
 
   /// The name of the settings variant with which every node starts.
@@ -12,6 +13,8 @@ extension Scenario {
 }
 
 extension Hosts {
+  /// Creates the host list for a cluster, its clients and its identity system.
+  ///
   /// - Parameter otherRoles: the role names of other programs, for error messages.
   package init(
     _ cluster: Scenario.Cluster, clients: Int, _ identity: Scenario.CompanionChoice? = nil,

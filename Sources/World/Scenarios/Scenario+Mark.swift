@@ -10,7 +10,7 @@ extension Scenario {
     package let needsOperations: Bool
     /// A description of the event, for the documentation.
     package let explanation: String
-    /// Counts the event in a finished run; nil if the program's checker does.
+    /// Counts the event's occurrences in a finished run; nil if the program's checker counts them instead.
     package let count: (@Sendable (Recording) -> UInt64)?
 
     package init(
@@ -29,8 +29,8 @@ extension Scenario {
 }
 
 extension Scenario.Mark {
-  /// The rare events common to all programs. Counters change only when a rare event occurs, so the overhead is
-  /// negligible.
+  /// The rare events that are tracked for every program. Tracking them costs almost nothing, because a counter is
+  /// updated only when its event occurs.
   package static let common: [Scenario.Mark] = [
     Scenario.Mark("overloaded", needsOperations: true, "An operation was rejected because of overload.") {
       let overloaded = Value.text("overloaded")
@@ -40,25 +40,25 @@ extension Scenario.Mark {
     Scenario.Mark("process_crashed", "A fault crashed a process.") { $0.incidents.crashes - $0.incidents.exits },
     Scenario.Mark("process_exited", "A process exited, for example after a failed write.") { $0.incidents.exits },
     Scenario.Mark("process_paused", effect: .processesPaused, "A fault paused a process."),
-    Scenario.Mark("input_delayed", effect: .inputsDelayed, "An input waited for a paused or busy process."),
-    Scenario.Mark("message_lost", dropped: .loss, "A link lost a message."),
-    Scenario.Mark("message_cut", dropped: .cut, "A partition or another cut dropped a message."),
+    Scenario.Mark("input_delayed", effect: .inputsDelayed, "An input was delayed by a paused or busy process."),
+    Scenario.Mark("message_lost", dropped: .loss, "A message was lost on a network link."),
+    Scenario.Mark("message_cut", dropped: .cut, "A message was dropped by a partition or a severed link."),
     Scenario.Mark("message_held", effect: .messagesHeld, "A message was held until the end of a fault."),
     Scenario.Mark("message_duplicated", "A link delivered a message twice.") { $0.messages.duplicated },
     Scenario.Mark("message_corrupted", dropped: .corrupted, "A message arrived corrupted and was dropped."),
     Scenario.Mark(
       "message_filtered", dropped: .filtered, "A message was dropped silently, without a connection reset."),
     Scenario.Mark("queue_full", dropped: .queueFull, "A message was dropped because the link queue was full."),
-    Scenario.Mark("sync_failed", "A sync failed.") { $0.incidents.syncsFailed },
-    Scenario.Mark("sync_lost", "A sync reported success although the data was not durable.") {
+    Scenario.Mark("sync_failed", "A disk sync failed.") { $0.incidents.syncsFailed },
+    Scenario.Mark("sync_lost", "A disk sync reported success although the data was not durable.") {
       $0.incidents.syncsLost
     },
     Scenario.Mark("sync_stalled", effect: .syncsStalled, "A sync waited for a stalled disk."),
     Scenario.Mark("write_misdirected", "A disk stored a write at the wrong location.") {
       $0.incidents.writesMisdirected
     },
-    Scenario.Mark("torn_record", "A crash left an incomplete record.") { $0.incidents.recordsTorn },
-    Scenario.Mark("damage_found", "A starting process found a damaged or misplaced record.") {
+    Scenario.Mark("torn_record", "A crash left a partially written record on disk.") { $0.incidents.recordsTorn },
+    Scenario.Mark("damage_found", "A process found a corrupted or misplaced disk record at startup.") {
       $0.incidents.damageFound
     },
     Scenario.Mark("disk_wiped", effect: .disksWiped, "A fault replaced a disk with an empty one."),

@@ -45,26 +45,31 @@ extension Scenario.Measure {
 
   package static let clientLatency = ofOperations(
     "client_latency", .duration, "The time from the invocation of an operation to its success.")
-  package static let operationsOK = ofOperations("operations_ok", .count, "Operations that succeeded.")
+  package static let operationsOK = ofOperations(
+    "operations_ok", .count, "The number of operations that succeeded.")
   package static let operationsFailed = ofOperations(
-    "operations_failed", .count, "Operations that definitely had no effect.")
+    "operations_failed", .count, "The number of operations that definitely had no effect.")
   package static let operationsUnknown = ofOperations(
-    "operations_unknown", .count, "Operations with an unknown outcome, except those in flight when the run ended.")
+    "operations_unknown", .count,
+    "The number of operations with an unknown outcome, excluding operations in flight when the run ended.")
   package static let availability = ofOperations(
     "availability", .share, "The percentage of completed operations that succeeded.")
   package static let unavailability = ofOperations(
     "unavailability", .duration,
-    "Read or write outages of at least 100 ms. An outage lasts from the first failed or unanswered operation to the next success. Without outages, an `at_most` of 100 ms or more passes."
+    "The duration of each read or write outage of at least 100 ms. An outage lasts from the first failed or "
+      + "unanswered operation to the next success. A run without outages satisfies any `at_most` limit of "
+      + "100 ms or more."
   )
   package static let recoveryTime = ofOperations(
     "recovery_time", .duration,
-    "The time from the last heal until the cluster served reads and writes again, as checked by `recovers`.")
+    "The time from the end of the last fault until the cluster served reads and writes again (see `recovers`).")
   package static let agreementTime = Scenario.Measure(
     "agreement_time", .duration,
-    "The time from the last heal until every live node had everything that was committed or acknowledged before the heal."
+    "The time from the end of the last fault until every live node had all previously committed or "
+      + "acknowledged data."
   )
   package static let messagesSent = Scenario.Measure(
-    "messages_sent", .count, "Messages that were handed to the network.")
+    "messages_sent", .count, "The number of messages sent over the network.")
   package static let bytesSent = Scenario.Measure(
     "bytes_sent", .count, "The total size of all sent messages, in bytes.")
 
@@ -74,5 +79,5 @@ extension Scenario.Measure {
     "spread_time", .duration,
     "The time for a rumor, a change or a node's current state to reach all live nodes.")
   package static let lostChanges = Scenario.Measure(
-    "lost_changes", .count, "Acknowledged rumors and changes that no node had at the end.")
+    "lost_changes", .count, "The number of acknowledged rumors and changes that no node had at the end of the run.")
 }

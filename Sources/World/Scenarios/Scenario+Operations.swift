@@ -3,7 +3,7 @@ extension Scenario {
   package enum Operations: String, Hashable, Sendable, CaseIterable {
     case all, reads, writes, get, put, delete, cas, append, add
 
-    /// - Parameter name: the name of an operation in histories.
+    /// Returns whether this selection includes operations called `name`, where `name` is spelled as in a history.
     package func contains(_ name: String) -> Bool {
       switch self {
       case .all: true
@@ -16,6 +16,6 @@ extension Scenario {
     }
 
     /// A suffix for the name of a measure, such as ` of writes`; empty for all operations.
-    package var words: String { self == .all ? "" : " of \(rawValue)" }
+    package var nameSuffix: String { self == .all ? "" : " of \(rawValue)" }
   }
 }

@@ -58,12 +58,12 @@ extension Scenario.WorkloadPlan {
 
   private static let finalReadInterval = Nanoseconds.milliseconds(10)
 
-  /// Returns the maximum duration of the final reads through this many servers, at the default read interval.
+  /// Returns the maximum duration of the final reads for the given number of servers, at the default read interval.
   package func maxFinalReadDuration(through servers: Int) -> Nanoseconds {
     Self.finalReadInterval * Int64(maxFinalReads(through: servers)) + timeout
   }
 
-  /// Returns an upper bound on the number of final reads through this many servers.
+  /// Returns an upper bound on the number of final reads for the given number of servers.
   package func maxFinalReads(through servers: Int) -> Int {
     operations.base.finalReads(after: maxOperations).count * (servers + 1)
   }

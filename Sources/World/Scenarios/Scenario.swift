@@ -14,8 +14,8 @@ package struct Scenario: Hashable, Sendable {
   package var description: String
   package var seed: UInt64
   package var duration: Nanoseconds
-  /// The time at which faults without an explicit duration end. With `Heals.core`, a majority is healed at this
-  /// time.
+  /// The time at which faults without an explicit duration end. With `Heals.core`, a majority of the nodes is
+  /// healed at this time.
   package var healAt: Instant
   package var heals: Heals
   package var ties: Ties
@@ -44,8 +44,8 @@ package struct Scenario: Hashable, Sendable {
   /// The hunt settings; nil for the defaults.
   package var hunt: HuntPlan?
   package var settle = SettlePlan()
-  /// If set, a power loss discards only files and changes with these subjects. Diagnosis uses this to test a
-  /// suspected cause. There is no scenario key for it.
+  /// Restricts what a power loss may discard to the named files and changes; nil for no restriction. Failure
+  /// diagnosis sets this property to test a suspected cause. It has no scenario key.
   package var allowedLosses: Set<String>?
 
   /// Creates a scenario with default values for all keys.
@@ -67,17 +67,17 @@ package struct Scenario: Hashable, Sendable {
     expectations = []
   }
 
-  /// Which nodes heal after faults.
+  /// Specifies the nodes on which faults are healed.
   package enum Heals: String, Sendable, CaseIterable {
-    /// All nodes: every fault ends at its planned time.
+    /// All nodes heal, because every fault ends at its planned time.
     case all
-    /// At least a majority heals at `healAt`. The other nodes stay in their failed state.
+    /// The faults heal at `healAt` on at least a majority of the nodes. The remaining nodes stay faulty.
     case core
   }
 
   /// What a run does after an invariant is violated.
   package enum OnViolation: String, Sendable, CaseIterable {
-    /// The run stops, which keeps its end close to the cause and makes shrinking fast.
+    /// The run stops at the first violation. This keeps the cause near the end of the run and makes shrinking fast.
     case stop
     /// The run continues, so that clients see the consequences and all expectations are checked.
     case `continue`
@@ -87,14 +87,14 @@ package struct Scenario: Hashable, Sendable {
   package enum Ties: String, Sendable, CaseIterable {
     /// Events run in the order in which they were scheduled.
     case sequence
-    /// A random order that depends on the seed.
+    /// Simultaneous events run in a random order that depends on the seed.
     case seeded
   }
 
-  /// The order of events that are due at different instants.
+  /// The strategy for ordering events that are due at different instants.
   package enum Schedule: Hashable, Sendable {
     case plan(SchedulePlan)
-    /// Each seed chooses a schedule at random.
+    /// The scheduling strategy is chosen at random for each seed.
     case mixed
   }
 
@@ -134,7 +134,7 @@ package struct Scenario: Hashable, Sendable {
     return cluster.program.settings.requestWindow(in: duration)
   }
 
-  /// A profile for all hosts, with exceptions for some.
+  /// A default profile for all hosts, with per-host overrides.
   package struct PerHost<Profile: Hashable & Sendable>: Hashable, Sendable {
     package var base: Profile
     /// Per-host overrides. Later entries take precedence.
@@ -172,10 +172,11 @@ package struct Scenario: Hashable, Sendable {
     package var pacing = Pacing.rate(milliPerSecond: 0)
     /// The time after which a client considers the outcome of an operation unknown.
     package var timeout = Nanoseconds.seconds(1)
-    /// Operations are invoked within `start..<stop`.
+    /// The time at which clients start invoking operations.
     package var start = Instant.zero
     package var stop: Instant
-    /// The start time of the final reads of simulated clients; nil if there are none, and for real programs.
+    /// The time at which simulated clients start their final reads; nil if there are no final reads or the nodes
+    /// are real programs.
     package var finalReads: Instant?
     package var finalReadPolicy = FinalReads.never
     /// Whether a run without final reads is inconclusive.
@@ -183,7 +184,8 @@ package struct Scenario: Hashable, Sendable {
     package var hasFinalReads: Bool { finalReads != nil || finalReadPolicy == .afterSettling }
     /// The period over which the final reads are spread; nil to start one every 10 ms.
     package var finalReadPeriod: Nanoseconds?
-    /// The numbers of the operations that are invoked, in ascending order; nil for all.
+    /// Restricts the workload to the operations with these sequence numbers, in ascending order; nil to invoke all
+    /// operations.
     package var only: [UInt64]?
 
     // The following settings apply only to some clients.
@@ -205,7 +207,8 @@ package struct Scenario: Hashable, Sendable {
 
     package var isGenerated: Bool { operations.base.isGenerated }
 
-    /// Spreads the final reads over half of the remaining time, if the workload requires them.
+    /// If the workload requires final reads, spreads them over the first half of the period between their start and
+    /// `end`.
     package mutating func spreadFinalReads(until end: Instant) {
       finalReadPeriod = needsFinalReads ? finalReads.map { (end - $0) / 2 } : nil
     }
@@ -217,41 +220,45 @@ package struct Scenario: Hashable, Sendable {
   package enum Pacing: Hashable, Sendable {
     /// A Poisson process over all clients, with its rate in thousandths of an operation per second.
     case rate(milliPerSecond: UInt64)
-    /// Each client has `inFlight` operations in flight. After each outcome it waits for the given time before the next
-    /// operation.
+    /// Each client runs up to `inFlight` operations concurrently. When one completes, the client waits for the
+    /// given think time before it starts the next.
     case think(Nanoseconds, inFlight: Int)
   }
 
   package enum Expectation: Hashable, Sendable {
-    /// The checkers find no violated invariant of the program.
+    /// The program must not violate any of its invariants.
     case safety
     /// The clients' operations are linearizable. The check gives up after `budget` search steps.
     case linearizable(budget: Int)
     /// Session guarantees: a client reads its own writes, never reads an older state than before, and its writes take
     /// effect in order.
     case readYourWrites, monotonicReads, monotonicWrites
-    /// Each read returns the value that results from applying the log up to the index of the read.
+    /// Each read returns the value that results from applying the committed log up to the log index at which the
+    /// read was served.
     case committedReads
-    /// The clients' transactions satisfy a model, or do not have an anomaly.
+    /// The clients' transactions satisfy the given isolation level, or are free of the given anomaly.
     case isolation(Isolation.Criterion)
     /// All servers return the same responses to the final reads.
     case equalReplicas
-    /// After the last heal, the cluster serves these operations again within the given time. `all` means both reads
-    /// and writes, if clients issue them. Local reads, which a single server can serve, do not count.
+    /// The cluster must serve the selected operations again within the given time after the last fault heals. `all`
+    /// selects both reads and writes, provided that clients issue them. Local reads do not count, because a single
+    /// server can serve them.
     case recovers(within: Nanoseconds, of: Operations = .all)
     /// Every rumor reaches every live node within this time after the last heal, or after the rumor's start if that is
     /// later.
     case converges(within: Nanoseconds)
-    /// Keys affected by faults of these kinds are served again within the given time after the fault starts, while
-    /// it is still active.
+    /// Expects the cluster to recover from each fault of the given kinds while the fault is still active. The
+    /// affected keys must be served again within the given time after the fault starts.
     case heals(kinds: [String], within: Nanoseconds)
     case measure(MeasureBound)
     case eventually(EventualCheck)
-    /// Each of these events occurs in at least one run of a sweep. Not checked for single runs.
+    /// Each listed rare event occurs in at least one run of a sweep. Not checked for single runs.
     case sometimes([Mark])
 
     /// The isolation requirement; nil unless this is an isolation expectation.
-    package var demand: Isolation.Criterion? { if case .isolation(let demand) = self { demand } else { nil } }
+    package var isolationCriterion: Isolation.Criterion? {
+      if case .isolation(let isolationCriterion) = self { isolationCriterion } else { nil }
+    }
   }
 
   /// The parameters of the `recovers` expectation; nil if the scenario has none.
@@ -260,7 +267,8 @@ package struct Scenario: Hashable, Sendable {
     return nil
   }
 
-  /// The maximum number of search steps; nil if the scenario does not expect linearizability.
+  /// The maximum number of search steps for the linearizability check; nil if the scenario does not request the
+  /// check.
   package var searchBudget: Int? {
     for case .linearizable(let budget) in expectations { return budget }
     return nil
@@ -273,12 +281,13 @@ package struct Scenario: Hashable, Sendable {
 
   package struct MeasureBound: Hashable, Sendable {
     package var measure: Measure
-    /// The statistic to compare with the bound. Counts and percentages have a single value, which every statistic
-    /// returns.
+    /// The statistic to compare with the bound. It makes no difference for counts and percentages, which have only
+    /// one value.
     package var statistic: Statistic
     package var direction: Direction
     package var bound: Bound
-    /// The operations that are measured, for measures of client operations.
+    /// Selects which client operations are measured. Applies only if the measure is computed from client
+    /// operations.
     package var operations: Operations
 
     package init(
@@ -297,7 +306,7 @@ package struct Scenario: Hashable, Sendable {
     }
   }
 
-  /// A bound in the unit of the measure.
+  /// A limit on a measure's value, expressed in that measure's unit.
   package enum Bound: Hashable, Sendable {
     case count(UInt64)
     case duration(Nanoseconds)

@@ -8,17 +8,17 @@ package enum DefaultCheck: String, CaseIterable, Sendable {
   case serviceRecovers = "service-recovers"
   case noCrashLoop = "no-crash-loop"
   case testEnds = "test-ends"
-  /// No fault causes a long-running node to finish.
+  /// No fault causes a long-running node to exit as if its work were complete.
   case workerKeepsRunning = "worker-keeps-running"
-  /// A node that finishes without faults also finishes with them.
+  /// A node that runs to completion without faults also runs to completion when faults are injected.
   case jobFinishes = "job-finishes"
-  /// A hunt on a leader-based cluster causes at least one leader change.
+  /// Checks that a hunt on a leader-based cluster causes at least one leader change.
   case failover
 }
 
 extension Scenario {
-  /// The scenario for a baseline run; nil if there are no faults to remove. Keeps actions that do not stop a
-  /// server, because they may set up the cluster or submit work.
+  /// A copy of the scenario without faults, for use as a baseline; nil if there are no faults to remove. Operator
+  /// actions that do not stop a server are kept, because they may set up the cluster or submit work.
   package var withoutFaults: Scenario? {
     var baseline = self
     baseline.faults.removeAll { $0.actions.contains { ($0.fault as? any Action)?.endsServers ?? true } }
@@ -29,7 +29,8 @@ extension Scenario {
 
 /// The `settle` section of a scenario, which controls how a run of real programs ends.
 package struct SettlePlan: Hashable, Sendable {
-  /// The recovery timeout. The default exceeds two retransmissions at TCP's maximum backoff of 120 s.
+  /// How long the system has to recover. The default is long enough for two TCP retransmissions at the maximum
+  /// backoff of 120 s.
   package var limit = Nanoseconds.seconds(300)
   package var skipped: [DefaultCheck] = []
 
@@ -57,9 +58,10 @@ package struct SettleReport: Sendable {
   package struct Failure: Sendable {
     package let check: DefaultCheck
     package let detail: String
-    /// Whether the failed part worked earlier in the run. If not, the scenario may be misconfigured.
+    /// Whether the part of the system that failed to recover had worked earlier in the run. If it never worked, the
+    /// scenario may be misconfigured.
     package let hasWorked: Bool
-    /// A possible cause other than the servers; nil if there is none.
+    /// An alternative explanation for the failure that does not blame the servers; nil if there is none.
     package var alternativeCause: String?
 
     package init(_ check: DefaultCheck, _ detail: String, hasWorked: Bool = true) {
@@ -77,7 +79,7 @@ package struct SettleReport: Sendable {
 
   package var failures: [Failure] = []
   package var commands: [EventualCheck: CommandResult] = [:]
-  /// The time from the end of the planned duration until the system served again.
+  /// The time from the end of the planned duration until the system served requests again.
   package var settlingTime = Nanoseconds.zero
   /// The number of successful final reads.
   package var finalReads = 0
@@ -85,7 +87,7 @@ package struct SettleReport: Sendable {
   package var lastRound = RequestID.firstFinal
   /// The number of times a user-supplied client was replaced after an error or a timeout.
   package var replacedClients = 0
-  /// What stuck processes were waiting for, one clause each.
+  /// Descriptions of what each stuck process was waiting for.
   package var waits: [String] = []
   /// The names of the nodes that did not recover and whose files were corrupted by a fault.
   package var damagedNodes: [String] = []

@@ -5,14 +5,14 @@ import FaultlineWorld
 package let eventsPerSlice: UInt64 = 5_000
 
 extension Simulation where J: ProgramChecker {
-  /// The number of events to run before returning control to the caller. With real processes, one event can take
-  /// seconds.
+  /// The number of events to run before returning control to the caller. The number is 1 if the simulation has real
+  /// processes, because a single event can then take seconds.
   package var eventsBetweenChecks: UInt64 { checker.processes == nil ? eventsPerSlice : 1 }
 
   /// Runs like `run(until:budget:)`, but periodically lets the caller cancel, because a simulation may take hours.
   /// Never runs past the end of the simulation.
   ///
-  /// - Returns: nil if `shouldContinue` returned false.
+  /// - Returns: the reason why the simulation stopped; nil if `shouldContinue` returned false.
   package mutating func run(until time: Instant, budget: UInt64 = .max, while shouldContinue: () -> Bool)
     -> StopReason?
   {

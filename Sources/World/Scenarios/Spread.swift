@@ -3,11 +3,12 @@ import FaultlineWorld
 
 /// Tracks the propagation of one item, such as a change or a rumor, through a cluster.
 package struct Spread: Sendable {
-  /// The 1-based number of the originating operation, the log entry, or the node whose state is propagated.
+  /// The 1-based identifier of the propagated item. Depending on the program, it is an operation number, a log
+  /// index or a node number.
   package let number: UInt64
-  /// Whether the item describes a node that is up.
+  /// Whether the item being propagated is information about the state of a node that is up.
   package var describesLiveNode = false
-  /// Whether the originating operation was acknowledged.
+  /// Whether the operation that created the propagating item was acknowledged.
   package var isAcknowledged = false
   package let begunAt: Instant
   /// The time at which each node learned the item, durably or not; nil if the node never learned it or lost it in a
@@ -22,9 +23,9 @@ package struct Spread: Sendable {
 
   /// Whether the item was acknowledged but no node has it anymore.
   ///
-  /// - Parameter forgetful: for each node, whether it is down and the content of its disk was lost.
-  package func isLost(_ forgetful: ContiguousArray<Bool>) -> Bool {
-    isAcknowledged && !zip(knownAt, forgetful).contains { $0 != nil && !$1 }
+  /// - Parameter hasLostDisk: for each node, whether it is down and the content of its disk was lost.
+  package func isLost(_ hasLostDisk: ContiguousArray<Bool>) -> Bool {
+    isAcknowledged && !zip(knownAt, hasLostDisk).contains { $0 != nil && !$1 }
   }
 
   /// Returns the time that the item took to reach all of `nodes`; nil if one of them does not have it.
@@ -39,8 +40,8 @@ package struct Spread: Sendable {
 }
 
 extension Spread {
-  /// Returns an abstract state: the number of nodes that are not fully up (capped at 4), and how far each item
-  /// propagated.
+  /// Summarizes the cluster's state as a few coarse numbers: how many nodes are not fully up (capped at 4), and how
+  /// far each item in `spreads` has propagated.
   package static func abstraction(
     _ spreads: some Sequence<Spread>, _ conditions: [ProcessState]
   ) -> [UInt64] {
@@ -56,7 +57,9 @@ extension Spread {
 }
 
 extension Figures {
-  /// - Parameter end: the end of the run, up to which items that have not reached all live nodes are measured.
+  /// Measures the time that each item took to reach all live nodes.
+  ///
+  /// - Parameter end: the end of the run. Items that are still propagating are measured up to this time.
   package static func spreadTime(_ spreads: [Spread], _ live: [Int], until end: Instant) -> Figures {
     // An item that no live node knows was lost together with the nodes that knew it.
     let requiredSpreads = spreads.filter { spread in live.contains { spread.knownAt[$0] != nil } }

@@ -4,7 +4,8 @@ import FaultlineWorld
 /// A short explanation of why a cluster is not making progress, based on the node states at the recovery deadline.
 package struct Stall: Hashable, Sendable {
   package let sentence: String
-  /// Whether no correct program could have made progress, because no majority of the nodes could communicate and work.
+  /// Whether the stall was unavoidable even for a correct program, because no majority of nodes was healthy and
+  /// connected.
   package let isUnavoidable: Bool
 
   package init(sentence: String, isUnavoidable: Bool) {
@@ -26,7 +27,7 @@ package struct Obstacles<P: Program, J: Checker> where J.Watched == P {
   package func name(_ index: Int) -> String { simulation.plan.names[index] }
 
   /// Describes what prevents a node from working; nil if it works normally.
-  package func obstacle(with node: Int) -> String? {
+  package func problem(with node: Int) -> String? {
     let condition = simulation.condition(of: node)
     let causes = simulation.faults(holding: node)
     if condition.state == .down { return "is down" + by(causes, otherwise: "its process exited") }
@@ -39,7 +40,7 @@ package struct Obstacles<P: Program, J: Checker> where J.Watched == P {
   }
 
   /// Describes the connectivity problem between two nodes; nil if they can reach each other.
-  package func obstacle(between one: Int, and other: Int) -> String? {
+  package func problem(between one: Int, and other: Int) -> String? {
     let there = simulation.isReachable(from: one, to: other)
     let back = simulation.isReachable(from: other, to: one)
     guard !there || !back else { return nil }
@@ -57,7 +58,7 @@ package struct Obstacles<P: Program, J: Checker> where J.Watched == P {
   private func by(_ faults: [ActiveFaultReference], otherwise: String? = nil) -> String {
     var names: [String] = []
     for each in faults {
-      let name = scenario.words(ofFault: each.fault, branch: each.branch)
+      let name = scenario.faultDescription(ofFault: each.fault, branch: each.branch)
       if !names.contains(name) { names.append(name) }
     }
     if names.isEmpty, let otherwise { names = [otherwise] }
@@ -68,29 +69,29 @@ package struct Obstacles<P: Program, J: Checker> where J.Watched == P {
 /// Determines whether a quorum is available, and if not, which nodes are missing and why.
 package struct QuorumLoss<P: Program, J: Checker> where J.Watched == P {
   private let obstacles: Obstacles<P, J>
-  private let circle: (center: Int, members: [Int])
+  private let largestGroup: (center: Int, members: [Int])
   private let majority: Int
 
   package init(_ simulation: Simulation<P, J>, _ scenario: Scenario) {
     obstacles = Obstacles(simulation: simulation, scenario: scenario)
-    circle = simulation.largestConnectedGroup
+    largestGroup = simulation.largestConnectedGroup
     majority = simulation.plan.nodes / 2 + 1
   }
 
-  package var hasQuorum: Bool { circle.members.count >= majority }
+  package var hasQuorum: Bool { largestGroup.members.count >= majority }
 
   package var stall: Stall {
     let simulation = obstacles.simulation
-    let missing = (0..<simulation.plan.nodes).filter { !circle.members.contains($0) }
+    let missing = (0..<simulation.plan.nodes).filter { !largestGroup.members.contains($0) }
     let reasons = missing.prefix(5).map { node -> String in
-      let obstacle =
-        obstacles.obstacle(with: node) ?? obstacles.obstacle(between: circle.center, and: node) ?? "is isolated"
-      return "\(obstacles.name(node)) \(obstacle)"
+      let problem =
+        obstacles.problem(with: node) ?? obstacles.problem(between: largestGroup.center, and: node) ?? "is isolated"
+      return "\(obstacles.name(node)) \(problem)"
     }
     let more = missing.count > 5 ? ["and \(missing.count - 5) more are missing"] : []
     let together =
-      circle.members.isEmpty
-      ? "no node can work" : "the largest working group is \(circle.members.map(obstacles.name).listed)"
+      largestGroup.members.isEmpty
+      ? "no node is operational" : "the largest working group is \(largestGroup.members.map(obstacles.name).listed)"
     return Stall(
       sentence: "a majority was never up, connected and intact at the same time, so the group could not recover: "
         + "\(majority) of \(simulation.plan.nodes) nodes are needed, but \(together); "

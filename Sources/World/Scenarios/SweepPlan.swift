@@ -11,10 +11,10 @@ package struct SweepPlan: Hashable, Sendable {
     self.variations = variations
   }
 
-  /// The dotted path of a value in the scenario, with alternatives for it.
+  /// A scenario key, given as a dotted path, with the values that the sweep tries for it.
   package struct Variation: Hashable, Sendable {
     package var key: String
-    /// The alternatives as canonical YAML, each on one line.
+    /// The values to try, each as one line of canonical YAML.
     package var alternatives: [String]
 
     package init(key: String, alternatives: [String]) {
@@ -23,7 +23,7 @@ package struct SweepPlan: Hashable, Sendable {
     }
   }
 
-  /// A setting as on the command line: `--set key=value`.
+  /// A scenario override, equivalent to `--set key=value` on the command line.
   package struct Setting: Hashable, Sendable {
     package let key: String
     package let value: String
@@ -31,15 +31,16 @@ package struct SweepPlan: Hashable, Sendable {
     package var text: String { "\(key)=\(value)" }
   }
 
-  /// The maximum number of grid points. All points are parsed before the first run.
+  /// The maximum number of grid points. A limit is needed because the scenarios of all points are parsed before the
+  /// first run.
   package static let pointLimit = 1_000
-  /// The maximum number of seeds. `maxSeed` is the largest seed value, because results store seeds as signed
-  /// SQLite integers.
+  /// The maximum number of seeds in a sweep.
   package static let seedLimit: UInt64 = 100_000_000
+  /// The largest allowed seed. Results store seeds as signed SQLite integers.
   package static let maxSeed = UInt64(Int64.max)
 
-  /// All combinations of the alternatives, with the last variation changing fastest. Without variations, there is
-  /// one empty point.
+  /// The points of the sweep's grid, one for each combination of the varied settings. The last setting varies
+  /// fastest. If nothing is varied, there is a single point with no settings.
   package var points: [[Setting]] {
     variations.reduce([[]]) { points, variation in
       points.flatMap { point in variation.alternatives.map { point + [Setting(key: variation.key, value: $0)] } }

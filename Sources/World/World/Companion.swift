@@ -3,17 +3,19 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// A sidecar simulation that shares the main simulation's hosts and clock, and decides which of its messages are
-/// accepted.
+/// A sidecar simulation that shares the main simulation's hosts and clock, and decides whether each of the main
+/// simulation's messages is delivered.
 ///
-/// The companion runs one process alongside each program process, followed by its own hosts. The two simulations
-/// share only faults, so a companion works with any program and uses none of its timers, files or message kinds.
+/// The companion runs one process alongside each program process, and may add companion-only hosts. The two
+/// simulations share only faults, so a companion works with any program and uses none of the program's timers,
+/// files or message kinds.
 package protocol Companion: Sendable {
   associatedtype Member: Program
   associatedtype Watcher: Checker where Watcher.Watched == Member
 
   var simulation: Simulation<Member, Watcher> { get set }
-  /// Calls `simulation.run` from the companion's own module, so that the call is specialized.
+  /// Runs the companion simulation until `time`. Implement this by calling `simulation.run` in the companion's own
+  /// module, so that the compiler can specialize the generic call.
   mutating func run(until time: Instant)
   /// Decides whether a message that arrives now is delivered to the program.
   ///
@@ -26,15 +28,15 @@ package protocol Companion: Sendable {
   /// Called when a fault begins or ends.
   mutating func faultsChanged(at time: Instant)
   var violations: [Violation] { get }
-  /// Adds the fault effects that only the companion observed to `recording`.
+  /// Updates `recording` with the fault effects that were observed only in the companion simulation.
   func complete(_ recording: inout Recording)
 }
 
 package enum Admission: Equatable {
   case refused
   case accepted
-  /// Accepts the message and caches the decision for the link until the receiver's wall clock reaches this time, a
-  /// companion process changes status, or a fault begins or ends.
+  /// Accepts the message and caches the decision for the link until the receiver's wall clock reaches the given
+  /// time. The cache is cleared earlier if a companion process changes status or the set of active faults changes.
   case acceptedUntil(Instant)
 }
 
@@ -43,7 +45,7 @@ package enum Admission: Equatable {
 @usableFromInline struct AdmittedLinks: Sendable {
   @usableFromInline var bits: ContiguousArray<UInt64> = []
   @usableFromInline var until = Instant.never
-  /// The companion's `statusChanges` when the set was empty.
+  /// The value of the companion's `statusChanges` counter when the cache was last cleared.
   fileprivate var statusChanges: UInt64 = 0
 
   @inlinable
@@ -88,7 +90,7 @@ extension Simulation {
     companion.map { (own + $0.violations).sorted { $0.at < $1.at } } ?? own
   }
 
-  /// The number of hosts, including those of the companion.
+  /// The number of hosts, including hosts that run only the companion simulation.
   var hostCount: Int { companion?.hostCount ?? processes.count }
 
   @usableFromInline mutating func runCompanion() {
@@ -131,7 +133,7 @@ extension Simulation {
 
   package var activeFaults: [ActiveFault] { faults.active }
 
-  /// The epoch of a process's status; nil while the process is down.
+  /// Returns the epoch that a process reports in its `Status`, or nil while the process is down.
   @inlinable
   package mutating func epoch(of index: Int) -> UInt64? {
     processes[index].state == .down ? nil : processes[index].status.epoch
@@ -158,7 +160,7 @@ extension Companion {
     simulation.endFault(number)
   }
 
-  /// Heals the hosts in `core` and all of the companion's own hosts.
+  /// Heals the hosts whose entry in `core` is true, and all hosts that exist only in the companion simulation.
   mutating func heal(_ core: ContiguousArray<Bool>) {
     simulation.heal(core + repeatElement(true, count: hostCount - core.count))
   }
@@ -182,7 +184,7 @@ extension Companion {
     complete(&recording)
   }
 
-  /// Returns `processes` with the companion's details added and the companion's own hosts appended.
+  /// Adds the companion's state to each of `processes`, appends the companion-only hosts, and returns the result.
   func inspect(besides processes: [Inspection.Process], at now: Instant) -> [Inspection.Process] {
     var present = simulation
     var processes = processes

@@ -7,14 +7,14 @@ import FaultlinePrimitives
   @usableFromInline package var failure = Ratio.zero
   @usableFromInline package var lost = Ratio.zero
   @usableFromInline package var misdirected = Ratio.zero
-  /// Whether syncs that cover an append or a replacement fail.
+  /// Whether the disk is full. On a full disk, any sync that covers an append or a file replacement fails.
   @usableFromInline package var isFull = false
   @usableFromInline package var stalls = false
   @usableFromInline package var unsynced = Unsynced.sectors
 
   /// Specifies which unsynced writes survive a crash.
   @usableFromInline package enum Unsynced: String, Sendable, CaseIterable {
-    /// None, all, or a random subset of the sectors survive, chosen per crash.
+    /// Each crash randomly preserves none, some or all of the unsynced sectors.
     case sectors
     /// All unsynced writes are lost.
     case lost
@@ -61,8 +61,8 @@ import FaultlinePrimitives
 
 /// Whether disk faults are limited to what a correct program can recover from.
 @usableFromInline package enum DiskBudget: String, Sendable, CaseIterable {
-  /// At most a minority of the nodes has lost data at any time, and at most one of two mirrored files is damaged.
-  /// Records whose loss goes unnoticed are durable on a majority of the nodes, not counting the node that loses them.
+  /// Limits data loss to a minority of the nodes at any time, and to one file of each mirrored pair. A node may
+  /// silently lose a record only if the record remains durable on a majority of the nodes.
   case recoverable
   /// Any amount of data may be lost.
   case unlimited

@@ -3,7 +3,8 @@ import FaultlinePrimitives
 /// A detailed trace of a run: every event with its cause, every message with its outcome, and every change in a
 /// process's visible state. HTML reports are rendered from it.
 ///
-/// Events and messages are numbered from 1, messages in send order; 0 means none. Processes are numbered from 0.
+/// Events and messages are numbered from 1, and the number 0 means no event or message. Messages are numbered in
+/// the order in which they were sent. Processes are numbered from 0.
 package struct EventTrace: Sendable {
   package struct Event: Sendable {
     package enum Kind: UInt8, Sendable {
@@ -16,7 +17,7 @@ package struct EventTrace: Sendable {
       case request
       /// A process learns that a connection is closed.
       case closed
-      /// A fault begins, ends or enters its next phase, or the core of the cluster heals.
+      /// A fault begins, ends or changes phase. Also used when part of the cluster is healed.
       case fault
       /// Work completions, out-of-memory kills, restart requests and resource readings.
       case resources
@@ -30,9 +31,11 @@ package struct EventTrace: Sendable {
     package var kind = Kind.other
     /// The index of the process; -1 if the event does not belong to one.
     package var process: Int32
-    /// The number of the message, timer or sync, or the number of the operation plus one.
+    /// The number of the message, timer or sync that the event refers to. For a client request, this is the
+    /// operation number plus one.
     package var detail: UInt32 = 0
-    /// The event that caused this one. For the arrival of a message, it is the event in which the message was sent.
+    /// The number of the event that caused this event. For a message arrival, the cause is the event that sent the
+    /// message.
     package var cause: UInt32 = 0
   }
 
@@ -46,7 +49,7 @@ package struct EventTrace: Sendable {
     }
 
     package var sentIn: UInt32
-    /// The event in which the message arrived or was lost; 0 while it is in flight.
+    /// The number of the event in which the message arrived or was lost; 0 while the message is in flight.
     package var endIn: UInt32 = 0
     package var from: Int32
     package var to: Int32
@@ -56,7 +59,7 @@ package struct EventTrace: Sendable {
     package var isCopy = false
     /// Whether a fault held the message in flight.
     package var isHeld = false
-    /// The plan index of the fault that affected the message; -1 for none.
+    /// The index in the plan of the fault that affected the message; -1 if no fault affected it.
     package var fault: Int32 = -1
   }
 
@@ -82,16 +85,16 @@ package struct EventTrace: Sendable {
   }
 
   package var processes: [String] = []
-  /// The number of nodes. Processes with lower indices are nodes, the others are clients.
+  /// The number of cluster nodes. The first `nodes` processes are nodes, and the rest are clients.
   package var nodes = 0
-  /// The names of the message kinds, by number.
+  /// The names of the message kinds, indexed by kind.
   package var kinds: [String] = []
   package var end = Instant.zero
   package var events: [Event] = []
   package var messages: [Message] = []
   package var summaries = TraceStrings.Column()
   package var changes: [Change] = []
-  /// The new value of each change; empty if the process no longer shows it.
+  /// The new property value for each element of `changes`; empty if the process no longer reports the property.
   package var values = TraceStrings.Column()
   package var operations: [Operation] = []
   package var openSyncs: [OpenSync] = []

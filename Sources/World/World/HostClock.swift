@@ -1,7 +1,8 @@
 import FaultlinePrimitives
 
-/// The bounds on a host's clock error. Each run samples two values uniformly: a drift for both clocks in
-/// `slowest...fastest`, in parts per million, and a wall-clock offset.
+/// The bounds on a host's clock error. Each run draws a drift rate and a wall-clock offset uniformly within these
+/// bounds. The drift rate is in `slowest...fastest` parts per million, and applies to both the monotonic clock and
+/// the wall clock.
 @usableFromInline package struct ClockProfile: Hashable, Sendable {
   @usableFromInline package var slowest: Int64
   @usableFromInline package var fastest: Int64
@@ -29,14 +30,14 @@ import FaultlinePrimitives
   case step(Nanoseconds)
   /// Slews the wall clock relative to the monotonic clock, in parts per million; negative values slow it down.
   case slew(Int64)
-  /// Replaces the drift of both clocks, in parts per million of virtual time.
+  /// Sets the drift of the monotonic and wall clocks, in parts per million of virtual time.
   case drift(Int64)
   case freeze
 }
 
-/// The clocks of one host. The monotonic clock starts at zero with the run, and the wall clock at an offset from the beginning of
-/// the year 2000. Drift and freezing affect both clocks, steps and slews only the wall clock. Readings are whole
-/// nanoseconds, rounded down.
+/// The monotonic and wall clocks of one host. The monotonic clock starts at zero, and the wall clock starts at an
+/// offset from the beginning of the year 2000. Drift and freezing affect both clocks; steps and slews affect only
+/// the wall clock. Readings are rounded down to whole nanoseconds.
 @usableFromInline struct HostClock: Hashable, Sendable {
   /// The current drift in parts per million; negative if the clocks run slow.
   @usableFromInline private(set) var drift: Int64
@@ -48,7 +49,8 @@ import FaultlinePrimitives
   @usableFromInline private(set) var anchorReading = Instant.zero
   /// Whether the monotonic clock equals virtual time.
   @usableFromInline private(set) var isExact: Bool
-  /// The wall clock's offset from the monotonic clock plus the epoch, as of the last slew change.
+  /// How far the wall clock was ahead of its nominal value at the last change of the slew rate. The nominal value
+  /// is the monotonic time plus `epoch`.
   private var ahead: Nanoseconds
   private(set) var slew: Int64 = 0
   private var slewedSince = Instant.zero
@@ -90,8 +92,8 @@ import FaultlinePrimitives
     return slew < 0 ? ahead - gained : ahead + gained
   }
 
-  /// Returns the earliest virtual time at which the monotonic clock has advanced by `time` since `now`. The clock
-  /// must not be frozen.
+  /// Returns the earliest virtual time at which the monotonic clock will read `time` more than it does at `now`.
+  /// The clock must not be frozen.
   @inlinable
   func moment(after time: Nanoseconds, from now: Instant) -> Instant {
     isExact ? now + time : firstMoment(showing: reading(at: now) + time, from: now)

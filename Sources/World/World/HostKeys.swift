@@ -32,7 +32,7 @@ extension DiskChange {
 }
 
 extension DiskProfile {
-  /// A change that turns any other profile into this one.
+  /// This profile expressed as a `DiskChange` that overrides all base disk settings.
   package var asChange: DiskChange {
     DiskChange(write: write, sync: sync, failure: failure, lost: lost, misdirected: misdirected, unsynced: unsynced)
   }
@@ -51,7 +51,7 @@ extension ResourceProfile {
     guard let limit = resources.limit, limit <= resources.idle else { return }
     throw ScenarioError(
       at: fields.location,
-      "resources: an idle process uses \(Units.sizeText(resources.idle)); expected a higher memory limit"
+      "resources: an idle process uses \(Units.sizeText(resources.idle)); set a higher memory limit"
     )
   }
 }
@@ -77,14 +77,14 @@ extension ClockProfile {
   /// The scenario keys for per-host clock overrides, which require exactly one of `drift`, `fast` and `slow`.
   package static let hostKeys = Section("Clock overrides for specific hosts.", ClockProfile.exact) {
     Key(
-      "fast", .clockError, "The clocks run fast by exactly this percentage.",
+      "fast", .clockError, "The exact percentage by which the hosts' clocks run fast.",
       get: { $0.slowest == $0.fastest && $0.fastest > 0 ? $0.fastest : nil },
       set: {
         $0.slowest = $1
         $0.fastest = $1
       })
     Key(
-      "slow", .clockError, "The clocks run slow by exactly this percentage.",
+      "slow", .clockError, "The exact percentage by which the hosts' clocks run slow.",
       get: { $0.slowest == $0.fastest && $0.fastest < 0 ? -$0.fastest : nil },
       set: {
         $0.slowest = -$1

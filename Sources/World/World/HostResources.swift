@@ -9,7 +9,7 @@ import FaultlinePrimitives
   /// The number of bytes that an idle process uses.
   @usableFromInline package var idle: UInt64
 
-  /// Creates a profile. `idle` must be less than `limit`.
+  /// Creates a memory profile. The idle memory usage, `idle`, must be less than the memory limit, `limit`.
   @usableFromInline package init(limit: UInt64? = nil, idle: UInt64 = 0) {
     precondition(limit.map { $0 > idle } ?? true, "idle memory must be below the limit")
     self.limit = limit
@@ -26,7 +26,7 @@ import FaultlinePrimitives
 
   /// The queued jobs in submission order. Only the first job runs.
   @usableFromInline var jobs: ContiguousArray<(id: WorkID, remaining: Nanoseconds, memory: UInt64)> = []
-  /// The event that completes the first job.
+  /// The scheduled completion event of the running job; nil if no job is running.
   @usableFromInline var completion: EventHandle?
   /// The time up to which CPU usage is accounted for.
   @usableFromInline var since = Instant.zero
@@ -42,7 +42,7 @@ import FaultlinePrimitives
   @usableFromInline var leaked: UInt64 = 0
   @usableFromInline var leakRate: UInt64 = 0
   @usableFromInline var leakSince = Instant.zero
-  /// The event at which the memory limit is reached.
+  /// The scheduled out-of-memory event; nil if the process is not on course to reach its memory limit.
   @usableFromInline var full: EventHandle?
 }
 
@@ -56,8 +56,8 @@ extension Nanoseconds {
   /// Returns the given fraction of the duration, rounded down.
   @usableFromInline func share(_ millionths: UInt64) -> Nanoseconds { scaled(by: millionths, over: 1_000_000) }
 
-  /// Returns the elapsed time that this much CPU work takes on a fraction of a CPU. `millionths` must be at least
-  /// 1.
+  /// Returns how long this amount of CPU work takes when only a fraction of a CPU is available. `millionths` is
+  /// that fraction in parts per million, and must be at least 1.
   @usableFromInline func stretched(over millionths: UInt64) -> Nanoseconds {
     Self.ratio(count.magnitude, times: 1_000_000, over: millionths)
   }

@@ -12,7 +12,8 @@ package struct Inspection: Sendable {
     package let state: String
     package let tags: [String]
     package let monotonic: Instant
-    /// The program's details, followed by the process's disk contents, timers, and queued messages and inputs.
+    /// The state that the program reports, followed by the process's disk contents, timers, queued messages and
+    /// queued inputs.
     package internal(set) var details: [Detail]
     package let digest: Digest
   }

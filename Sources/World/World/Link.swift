@@ -9,23 +9,23 @@ import FaultlineRPC
 
   @usableFromInline let from: NodeID
   @usableFromInline let to: NodeID
-  /// The link's profile. Links with equal profiles share one box, so that more links fit in the CPU cache.
+  /// The link's profile. Links with equal profiles share one allocation, so that more links fit in the CPU cache.
   @usableFromInline var shared: Boxed<LinkProfile>
   /// The connection's generation number. Messages sent on an earlier connection never arrive.
   @usableFromInline var connection: UInt32 = 0
   /// Whether the profile drops or corrupts messages, cached to avoid reading the profile for every message.
   @usableFromInline var dropsOrCorrupts: Bool
-  /// Whether an active fault cuts the link. `isHeld` and `isChanged` track holds and profile changes.
+  /// Whether an active partition drops all messages on the link.
   @usableFromInline var isCut = false
   @usableFromInline var isHeld = false
   @usableFromInline var isChanged = false
   /// Whether an active fault changes the link for only some message kinds.
   @usableFromInline var dependsOnKind = false
-  /// The number of messages sent so far, by kind.
+  /// The number of messages sent over this link so far, indexed by message kind.
   @usableFromInline var ordinals = InlineArray<16, UInt32>(repeating: 0)
   @usableFromInline var state = ConnectionState.closed
   @usableFromInline var closeReason = DropReason.reset
-  /// The fault that closed the last connection; -1 for none.
+  /// The index of the fault that closed the last connection; -1 if no fault closed it.
   @usableFromInline var closedBy: Int32 = -1
   @usableFromInline var connectAttempts: UInt32 = 0
   @usableFromInline var resets: UInt32 = 0
@@ -63,7 +63,8 @@ import FaultlineRPC
   @inlinable
   var isConnected: Bool { state == .open }
 
-  /// Whether cuts, holds, changed behavior, drops or corruption must be checked for a message.
+  /// Whether messages on this link need fault handling, because a fault is active or the profile drops or corrupts
+  /// messages.
   @inlinable
   var isFaulty: Bool { isCut || isHeld || isChanged || dropsOrCorrupts }
 
@@ -111,7 +112,7 @@ import FaultlineRPC
     return nil
   }
 
-  /// Prefetches the first link that `find` will probe.
+  /// Prefetches into the CPU cache the first table entry that `find` will examine.
   @inlinable
   func prefetch(from: NodeID, to: NodeID) {
     links.prefetch(Int(slots[homeSlot(from, to)]) &- 1, bytes: Link.datagramPrefetchBytes)

@@ -8,7 +8,8 @@ extension LinkChange {
   {
     Key(
       "transport", \.transport, .word,
-      "With `stream`, messages arrive in order, and a loss or a partition resets the connection. With `datagram`, messages are independent of each other."
+      "How a link delivers messages. With `stream`, they arrive in order, and a loss or a partition resets the "
+        + "connection. With `datagram`, each message is delivered independently."
     )
     Key("latency", \.latency, .distribution, "The one-way latency of a message.")
     Key(
@@ -45,7 +46,8 @@ extension LinkChange {
 }
 
 extension LinkProfile {
-  /// A change that turns any other profile into this one, except that it cannot remove a bandwidth limit.
+  /// This profile expressed as a `LinkChange` that overrides every setting. As an exception, a profile with
+  /// unlimited bandwidth leaves an existing bandwidth limit in place.
   package var asChange: LinkChange {
     LinkChange(
       transport: transport, latency: latency, loss: loss, drop: drop, corruption: corruption,
@@ -66,9 +68,11 @@ extension LinkChange {
       "\(fields.name) changes nothing; expected at least one of \(alternatives(Self.keys.names))")
   }
 
-  /// Rejects settings that cannot apply to any affected link: duplication or reordering on streams, connection
-  /// setup on datagram links, reconnect settings on streams that connect instantly, and a queue limit without a
-  /// bandwidth.
+  /// Rejects settings that cannot apply to any affected link:
+  /// - duplication or reordering on streams
+  /// - connection setup on datagram links
+  /// - reconnect settings on streams that connect instantly
+  /// - a queue limit without a bandwidth
   ///
   /// - Parameter profiles: the profiles of the links before the change; at least one.
   package func rejectContradiction(
@@ -83,8 +87,8 @@ extension LinkChange {
       for (key, present) in shares where present {
         throw ScenarioError(
           at: (fields.optional(key) ?? fields.optional("transport"))?.keyLocation ?? fields.location,
-          "\(fields.name): \(key) on a stream link, which never reorders or duplicates; "
-            + "expected 'transport: datagram' or \(key) of 0%")
+          "\(fields.name): \(key) is set on a stream link, which never reorders or duplicates messages; "
+            + "use 'transport: datagram' or set \(key) to 0%")
       }
     }
     if let setup = fields.optional("setup") ?? fields.optional("setup_failure"),
@@ -95,7 +99,7 @@ extension LinkChange {
     if let field = fields.optional("reconnect") ?? fields.optional("setup_timeout"),
       changed.allSatisfy(\.connectsInstantly)
     {
-      throw field.keyError("streams connect instantly by default; expected 'setup' or 'setup_failure' as well")
+      throw field.keyError("streams connect instantly by default; also set 'setup' or 'setup_failure'")
     }
     if let queue = fields.optional("queue"), changed.allSatisfy({ $0.bandwidth == nil }) {
       throw ScenarioError(at: queue.keyLocation, "\(queue.name) without a bandwidth; expected 'bandwidth' as well")
@@ -112,14 +116,14 @@ extension Backoff {
     Section("An exponential backoff, with delays that grow after each failure.", defaults) {
       Key(
         "initial", \.initial, .duration(from: .microseconds(1)),
-        "The first delay, before `jitter` shortens it.")
+        "The delay before the first retry. `jitter` may shorten it.")
       Key(
         "factor", \.factorThousandths, .thousandths(1_000, 100_000, "a number from 1 to 100"),
-        "The factor by which the delay grows after each failure, from 1 to 100.")
-      Key("max", \.longest, .positiveDuration, "The maximum delay.")
+        "The factor by which the retry delay grows after each failure, from 1 to 100.")
+      Key("max", \.longest, .positiveDuration, "The maximum delay between retries.")
       Key(
         "jitter", \.jitter, .percentage,
-        "The maximum percentage by which each delay is randomly shortened.")
+        "The maximum percentage by which each retry delay is randomly shortened.")
     } check: { backoff, fields throws(ScenarioError) in
       try backoff.check(fields, defaults)
     }
@@ -146,7 +150,8 @@ extension CallPolicy {
   package static func keys(within timeout: Nanoseconds) -> Section<CallPolicy> {
     Section("The clients' retry policy.", CallPolicy(attemptTimeout: attemptTimeout(within: timeout))) {
       Key(
-        "timeout", \.attemptTimeout, .duration(from: .microseconds(1)), "The timeout of each attempt."
+        "timeout", \.attemptTimeout, .duration(from: .microseconds(1)),
+        "The timeout for each attempt of a client operation."
       )
       // With a very short operation timeout, the default is below the minimum that the parser accepts.
       .written { $0.attemptTimeout >= .microseconds(1) }
@@ -156,7 +161,8 @@ extension CallPolicy {
         .otherwise("unlimited")
       Key(
         "repeat", \.repeats, .word,
-        "Which operations are retried after a failed attempt: all (`always`), none (`never`), or those that cannot be applied twice (`safe`)."
+        "Which operations are retried after a failed attempt: all (`always`), none (`never`), or only "
+          + "operations that a retry cannot apply twice (`safe`)."
       )
     } check: { policy, fields throws(ScenarioError) in
       if let field = fields.optional("timeout"), policy.attemptTimeout > timeout {
@@ -168,7 +174,8 @@ extension CallPolicy {
 }
 
 extension Format<Nanoseconds> {
-  /// A duration of at least `minimum`. Shorter retry intervals could keep virtual time from advancing.
+  /// The format of a duration of at least `minimum`. A minimum is needed because very short retry intervals could
+  /// keep virtual time from advancing.
   fileprivate static func duration(from minimum: Nanoseconds) -> Format {
     positiveDuration.checked { time, field throws(ScenarioError) in
       if time < minimum { throw field.mismatch(expected: "at least \(Units.text(minimum))") }

@@ -4,7 +4,8 @@ import FaultlineRPC
 
 /// The delivery semantics of a link.
 @usableFromInline package enum Transport: String, Sendable, CaseIterable {
-  /// Messages arrive in order. A loss or a cut resets the connection, and messages in flight on it are lost.
+  /// Messages arrive in order. A lost message or a partition resets the connection, dropping all in-flight
+  /// messages.
   case stream
   /// Messages are independent of each other: they may be lost, duplicated and reordered.
   case datagram
@@ -102,7 +103,7 @@ package struct LatencyMatrix: Hashable, Sendable {
     self.latencies = latencies
   }
 
-  /// The latency between two hosts; nil unless they are two different nodes.
+  /// The latency between two hosts, or nil if they are the same host or either of them is not a cluster node.
   subscript(from: NodeID, to: NodeID) -> Nanoseconds? {
     from != to && from.index < nodes && to.index < nodes ? latencies[from.index * nodes + to.index] : nil
   }

@@ -27,7 +27,7 @@ import FaultlinePrimitives
     self.value = value
   }
 
-  /// The choice converted to the key that the simulator looks up.
+  /// This choice converted to the `FixedChoice` that the simulator looks up.
   @usableFromInline package var fixed: FixedChoice {
     switch subject {
     case .message(let kind, let from, let to):
@@ -42,7 +42,8 @@ import FaultlinePrimitives
     }
   }
 
-  /// The purposes that scenarios can fix by name, in addition to the program's own durations (`Program.lengths`).
+  /// The kinds of random choices whose outcome a scenario can pin by name. A program can define additional kinds in
+  /// `Program.lengths`.
   package enum Purposes {
     package static let message: [Purpose] = [
       .latency, .loss, .filter, .corruption, .duplication, .reordering, .reorderDelay,
@@ -53,7 +54,8 @@ import FaultlinePrimitives
     package static let fault: [Purpose] = [.faultInterval, .faultBranch]
     package static let operation: [Purpose] = [.arrivalInterval, .arrivalTarget]
 
-    /// Returns a purpose's name in scenarios. For a link or disk property, this is the property's key.
+    /// Returns the name that scenario files use for a kind of random choice. If the choice is governed by a link or
+    /// disk setting, the name is that setting's key.
     package static func word(_ purpose: Purpose) -> String {
       switch purpose {
       case .filter: "drop"
@@ -82,7 +84,8 @@ import FaultlinePrimitives
 }
 
 extension Simulation {
-  /// The plan indices of the fixed choices that the run never reached. Such a run is inconclusive.
+  /// The indices in `plan.choices` of the fixed choices that were never used. Any unused choice makes the run
+  /// inconclusive.
   var unreachedChoices: [Int] { plan.choices.indices.filter { !wasMade(plan.choices[$0]) } }
 
   private func wasMade(_ choice: NamedChoice) -> Bool {

@@ -5,7 +5,7 @@ import FaultlineStorage
 /// The operating system of the hosts, for programs whose messages are the packets of a transport protocol.
 ///
 /// With an operating system, a process crash leaves the host running: unsynced writes survive, and peers are
-/// notified that their connections closed. Neither holds for a power loss. The simulation's own streams are never
+/// notified that their connections closed. A power loss gives neither guarantee. Simulated stream links are never
 /// reset. Instead, a lost packet is returned as `undelivered` to its sender, which then resets the packet's
 /// connection.
 package protocol OperatingSystem<Message>: AnyObject, Sendable {
@@ -17,8 +17,8 @@ package protocol OperatingSystem<Message>: AnyObject, Sendable {
   func refusal(of message: Message, by process: Int) -> Message?
   /// Returns and clears the process's system call log, which is empty unless call logging is enabled.
   func takeCalls(of process: Int) -> [String]
-  /// Applies a change in a host's fault state. Returns true if the process must be woken, which fires its
-  /// highest-numbered timer.
+  /// Applies a change in a host's fault state. Returns true if the caller must wake the process, which it does by
+  /// firing the process's highest-numbered timer.
   func update(_ process: Int, to state: HostState) -> Bool
   func takeNotifications(of process: Int) -> [SystemNotification]
   func service(of process: Int) -> ServerPhase
@@ -51,11 +51,11 @@ package enum SystemNotification: Hashable, Sendable {
   case callFailed
   /// The program encountered corruption caused by the fault with the given index.
   case damaged(by: Int)
-  /// The command of the given action occurrence finished.
+  /// A command issued by an operator action finished. The integer identifies the action's fault occurrence.
   case finished(UInt32, failure: String?)
   /// A server was killed because it did not stop within its grace period.
   case killed
-  /// The process with the given index must be woken, because it may start or has other work.
+  /// The process with the given index must be woken up, because it is now allowed to start or has other work to do.
   case wakes(Int)
   case clusterIsReady
   /// A request to end all faults and suppress new ones for the given duration.
@@ -73,8 +73,8 @@ extension Simulation {
   @usableFromInline func endRealSync(_ token: WriteToken, of index: Int, _ outcome: SyncOutcome) {
     // The simulator cannot tell whether a majority holds the same data, so the disk budget prevents every lost
     // sync.
-    let isSpared = outcome == .lost && plan.diskBudget == .recoverable
-    plan.system?.endSync(token, of: index, isSpared ? .written : outcome)
+    let isLossPrevented = outcome == .lost && plan.diskBudget == .recoverable
+    plan.system?.endSync(token, of: index, isLossPrevented ? .written : outcome)
   }
 
   /// Resets the affected connection after a stream lost a message.

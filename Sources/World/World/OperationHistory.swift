@@ -12,14 +12,17 @@ import FaultlineTelemetry
   >()
   /// The responses of completed operations, in history order.
   @usableFromInline var responses = ChunkedArray<P.Response>()
-  /// The reasons why operations were lost, in history order.
+  /// The reasons why clients terminated, with one element for each operation that a termination interrupted, in
+  /// history order.
   @usableFromInline var reasons: [StaticText] = []
   /// The pending operations in invocation order.
   @usableFromInline var open: ContiguousArray<(number: UInt64, process: Int32)> = []
   @usableFromInline var outcomes = (ok: UInt64(0), fail: UInt64(0), info: UInt64(0))
-  /// The number of operation arrivals so far, including those for which no process was up.
+  /// The number of workload operations that became due so far, including operations skipped because no process was
+  /// up.
   @usableFromInline var arrivals: UInt64 = 0
-  /// The number of closed-loop iterations per client, indexed relative to the first target process.
+  /// The number of iterations of the closed-loop workload for each client. Index 0 is the first process that the
+  /// workload targets.
   @usableFromInline var turns: [UInt64] = []
   /// The client-generated operations, keyed by number.
   var chosen: [UInt64: Operation] = [:]
@@ -118,7 +121,7 @@ import FaultlineTelemetry
     last.append(element)
   }
 
-  /// A copy of all elements. Generic code reads it much faster than the chunks.
+  /// All elements copied into one array, which generic code iterates much faster than the chunks.
   var all: [Element] {
     var all: [Element] = []
     all.reserveCapacity(count)

@@ -11,7 +11,8 @@ import FaultlineTelemetry
 /// A simulated process: its program, the state that persists across restarts, and the state of the current
 /// incarnation.
 @usableFromInline struct Process<P: Program>: Sendable {
-  /// A message that waits for a write to become durable, or is queued behind one that does.
+  /// An outgoing message that is held until a disk write becomes durable. Later messages to the same endpoint are
+  /// held behind it.
   @usableFromInline struct Held: Sendable {
     @usableFromInline let message: P.Message
     @usableFromInline let to: Endpoint
@@ -41,7 +42,8 @@ import FaultlineTelemetry
 
   @usableFromInline let endpoint: Endpoint
   @usableFromInline var state = ProcessState.down
-  /// The number of the current incarnation. Events for an earlier one are ignored.
+  /// The process's incarnation number, which increases with each termination. Events for earlier incarnations are
+  /// ignored.
   @usableFromInline var incarnation: UInt32 = 0
   @usableFromInline var held = Outbox<Held>()
   @usableFromInline var status: Status

@@ -8,14 +8,16 @@ extension ProcessDisk {
     var lost = 0
     var torn = 0
     var survived = 0
-    /// The number of records covered by lost syncs that survived only because of the disk budget.
+    /// The number of records whose sync was silently dropped, but which survived because `DiskBudget` forbade the
+    /// loss.
     var spared = 0
-    /// For each lost or torn record that was reported as durable, the fault that dropped its sync.
+    /// The faults that caused the loss of supposedly durable data by dropping a sync. There is one fault index for
+    /// each lost or torn record.
     var reportedAndLost: ContiguousArray<Int32> = []
   }
 
-  /// Applies a crash to the disk. The first `kept` cached operations always survive; `survives` is passed to
-  /// `CrashRule` for the rest.
+  /// Applies a crash to the disk. The first `kept` cached operations always survive. For the remaining operations,
+  /// `CrashRule` calls `survives` to decide what is preserved.
   mutating func crash(keeping kept: Int, survives: @escaping (UInt64) -> Bool) -> CrashOutcome {
     var crashOutcome = CrashOutcome()
     var rule = CrashRule<FileID>(sectorSize: DiskProfile.sector, survives: survives)
@@ -35,7 +37,8 @@ extension ProcessDisk {
     return crashOutcome
   }
 
-  /// Returns the fault that dropped the sync of each record in the first `count` cached operations.
+  /// For each record written by the first `count` operations in the disk cache, returns the fault that caused the
+  /// record's sync to be dropped.
   func faultsOfCachedRecords(among count: Int) -> ContiguousArray<Int32> {
     ContiguousArray(zip(journal.cached, journal.cachedBy).prefix(count).filter { $0.0.needsSpace }.map(\.1))
   }
@@ -53,9 +56,9 @@ extension ProcessDisk {
 extension RecordFiles {
   fileprivate typealias CrashCounts = ProcessDisk<Record>.CrashOutcome
 
-  /// The state of a file's tail while a crash is applied to its non-durable changes.
+  /// Tracks the end of a file while a simulated crash decides which of the file's non-durable changes survive.
   fileprivate struct Tail {
-    /// The size of the file so far, in bytes; nil until it is needed.
+    /// The size of the file in bytes after the writes processed so far. Computed lazily, and nil until first use.
     var bytes: Int?
     /// The number of unwritten records at the end of the file.
     var blank = 0

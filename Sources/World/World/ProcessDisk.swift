@@ -8,10 +8,12 @@ import FaultlineStorage
   @usableFromInline var journal = Journal<RecordFiles<Record>.Operation>()
   /// The time at which the disk finishes all queued operations.
   @usableFromInline var freeAt = Instant.zero
-  /// The number of writes whose duration was sampled, across all incarnations. `synced` counts syncs likewise.
+  /// The number of writes that were assigned a random duration, across all incarnations of the process. `synced`
+  /// counts syncs in the same way.
   @usableFromInline var written: UInt64 = 0
   @usableFromInline var synced: UInt64 = 0
-  /// The number of appends for which misdirection was possible.
+  /// The number of appends so far that were at risk of being misdirected (written to the wrong location), including
+  /// those that were written correctly.
   @usableFromInline var misdirections: UInt64 = 0
   /// Whether durable data was lost and the process may not have repaired the loss yet.
   @usableFromInline var isImpaired = false
@@ -57,24 +59,27 @@ import FaultlineStorage
     }
   }
 
-  /// Marks a record as unreadable. `durable` keeps the intact record until it is overwritten.
+  /// A marker for a record that has become unreadable. The record's original content stays in `durable` until it is
+  /// overwritten.
   @usableFromInline struct DamagedRecord: Hashable, Sendable {
     @usableFromInline let file: FileID
     @usableFromInline let position: Int
     @usableFromInline let kind: StoredFile<Record>.DamagedRecord.Kind
-    /// The fault that caused the damage; -1 for records torn by a crash or a failed write.
+    /// The index of the fault that caused the damage; -1 for records torn by a crash or a failed write.
     @usableFromInline let fault: Int32
   }
 
-  /// The durable content of each file. All of it except damaged records is recovered after a crash.
+  /// The durable content of each file, which survives a crash. Records listed in `damagedRecords` are unreadable.
   @usableFromInline var durable = [FileContent<Record>](repeating: FileContent(), count: StepLimits.files)
   /// The damaged records, unordered. The list is usually short.
   @usableFromInline var damagedRecords: ContiguousArray<DamagedRecord> = []
   /// A bit mask of the files whose directory entries are durable.
   @usableFromInline var isNamed: UInt8 = 0
-  /// Replacement files whose data is durable but whose renames are not, including any later writes to them.
+  /// The new content of each replaced file whose data is durable but whose rename is not durable yet. The content
+  /// includes writes made after the replacement.
   @usableFromInline var renames: ContiguousArray<(file: FileID, content: FileContent<Record>)> = []
-  /// Whether the disk was replaced with an empty one. This is reported at each start until the process stores data.
+  /// Whether the disk was replaced with an empty one. The process is told this each time it starts, until it stores
+  /// data on the new disk.
   @usableFromInline var isNew = false
 
   @inlinable
@@ -192,8 +197,8 @@ import FaultlineStorage
   @inlinable
   mutating func append(_ record: consuming Record) { records.append(record) }
 
-  /// Removes the records from position `keeping` onward. If all earlier records were discarded, the file becomes
-  /// empty and ends at `keeping`.
+  /// Removes the records from position `keeping` onward. If the records before that position were already
+  /// discarded, the file becomes empty, and the next record is appended at position `keeping`.
   @usableFromInline mutating func truncate(keeping: Int) {
     // A failed write may already have lost the records to remove.
     if keeping < end { records.removeLast(min(records.count, end - keeping)) }

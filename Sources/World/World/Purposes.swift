@@ -1,6 +1,7 @@
 import FaultlinePrimitives
 
-/// The random choices of the simulated environment. The numbers are part of every run's digest and must never change.
+/// The purposes for which the simulated environment makes random choices. The raw values affect every run's digest
+/// and must never change.
 extension Purpose {
   @usableFromInline package static var latency: Purpose { @inlinable get { Purpose(16, "latency") } }
   @usableFromInline package static var loss: Purpose { @inlinable get { Purpose(17, "loss") } }

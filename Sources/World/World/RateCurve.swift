@@ -2,7 +2,8 @@ import FaultlinePrimitives
 
 /// A step function of time that scales an arrival rate.
 @usableFromInline package struct RateCurve: Sendable {
-  /// A factor that applies from `from` until the next step.
+  /// One step of a rate curve. The rate is multiplied by `factor`, starting at the time `from` and ending at the
+  /// next step.
   package typealias Step = (from: Instant, factor: Double)
 
   private let steps: [Step]
@@ -17,12 +18,13 @@ import FaultlinePrimitives
 
   package func factor(at time: Instant) -> Double { steps[step(at: time)].factor }
 
-  /// The time of the next arrival of a Poisson process with this curve; `never` if there is none.
+  /// Returns the time of the next arrival in a Poisson process whose rate follows this curve, or `never` if there
+  /// are no more arrivals.
   ///
-  /// The factor rescales time, so the same random choices work for every curve (Çinlar, "Introduction to Stochastic
-  /// Processes", 1975, section 4.7).
+  /// The curve's rate factor is applied by rescaling time, so the same random choices work for every curve (Çinlar,
+  /// "Introduction to Stochastic Processes", 1975, section 4.7).
   ///
-  /// - Parameter interval: the time until the next arrival at a factor of 1.
+  /// - Parameter interval: the time until the next arrival if the rate factor were 1.
   @usableFromInline package func arrival(after time: Instant, _ interval: Nanoseconds) -> Instant {
     var remaining = Double(interval.count)
     for index in step(at: time)..<steps.count where steps[index].factor > 0 {

@@ -53,7 +53,7 @@ import FaultlineTelemetry
   @usableFromInline package var closed = [UInt64](repeating: 0, count: DropReason.allCases.count)
 }
 
-/// Counts of failures in processes and on disks, whether caused by a fault or by the plan's own settings.
+/// Counts of process and disk failures, whether caused by an injected fault or by the scenario's base settings.
 @usableFromInline package struct IncidentCounts: Hashable, Sendable {
   /// The number of process terminations for any reason, including voluntary exits.
   @usableFromInline package var crashes: UInt64 = 0
@@ -124,9 +124,9 @@ import FaultlineTelemetry
       }
     }
 
-    /// Whether a program can observe this effect. Unobservable effects include unread corruption, a slowdown
-    /// without inputs, an unread clock change, a lost sync without a crash, and damage that the disk budget
-    /// prevented.
+    /// Whether a program can observe this effect. For example, a program cannot observe corruption or a clock
+    /// change that it never reads, a slowdown while it receives no inputs, a lost sync that no crash follows, or
+    /// damage that the disk budget prevented.
     var isNoticeable: Bool {
       switch self {
       case .recordsDamaged, .processesSlowed, .clocksChanged, .syncsLost, .recordsSpared, .disksSpared,
@@ -148,18 +148,19 @@ import FaultlineTelemetry
     /// The end time of the occurrence; nil while it is active.
     @usableFromInline package var until: Instant?
     @usableFromInline package var hosts: [NodeID]
-    /// The index of the branch of a repeating fault; 0 for other faults.
+    /// The index of the branch that a repeating fault chose for this occurrence; 0 for a one-time fault.
     @usableFromInline package var branch: Int
-    /// The action with every selector replaced by hosts; nil if it is not recorded.
+    /// The injected fault, with its selectors resolved to specific hosts; nil if it was not recorded.
     @usableFromInline package var action: FaultAction?
     /// The scheduled end time; nil for an instantaneous fault.
     @usableFromInline package var due: Instant?
-    /// The key of the occurrence's random choices: a fault ID and the number of that fault's earlier occurrences.
+    /// The key from which this fault occurrence's random choices are derived. It consists of a fault ID and the
+    /// number of earlier occurrences of that fault.
     @usableFromInline package var choiceKey: PlannedFault.ChoiceKey?
     package var trigger: Trigger?
-    /// A description of each change that real programs lost in this occurrence.
+    /// A description of each unsynced file change that real programs lost in this fault occurrence.
     package var losses: [String] = []
-    /// The host and reason of an action's failure, such as `on n2: it is down`.
+    /// Where and why an operator action failed, such as `on n2: it is down`; nil if it did not fail.
     package var failure: String?
 
     @usableFromInline package init(
@@ -179,10 +180,10 @@ import FaultlineTelemetry
 
   @usableFromInline package var id: UInt32
   @usableFromInline package var name: String
-  /// Whether the fault has a fixed time. Such a fault must have an effect in every run.
+  /// Whether the fault is scheduled once, at a fixed time. Such a fault must have an effect in every run.
   @usableFromInline package var timed: Bool
   @usableFromInline package var occurrences: [Occurrence] = []
-  /// The number of occurrences that found no target in time.
+  /// The number of times that the fault was skipped because no matching target was found in time.
   @usableFromInline package var withoutTarget: UInt64 = 0
   /// The count of each effect, indexed by `Effect.rawValue`.
   @usableFromInline package var effects = [UInt64](repeating: 0, count: Effect.allCases.count)
@@ -198,12 +199,12 @@ import FaultlineTelemetry
     Effect.allCases.contains { $0.isNoticeable && effects[$0.rawValue] > 0 }
   }
 
-  /// Whether the fault makes the run inconclusive: it is timed, and either had no effect or was blocked by the disk
-  /// budget on at least one disk.
+  /// Whether this is a one-time fault that did not take full effect, which makes the run inconclusive. Either the
+  /// fault had no observable effect, or `DiskBudget` blocked it on at least one disk.
   package var wasIneffective: Bool { timed && (!hadEffect || effects[Effect.disksSpared.rawValue] > 0) }
 }
 
-/// The results of a run, for reports and files.
+/// The results of a run, from which reports and output files are generated.
 @usableFromInline package struct Recording: Hashable, Sendable {
   /// The name of each process, by index: `n1`, `n2`, … for nodes and `c1`, … for clients.
   @usableFromInline package var processes: [String]
@@ -227,12 +228,13 @@ import FaultlineTelemetry
   @usableFromInline package struct Draws: Hashable, Sendable {
     /// The number of samples drawn for each of the program's random durations.
     package let lengths: [UInt64]
-    /// The number of terminated incarnations.
+    /// The number of times that the process terminated.
     package let incarnations: UInt64
     package let syncs: UInt64
   }
 
-  /// The number of messages of each kind on each link that was used, in order of first use.
+  /// The message counts for each link, broken down by message kind. Links are listed in order of first use, and
+  /// unused links are omitted.
   @usableFromInline package var links: [LinkDraws] = []
 
   @usableFromInline package struct LinkDraws: Hashable, Sendable {
@@ -244,7 +246,7 @@ import FaultlineTelemetry
 
   /// Each host's clock drift in this run, in parts per million.
   @usableFromInline package var clockDrifts: [Int64] = []
-  /// The plan indices of the fixed choices that the run never reached.
+  /// The pinned random choices that the run never used, as indices into the plan's `choices`.
   @usableFromInline package var unreachedChoices: [Int] = []
 
   @usableFromInline package init(processes: [String]) { self.processes = processes }

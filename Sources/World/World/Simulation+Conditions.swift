@@ -4,7 +4,8 @@ import FaultlinePrimitives
 /// The simulator's ground truth about a host's current health, which programs cannot see.
 package struct HostCondition: Hashable, Sendable {
   package var state: ProcessState
-  /// Whether the process, or its disk while the process is down, has unrepaired data loss.
+  /// Whether the process lost data that it has not recovered yet. While the process is down, this reflects the
+  /// state of its disk.
   package var hasDataLoss: Bool
   package var diskIsFull: Bool
   package var diskStalls: Bool
@@ -18,7 +19,7 @@ package struct HostCondition: Hashable, Sendable {
   }
 }
 
-/// An active fault: its index in the plan, and the index of its branch.
+/// Identifies an active fault by its index in the plan and, for a repeating fault, the branch that was chosen.
 package struct ActiveFaultReference: Hashable, Sendable {
   package let fault: Int
   package let branch: Int
@@ -38,7 +39,7 @@ extension Simulation {
       waitsForDisk: !process.disk.journal.syncs.isEmpty)
   }
 
-  /// Whether a message that is sent now can reach the other process.
+  /// Whether a message that process `from` sends now can reach process `to`.
   package func isReachable(from: Int, to: Int) -> Bool {
     let link = link(from: processes[from].endpoint.host, to: processes[to].endpoint.host)
     return !link.isCut && !link.isHeld && link.profile.drop != .one && link.profile.loss != .one
@@ -48,7 +49,8 @@ extension Simulation {
     isReachable(from: one, to: other) && isReachable(from: other, to: one)
   }
 
-  /// The active faults that keep a process down or paused, keep its disk from completing writes, or change its clock.
+  /// Returns the active faults that can keep a process from making progress: crashes, pauses, full or stalled
+  /// disks, and clock faults.
   package func faults(holding index: Int) -> [ActiveFaultReference] {
     let host = processes[index].endpoint.host
     return faults.active.filter { fault in
@@ -65,7 +67,7 @@ extension Simulation {
       fault: fault.index, branch: faults.records[fault.index].occurrences[fault.occurrence].branch)
   }
 
-  /// The active faults that keep messages of one process from reaching the other.
+  /// Returns the active faults that block all messages from process `from` to process `to`.
   package func faults(from: Int, to: Int) -> [ActiveFaultReference] {
     let from = processes[from].endpoint.host
     let to = processes[to].endpoint.host
@@ -84,13 +86,14 @@ extension Simulation {
     return (0..<plan.nodes).filter { $0 == node || (condition(of: $0).isHealthy && connects(node, $0)) }
   }
 
-  /// The largest set of healthy nodes connected to one center node, preferring the first on ties. If it is not a
-  /// majority, nothing can be committed.
+  /// The largest group of healthy nodes that are all connected to one common node, called the center. Among groups
+  /// of equal size, the one with the lowest-numbered center is chosen. If the group is not a majority, the cluster
+  /// cannot commit anything.
   package var largestConnectedGroup: (center: Int, members: [Int]) {
     let groups = (0..<plan.nodes).map { (center: $0, members: connectedGroup(of: $0)) }
     return groups.max { $0.members.count < $1.members.count } ?? (0, [])
   }
 
-  /// The nodes that were healed while the others kept their faults; nil before healing, or if all nodes heal.
+  /// The subset of nodes healed under `Healing.core`; nil before that healing, and always nil under `Healing.all`.
   package var healedCore: [Int]? { core.isEmpty ? nil : (0..<plan.nodes).filter { core[$0] } }
 }

@@ -79,15 +79,15 @@ extension Simulation {
     counts.connections.closed[reason.rawValue] &+= 1
   }
 
-  /// Closes the reverse direction of a connection, unless connections open instantly. Otherwise each direction
-  /// would keep reopening by reusing the other.
+  /// Closes the link that runs in the opposite direction to link `number`. Otherwise, link `number` could reconnect
+  /// by reusing the half of the connection that is still open. Does nothing on links that connect instantly.
   mutating func closeReverse(of number: Int, _ reason: DropReason) {
     let link = links.links[number]
     guard !link.profile.connectsInstantly, let back = links.find(from: link.to, to: link.from) else { return }
     if links.links[back].profile.transport == .stream { close(back, reason) }
   }
 
-  /// Resets a stream's connection. The sender is notified unless the reverse link is cut or held.
+  /// Resets a stream's connection. The sender is notified unless the reverse link is partitioned.
   @usableFromInline mutating func reset(_ number: Int, _ reason: DropReason) {
     guard plan.system == nil else { return }
     let wasOpen = links.links[number].state != .closed

@@ -62,8 +62,8 @@ extension Simulation {
       fingerprint: (succeeded ? 4 : 5) | token.rawValue << 8)
   }
 
-  /// Sends the messages that were waiting for a sync, or drops them if it failed. This runs when the process
-  /// receives the result, because a paused process must not send.
+  /// Sends the messages that were waiting for a sync, or drops them if the sync failed. This is deferred until the
+  /// process receives the sync's result, because a paused process must not send messages.
   @inlinable
   mutating func finishSync(_ token: WriteToken, of index: Int, succeeded: Bool) {
     if succeeded {

@@ -2,9 +2,9 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineStorage
 
-/// Disk faults, and the budget that limits them.
+/// Applies disk faults within the limits of the `DiskBudget`.
 extension Simulation {
-  /// Records that the latest sync will fail or be lost.
+  /// Records that a process's latest disk sync will fail or be silently dropped.
   @usableFromInline mutating func noteBadSync(_ outcome: SyncOutcome, of index: Int) {
     guard outcome == .lost else {
       incidents.syncsFailed &+= 1
@@ -52,8 +52,9 @@ extension Simulation {
     return crashOutcome
   }
 
-  /// Returns the number of cached operations that must survive a crash. Only trailing records may be lost, and only
-  /// if a majority of the nodes, not counting this one, stores them at the same position.
+  /// Returns how many of the cached disk operations must survive a crash to stay within the `DiskBudget`. A record
+  /// may be lost only if it is at the end of its file, and a majority of the cluster still stores it at the same
+  /// position on other nodes.
   private func cachedOperationsToKeep(of index: Int) -> Int {
     let disk = processes[index].disk
     guard plan.diskBudget == .recoverable, !disk.journal.cached.isEmpty else { return 0 }

@@ -4,7 +4,8 @@ import FaultlinePrimitives
 /// Preserves lane order for events that the scheduler delayed. When earlier events are requeued in a lane, for
 /// example because a process resumes, the delayed events must not overtake them.
 extension Simulation {
-  /// Returns the due events of the matching lanes, in order; empty if the scheduler never delays events.
+  /// Returns, in order, the events that are already due in the lanes selected by `isIncluded`. The result is empty
+  /// if the scheduler never delays events.
   func dueEvents(in isIncluded: (Lane) -> Bool) -> [EventHandle] {
     guard plan.schedule != .earliest || plan.shufflesTies else { return [] }
     var dueEvents: [EventPosition] = []

@@ -123,7 +123,8 @@ extension Simulation {
     }
   }
 
-  /// Describes a message for the log. `ordinal` is its sequence number per link and kind, or nil to omit it.
+  /// Describes a message for the log. `ordinal` is the message's sequence number among the messages of the same
+  /// kind on its link; pass nil to omit it.
   func describe(_ message: P.Message, _ ordinal: UInt64? = nil) -> String {
     let kind = plan.interface.messageKinds[Int(message.kind)] + (ordinal.map { " \($0)" } ?? "")
     let summary = message.summary

@@ -23,7 +23,7 @@ extension Simulation {
     }
   }
 
-  /// Sends the held messages that waited for the last completed write or an earlier one.
+  /// Sends the messages that the process was holding back for disk writes that have now completed.
   @inlinable
   mutating func releaseHeld(of index: Int) {
     let completed = processes[index].completed
@@ -70,7 +70,8 @@ extension Simulation {
     if recorder.keepsTrace { recorder.attribute(to: faults.lastCredited) }
   }
 
-  /// Sends a message over a link whose profile depends on the message kind.
+  /// Schedules the delivery of a message using the link profile for its kind. This is needed when a fault affects
+  /// only some message kinds.
   @usableFromInline mutating func scheduleDeliveryByKind(
     _ message: consuming P.Message, from index: Int, to target: Int, over number: Int, _ kind: UInt8,
     _ key: Entities, _ ordinal: UInt64, fingerprint: UInt64, _ context: TraceContext?
@@ -176,7 +177,7 @@ extension Simulation {
     return true
   }
 
-  /// The checksum that a frame carries after its content.
+  /// Computes the checksum used to detect corruption of an encoded message.
   private static func checksum(_ bytes: [UInt8]) -> UInt64 {
     var digest = Digest()
     digest.fold(bytes: bytes)
@@ -254,7 +255,7 @@ extension Simulation {
 
   // MARK: Links
 
-  /// Adds a link on its first use.
+  /// Creates the link from one host to another and returns its index. Links are created lazily, on first use.
   @usableFromInline mutating func addLink(from: NodeID, to: NodeID) -> Int {
     links.insert(link(from: from, to: to))
   }

@@ -5,13 +5,15 @@ import FaultlinePrimitives
 /// Prefetches process state while earlier events run. In a large cluster, consecutive events go to different
 /// processes, so steps would otherwise spend most of their time on cache misses.
 extension Simulation {
-  /// Whether the cluster is large enough for prefetching to pay off. Mesh benchmarks break even at about 1,000
-  /// nodes.
+  /// Whether the cluster is large enough to benefit from prefetching. In mesh benchmarks, prefetching starts to
+  /// help at about 1,000 nodes.
   @inlinable
   var isLarge: Bool { processes.count >= 2_000 }
 
-  /// Runs a three-stage prefetch pipeline in which each stage reads what the previous one loaded: the process for
-  /// the third upcoming event, the program's own memory for the second, and the outgoing link for the next.
+  /// Prefetches memory for the next three events. Each stage of the pipeline reads what the previous stage loaded:
+  /// - three events ahead: the process
+  /// - two events ahead: the program's data
+  /// - one event ahead: the outgoing link
   @inlinable
   mutating func prefetch() {
     switch queue.peek(ahead: 2) {

@@ -86,7 +86,7 @@ extension Simulation {
     queue.push(.input(Int32(index), incarnation: processes[index].incarnation, input, context), at: time)
   }
 
-  /// Credits `effect` to the active faults that cause it on a process's host.
+  /// Attributes `effect` to the active faults that can cause it on the host of the process at `index`.
   @usableFromInline mutating func credit(_ effect: FaultRecord.Effect, on index: Int) {
     faults.credit(effect, on: processes[index].endpoint.host, incarnation: processes[index].incarnation)
   }
@@ -172,7 +172,8 @@ extension Simulation {
     if processes[index].state == .slow { handleNext(index) }
   }
 
-  /// Removes a fired timer from the backlog because it was reset or canceled.
+  /// Removes a timer that has already fired from the process's backlog of inputs. Called when the timer is reset or
+  /// canceled.
   @usableFromInline mutating func removeFromBacklog(_ timer: TimerID, of index: Int) {
     guard processes[index].state == .slow else { return }
     processes[index].backlog.removeAll { if case .timer(timer) = $0 { true } else { false } }

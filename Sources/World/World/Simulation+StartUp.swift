@@ -17,7 +17,8 @@ package struct StartUp: Sendable {
 }
 
 extension Simulation {
-  /// The end time of the run, which moves when startup completes and while real programs settle.
+  /// The time at which the run ends. It is recomputed when startup completes, and extended when real programs need
+  /// time to recover.
   package var end: Instant { .zero + (plan.startUp?.limit ?? plan.duration) }
 
   /// Schedules the first start of each process.
@@ -62,7 +63,7 @@ extension Simulation {
   }
 }
 
-/// Supports the phases that follow the planned duration in a simulation of real programs.
+/// Lets a simulation of real programs continue past its planned duration, for the settle and verify phases.
 extension Simulation {
   /// Extends the run, if necessary, so that it continues for at least `length` from now.
   package mutating func extend(by length: Nanoseconds) {
@@ -75,8 +76,8 @@ extension Simulation {
     faults.dropWaiting { _ in true }
   }
 
-  /// The time at which the last fault ended; nil while one is active. Permanent faults outside a healed core are
-  /// ignored.
+  /// The time at which the last fault ended; nil while any fault is active. Under `Healing.core`, this is the
+  /// scheduled healing time, even though some faults remain.
   package var healedAt: Instant? {
     if case .core(let moment) = plan.healing { return moment }
     guard faults.active.isEmpty else { return nil }

@@ -31,7 +31,7 @@ import FaultlineTelemetry
   /// The random choices of the workload. They depend on the plan's seed only, even after `reseed`.
   @usableFromInline let requestChoices: Choices
   @usableFromInline var links = LinkTable()
-  /// The messages buffered on held links, in the order in which they were held.
+  /// The messages that partitions are holding back, in the order in which they were buffered.
   @usableFromInline var heldDeliveries: ContiguousArray<HeldDelivery<P.Message>> = []
   /// The syncs whose completion is blocked by a stalled disk.
   @usableFromInline var stalledSyncs:
@@ -39,7 +39,8 @@ import FaultlineTelemetry
   @usableFromInline var counts = MessageCounts()
   @usableFromInline var incidents = IncidentCounts()
   @usableFromInline var faults: FaultTracker
-  /// Whether each process belongs to the healed core. Empty before the core heals, and if all nodes heal.
+  /// For each process, whether it belongs to the core, the subset of processes that recovers under `Healing.core`.
+  /// The array is empty until the core is healed, and is always empty under `Healing.all`.
   @usableFromInline var core: ContiguousArray<Bool> = []
   @usableFromInline var operations = OperationHistory<P>()
   @usableFromInline var telemetry: TelemetryRecorder
@@ -52,18 +53,19 @@ import FaultlineTelemetry
   @usableFromInline var rolling = Digest()
   /// The number of events since virtual time last advanced.
   @usableFromInline var eventsAtCurrentTime: UInt64 = 0
-  /// The effect buffer, which is reused for every step, as is `stepContext`.
+  /// The buffer that collects a step's effects. It is reused across steps.
   @usableFromInline var effects = Effects<P>()
   @usableFromInline var stepContext: StepContext
   package internal(set) var companion: (any Companion)?
-  /// Cached companion state, so that the per-event checks do not copy the companion.
+  /// Whether there is a companion simulation, and whether it has reported a violation. Both flags are cached to
+  /// avoid copying `companion` on every event.
   @usableFromInline var hasCompanion = false, companionIsViolated = false
   /// Whether the simulation runs real programs on an `OperatingSystem`.
   @usableFromInline let hasSystem: Bool
-  /// The event at which the companion runs next.
+  /// The pending event at which the companion simulation will next be advanced; nil if none is scheduled.
   var companionEvent: EventHandle?
   @usableFromInline var admitted = AdmittedLinks()
-  /// The number of steps that changed their process's status.
+  /// The number of steps that changed a process's `Status` (its tags or epoch).
   @usableFromInline var statusChanges: UInt64 = 0
   package internal(set) var output = ProcessOutput()
   /// The nodes that have not joined the cluster yet or were retired.

@@ -16,7 +16,8 @@ enum SimulationEvent<Message: WireMessage, Record: StoredRecord, Request: Record
   case start(Int32, incarnation: UInt32)
   /// An input that is delivered only if the process is still in the given incarnation.
   case input(Int32, incarnation: UInt32, ProgramInput<Message, Record, Request>, TraceContext?)
-  /// The client operation with the given number arrives, from a Poisson process or at a scheduled time.
+  /// The client operation with the given number is due to start. Its start time is either scheduled explicitly or
+  /// drawn from a Poisson process.
   case arrival(UInt64)
   /// A client's think time elapsed.
   case turn(Int32, incarnation: UInt32)
@@ -61,15 +62,15 @@ extension SimulationEvent {
   }
 }
 
-/// A message buffered on a held link, with its sender's incarnation. If it was in flight when the hold began, it
-/// stays ahead of later messages.
+/// A message that a partition is holding back, with its sender's incarnation. A message that was in flight when the
+/// partition began stays ahead of later messages.
 @usableFromInline typealias HeldDelivery<Message: Sendable> = (
   delivery: Delivery<Message>, wasInFlight: Bool, incarnation: UInt32
 )
 
 @usableFromInline struct Delivery<Message: Sendable>: Sendable {
   @usableFromInline var message: Message
-  /// The sender's process index. `to` is the receiver's.
+  /// The index of the sending process.
   @usableFromInline var from: Int32
   @usableFromInline var to: Int32
   @usableFromInline var link: Int32

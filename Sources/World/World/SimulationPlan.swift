@@ -12,13 +12,14 @@ import FaultlineTelemetry
   package var system: (any OperatingSystem<P.Message>)?
   /// The pending startup phase; nil once the cluster is ready, or if there is no readiness check.
   package var startUp: StartUp?
-  /// The nodes that stay out of the cluster until an action starts them.
+  /// The nodes that stay out of the cluster until an operator action starts them.
   package var absent: [NodeID] = []
-  /// The alternative programs, indexed by variant number minus one and then by process.
+  /// The programs of each variant. `variants[v - 1][p]` is the program that process `p` runs under variant `v`.
   @usableFromInline package var variants: [[P]] = []
-  /// The number of nodes. Hosts with lower indices are nodes, the others are clients. Each host runs one process.
+  /// The number of cluster nodes. The first `nodes` hosts are nodes; clients and services follow. Each host runs
+  /// one process.
   @usableFromInline package var nodes: Int
-  /// The number of trailing processes that are neither nodes nor clients.
+  /// The number of auxiliary service processes, which follow the nodes and clients in `programs`.
   package var services = 0
   /// Whether this is a companion simulation, whose faults are driven by the main simulation.
   package var isCompanion = false
@@ -31,7 +32,8 @@ import FaultlineTelemetry
   /// The initial files of each process. Processes beyond the end of the array start with an empty disk.
   package var initialFiles: [[(FileID, ContiguousArray<P.Record>)]] = []
   @usableFromInline package var diskBudget = DiskBudget.recoverable
-  /// Whether no disk may lose durable data. Required if membership changes, because the majority changes with it.
+  /// Whether all disks are exempt from losing durable data. This is required if cluster membership can change,
+  /// because `DiskBudget` assumes a fixed majority.
   package var sparesDisks = false
   @usableFromInline package var domains = FailureDomains()
   @usableFromInline package var healing = Healing.all
@@ -47,7 +49,7 @@ import FaultlineTelemetry
   @usableFromInline package var restartAfter: Nanoseconds
   /// Whether simultaneous events run in random order.
   @usableFromInline package var shufflesTies: Bool
-  /// The strategy for choosing the next event among the eligible ones.
+  /// The scheduling strategy, which decides the order in which pending events run.
   @usableFromInline package var schedule = SchedulePlan.earliest
   @usableFromInline package var duration: Nanoseconds
   @usableFromInline package var telemetry: TelemetryPlan
@@ -58,10 +60,10 @@ import FaultlineTelemetry
   /// without them.
   @usableFromInline package var digests: Bool = true
 
-  /// Creates a plan.
+  /// Creates a simulation plan.
   ///
-  /// - Precondition: one name, disk and clock for each program, at least one node, `duration` above zero and
-  ///   `restartAfter` not negative.
+  /// - Precondition: each program has one name, one disk and one clock, and there is at least one node. `duration`
+  ///   must be positive, and `restartAfter` must not be negative.
   @usableFromInline package init(
     seed: UInt64, programs: [P], nodes: Int, names: [String], network: NetworkPlan = NetworkPlan(),
     disks: [DiskProfile]? = nil, clocks: [ClockProfile]? = nil, faults: [PlannedFault] = [],
@@ -123,11 +125,11 @@ package struct ProgramInterface: Sendable {
   package var identity: UInt64 = 0
   /// Whether the event log includes the system calls of real processes.
   package var logsCalls = false
-  /// The number of partial disk states to list per crash point of a real program; nil if crash points are not
-  /// listed.
+  /// The number of partially persisted disk states to enumerate at each crash point of a real program; nil disables
+  /// crash point enumeration.
   package var crashStates: Int?
-  /// The behaviors of real programs that a search already knows, so that covered functions are omitted; nil if
-  /// behaviors are not collected.
+  /// The hashes of the behaviors that a search has already seen in real programs. Functions in this set are already
+  /// covered, so the run does not report them again. If nil, the run collects no behaviors.
   package var knownBehaviors: Set<UInt64>?
   /// Whether packets between real programs are captured.
   package var capturesPackets = false
@@ -143,7 +145,8 @@ package struct ProgramInterface: Sendable {
 /// The request source and arrival schedule of a workload.
 @usableFromInline package struct Arrivals<Source: RequestSource>: Sendable {
   @usableFromInline package enum Pacing: Hashable, Sendable {
-    /// A Poisson process in thousandths of a request per second. Each request goes to a random live target.
+    /// Requests arrive as a Poisson process, at a rate given in thousandths of a request per second. Each request
+    /// goes to a random live target.
     case rate(milliPerSecond: UInt64)
     /// A closed loop: each target keeps `inFlight` requests outstanding and waits for the think time after each
     /// outcome.
@@ -154,14 +157,15 @@ package struct ProgramInterface: Sendable {
 
   @usableFromInline package var source: Source
   @usableFromInline package var pacing: Pacing
-  /// The start of the arrival window, `start..<stop`.
+  /// The time at which client requests begin to arrive. They arrive during `start..<stop`.
   @usableFromInline package var start: Instant
   @usableFromInline package var stop: Instant
   /// The indices of the processes that receive requests.
   @usableFromInline package var targets: Range<Int>
-  /// The sorted numbers of the requests to issue; nil for all. Omitting a request does not change the others.
+  /// The sequence numbers of the requests to issue, in ascending order, or nil to issue all requests. Omitting a
+  /// request does not change the other requests.
   @usableFromInline package var only: [UInt64]?
-  /// The arrival times of the final reads, which are numbered from `RequestID.firstFinal`.
+  /// The arrival times of the reads issued at the end of the run. Their IDs start at `RequestID.firstFinal`.
   package var finalReads: [Instant] = []
   /// A time-varying multiplier for `rate` pacing; nil for a constant rate.
   @usableFromInline package var curve: RateCurve?
@@ -196,14 +200,15 @@ package struct ProgramInterface: Sendable {
 @usableFromInline package enum SchedulePlan: Hashable, Sendable {
   /// Every event runs at its scheduled time.
   case earliest
-  /// Among the events within `window` of the oldest pending one, the one with the highest random priority comes next.
-  /// `depth` − 1 times in a run, the link or process that would be next gets the lowest priority.
+  /// Runs the event with the highest random priority among the events within `window` of the oldest pending event.
+  /// At `depth` − 1 random points in the run, the link or process that would run next is demoted to a low priority.
   case priorities(depth: Int, window: Nanoseconds, of: PriorityHolder)
   /// Every event runs at its scheduled time, except for at most `bound` delays of the given duration.
   case delays(bound: Int, by: Nanoseconds)
 
   @usableFromInline package enum PriorityHolder: String, Sendable, CaseIterable {
-    /// Each link has its own priority, as do each process's local events.
+    /// Each link has its own scheduling priority. The local events of a process share one priority, as if they
+    /// arrived over an additional link.
     case links
     /// Each process shares one priority with all of its inbound links.
     case processes

@@ -19,16 +19,16 @@ package enum EventRecording: Sendable {
 @usableFromInline struct TraceRecorder: Sendable {
   fileprivate struct TrackedDetail {
     let name: StaticText
-    /// The index into the trace's `names`. Details that share a name get distinct indices.
+    /// The index of the property's name in the trace's `names`. Properties that share a name get distinct indices.
     let nameIndex: UInt16
     /// The last recorded value; nil if none was recorded yet.
     var value: Detail?
   }
 
   struct TracedProcess {
-    /// The event that set each timer.
+    /// For each timer, the number of the event that set it.
     var timers = [UInt32](repeating: 0, count: StepLimits.timers)
-    /// The event that began each open sync.
+    /// The number of the event that started each in-progress disk sync.
     var syncs: [WriteToken: UInt32] = [:]
     /// The messages that are queued because the process is paused or slow.
     fileprivate var waiting: [UInt32] = []
@@ -44,7 +44,7 @@ package enum EventRecording: Sendable {
   /// The log entries that `Simulation.takeLog` has not returned yet.
   var log: [LogEntry] = []
   private(set) var trace = EventTrace()
-  /// The message that is being sent or delivered; 0 for none.
+  /// The trace number of the message being sent or delivered; 0 if there is no such message.
   @usableFromInline private(set) var currentMessage: UInt32 = 0
   /// The processes that received an input or terminated in the current event; all processes for a fault event.
   private var touched: [Int] = []
@@ -140,8 +140,8 @@ package enum EventRecording: Sendable {
     if currentMessage > 0, fault >= 0 { trace.messages[Int(currentMessage) - 1].fault = fault }
   }
 
-  /// Dequeues the first message from `sender` that is queued at `process`. Returns its number, or 0 if there is
-  /// none.
+  /// Dequeues the first message from `sender` that is queued at `process`. Returns the message number, or 0 if no
+  /// such message is queued.
   mutating func takeWaiting(of process: Int, from sender: Int) -> UInt32 {
     let position = processes[process].waiting.firstIndex { trace.messages[Int($0) - 1].from == Int32(sender) }
     return position.map { processes[process].waiting.remove(at: $0) } ?? 0
@@ -170,7 +170,8 @@ package enum EventRecording: Sendable {
     touch(process)
   }
 
-  /// Marks a real message that never arrived as lost at its send time, because the actual time of loss is unknown.
+  /// Marks a message of a live run as lost because it never arrived. The loss is recorded at the time of sending,
+  /// since the actual time is unknown.
   mutating func loseWhenSent(_ message: UInt32, _ reason: DropReason) {
     currentMessage = message
     end(.lost(reason), in: trace.messages[Int(message) - 1].sentIn)
@@ -224,7 +225,7 @@ package enum EventRecording: Sendable {
     return "\(HumanFormat.duration(abs(clockError))) \(clockError < 0 ? "behind" : "ahead")"
   }
 
-  /// Updates the tracked details after the list of a process's detail names changed.
+  /// Rebuilds the list of tracked properties after a process starts reporting a different list of property names.
   private mutating func rename(_ process: Int, _ details: [(name: StaticText, value: Detail)]) {
     let before = processes[process].details
     let now = details.enumerated().map { index, detail in
@@ -242,7 +243,7 @@ package enum EventRecording: Sendable {
     trace.texts.append(value, to: &trace.values)
   }
 
-  /// Returns the name index for the `ordinal`-th detail called `name`, adding the name if necessary.
+  /// Returns the index in `trace.names` for the `ordinal`-th property called `name`, adding the name if necessary.
   private mutating func nameIndex(of name: StaticText, _ ordinal: Int) -> UInt16 {
     let text = ordinal == 1 ? name.description : "\(name) \(ordinal)"
     if let position = nameIndices[text] { return position }
@@ -251,7 +252,7 @@ package enum EventRecording: Sendable {
     return nameIndices[text]!
   }
 
-  /// The trace so far, with the end of the run and the syncs that are still open.
+  /// Returns the trace recorded so far, with its end time and the in-progress disk syncs filled in.
   func completeTrace(endingAt end: Instant) -> EventTrace {
     var trace = trace
     trace.end = end

@@ -3,18 +3,19 @@ import FaultlineTelemetry
 
 /// Stores millions of strings compactly: strings that differ only in their numbers share a template.
 package struct TraceStrings: Sendable {
-  /// The placeholder byte for a number in a template.
+  /// The byte that marks where a number is inserted into a string template.
   package static let number: UInt8 = 1
-  /// The placeholder byte for a 16-digit hexadecimal hash. Only the first 12 digits are stored, as a number.
+  /// The byte that stands for a 16-digit hexadecimal hash in a string template. The first 12 digits of the hash are
+  /// stored as a number, and the rest are discarded.
   package static let hash: UInt8 = 2
 
   /// A column with one string per row.
   package struct Column: Sendable {
-    /// The index of each row's template.
+    /// For each row, the index of its template, which is the row's string with the numbers removed.
     package fileprivate(set) var templates: [UInt32] = []
-    /// The numbers of all rows, in order.
+    /// The numbers extracted from the rows' strings, in row order.
     package fileprivate(set) var numbers: [Int64] = []
-    /// The index of each row's first number.
+    /// For each row, the index in `numbers` of the first number that was extracted from the row's string.
     fileprivate var starts: [UInt32] = []
 
     package init() {}
@@ -37,7 +38,7 @@ package struct TraceStrings: Sendable {
     column.templates.append(index(of: String(decoding: buffer, as: UTF8.self)))
   }
 
-  /// Appends the text of a detail. Most details are appended without creating a string.
+  /// Appends the description of a `Detail` to a column, in most cases without allocating a string.
   package mutating func append(_ detail: Detail, to column: inout Column) {
     switch detail {
     case .number(let number) where number < Self.extractionLimit: append("\u{1}", [number], to: &column)
@@ -51,7 +52,8 @@ package struct TraceStrings: Sendable {
     }
   }
 
-  /// The smallest 16-digit number. Numbers this large stay in the template instead of being extracted.
+  /// The smallest 16-digit number. Only numbers below this limit are extracted from a string; larger ones remain
+  /// part of its template text.
   private static let extractionLimit: UInt64 = 1_000_000_000_000_000
 
   private mutating func append(_ template: String, _ numbers: some Sequence<UInt64>, to column: inout Column) {
@@ -79,7 +81,9 @@ package struct TraceStrings: Sendable {
     return pattern
   }
 
-  /// Extracts numbers of at most fifteen digits without leading zeros, which a double represents exactly.
+  /// Builds a template in `buffer` by replacing the numbers in `bytes` with placeholders, and appends those numbers
+  /// to `column`. A number is extracted only if it has at most 15 digits and no leading zeros, so that its text can
+  /// be restored exactly from a double.
   private mutating func takeNumbers(
     from bytes: UnsafeBufferPointer<UInt8>, upTo maxLength: Int, into column: inout Column
   ) {

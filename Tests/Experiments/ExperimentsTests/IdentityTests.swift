@@ -24,7 +24,7 @@ struct AuthenticatedLinkTests {
     let settings: IdentitySettings
     let ignored: VerificationError.Rule
     var hosts: [String] { settings.hosts }
-    var obstacle: String? { nil }
+    var unmetRequirement: String? { nil }
 
     func companion(_ scenario: Scenario, seed: UInt64, _ telemetry: TelemetryPlan, logs: Bool)
       -> any MeasuredCompanion

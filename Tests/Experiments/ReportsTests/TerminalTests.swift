@@ -49,7 +49,7 @@ struct TerminalTests {
       #expect(!plain.utf8.contains(0x1B))
       #expect(!plain.unicodeScalars.contains { "\u{9B}\u{202E}\t\r".unicodeScalars.contains($0) })
       #expect(bare(colored) == plain)
-      #expect(plain.contains("sweep ran nothing") || colored != plain)
+      #expect(plain.contains("sweep executed no runs") || colored != plain)
     }
   }
 
@@ -131,10 +131,10 @@ struct TerminalTests {
     spared.faults[0].effects[FaultRecord.Effect.disksSpared.rawValue] = 1
     #expect(
       spared.sentence.hasSuffix(
-        "the disk budget kept “wipe n1 at 10s” from harming 1\u{A0}disk; 'disks.budget: unlimited' lifts it"))
+        "the disk budget kept “wipe n1 at 10s” from harming 1\u{A0}disk; 'disks.budget: unlimited' removes this limit"))
     #expect(
       spared.faults[0].inWords
-        == "1\u{A0}process crashed, 60\u{A0}records spared, 1\u{A0}disk spared by the disk budget ('disks.budget: unlimited' lifts it)"
+        == "1\u{A0}process crashed, 60\u{A0}records spared, 1\u{A0}disk spared by the disk budget ('disks.budget: unlimited' removes this limit)"
     )
 
     var strayed = Fixture.summary()

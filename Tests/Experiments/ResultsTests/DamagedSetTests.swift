@@ -37,7 +37,7 @@ struct DamagedSetTests {
         "UPDATE sets SET first_seed = -1 << 63, last_seed = ~(-1 << 63)",
         "sets.first_seed holds -9223372036854775808"
       ),
-      ("UPDATE sets SET first_seed = 9, last_seed = 3", "seeds 9..3"),
+      ("UPDATE sets SET first_seed = 9, last_seed = 3", "seed range 9..3"),
       ("UPDATE runs SET verdict = 'fine'", "runs.verdict holds 'fine'; expected crashed, out_of_memory"),
       ("UPDATE faults SET timed = ''", "faults.timed holds ''; expected 0 or 1"),
       ("UPDATE measures SET mean = 9e999", "measures.mean holds"),
@@ -46,8 +46,11 @@ struct DamagedSetTests {
       ("DELETE FROM points WHERE point = 0", "points are missing"),
       ("DELETE FROM points WHERE point = 1", "a row of runs references a missing row of points"),
       ("DELETE FROM runs WHERE seed = 3", "references a missing row of runs"),
-      ("DROP TABLE marks", "there is no table marks"), ("ALTER TABLE runs DROP COLUMN events", "no such column"),
-      ("UPDATE points SET command = './faultline run x; rm -r y'", "found the command ./faultline run x; rm -r y"),
+      ("DROP TABLE marks", "table marks is missing"), ("ALTER TABLE runs DROP COLUMN events", "no such column"),
+      (
+        "UPDATE points SET command = './faultline run x; rm -r y'",
+        "invalid replay command ./faultline run x; rm -r y"
+      ),
     ])
   func rejected(sql: String, expectedText: String) throws {
     try Sets.within { (directory: String) throws -> Void in

@@ -82,7 +82,7 @@ struct ResultSetTests {
         error
           == .bad(
             path: "\(directory)/b",
-            "contains 'storm', seed 20 at cluster.nodes=5, which is in an earlier shard too; expected shards that share no seed"
+            "contains 'storm', seed 20 at cluster.nodes=5, which is in an earlier shard too; merge only shards that have no seeds in common"
           ))
       #expect(try FileManager.default.contentsOfDirectory(atPath: "\(directory)/c").isEmpty)
     }

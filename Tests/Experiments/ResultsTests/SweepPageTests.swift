@@ -62,7 +62,7 @@ struct SweepPageTests {
       #expect(page.contains("<th>b=[x, y]</th><th>b=[z]</th>"), "a value with a comma is one value")
       #expect(page.components(separatedBy: "class=\"cell\"").count == 9, "two maps of four")
       #expect(page.contains("--share:0%") && page.contains("--share:100%"))
-      #expect(page.contains("The same in every run: leader changes 2."))
+      #expect(page.contains("These measures were the same in every run: leader changes 2."))
       #expect(
         page.components(separatedBy: "class=\"curve\"").count == 7, "one for each point, and two over the setting")
       #expect(!page.contains("<script"), "nothing moves")

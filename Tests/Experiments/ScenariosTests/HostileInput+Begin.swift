@@ -27,7 +27,7 @@ extension HostileInput {
     .init(
       "a leader that nobody votes for",
       begin("{log: [1, 2, 2], leader: n1}"),
-      "4:68: cluster.raft.initial_state.leader: found 'n1'; expected a node that can win the election, with a log at least as long as those of a majority"
+      "4:68: cluster.raft.initial_state.leader: found 'n1'; expected a node that can win the election, with a log at least as long as the logs of a majority"
     ),
     .init(
       "an initial leader with shuffled logs",
@@ -51,7 +51,7 @@ extension HostileInput {
     .init(
       "a number of heartbeats without a stable leader",
       section("measures: {election: {heartbeats: 3}}\n"),
-      "5:23: measures.election.heartbeats only applies to stable leadership; expected 'until: stable'"),
+      "5:23: measures.election.heartbeats only applies to stable leadership; set 'until: stable'"),
     .init(
       "an unknown end of an election",
       section("measures: {election: {until: led}}\n"),

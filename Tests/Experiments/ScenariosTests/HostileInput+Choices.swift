@@ -40,7 +40,7 @@ extension HostileInput {
       "6:19: choices.fault: found '1'; expected the id of a fault, 7"),
     .init(
       "an operation without a workload", section("choices: [{operation: 3, interval: 1s}]\n"),
-      "5:12: choices.operation: there are no operations; expected a workload in the scenario"),
+      "5:12: choices.operation: there are no operations; add a workload to the scenario"),
     .init(
       "an operation's client by name",
       section("workload: {rate: 10/s}\nchoices: [{operation: 3, client: c1}]\n"),

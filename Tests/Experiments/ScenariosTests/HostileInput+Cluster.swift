@@ -20,7 +20,7 @@ extension HostileInput {
     .init(
       "a node twice",
       cluster("{nodes: [a, b, a]}"),
-      "4:25: cluster.nodes: found the duplicate node name 'a'; expected another name"),
+      "4:25: cluster.nodes: found the duplicate node name 'a'; give each node a unique name"),
     .init(
       "a node called like a client",
       cluster("{nodes: [a, c12]}"),
@@ -28,7 +28,7 @@ extension HostileInput {
     .init(
       "a node called like a selector",
       cluster("{nodes: [a, leader]}"),
-      "4:22: cluster.nodes: found 'leader'; expected another name: this one is a reserved selector"),
+      "4:22: cluster.nodes: found 'leader'; expected a name that is not a reserved selector"),
     .init(
       "a node with an unknown key",
       cluster("{nodes: [{name: a, dsk: {}}]}"),
@@ -59,7 +59,7 @@ extension HostileInput {
     .init(
       "a heartbeat slower than the election timeout",
       cluster("{nodes: 3, raft: {heartbeat: 150ms}}"),
-      "4:39: cluster.raft: the heartbeat, 150ms, is not shorter than the shortest election timeout, 150ms; expected a heartbeat below it"
+      "4:39: cluster.raft: the heartbeat, 150ms, is not shorter than the shortest election timeout, 150ms; use a shorter heartbeat"
     ),
     .init(
       "an election timeout upside down",
@@ -151,7 +151,7 @@ extension HostileInput {
     .init(
       "a limit that each seed draws",
       cluster("{nodes: 3, raft: {randomize: true, in_flight: 5}}"),
-      "4:45: cluster.raft.in_flight conflicts with 'randomize', which chooses it for each seed; expected only one of them"
+      "4:45: cluster.raft.in_flight conflicts with 'randomize', which chooses it for each seed; remove one of the two keys"
     ),
     .init(
       "a fanout as large as the cluster",
@@ -190,7 +190,7 @@ extension HostileInput {
     .init(
       "a variant whose heartbeat is too slow for the rest",
       cluster("{nodes: 3, variants: {slow: {raft: {heartbeat: 150ms}}}}"),
-      "4:57: cluster.variants.slow.raft: the heartbeat, 150ms, is not shorter than the shortest election timeout, 150ms; expected a heartbeat below it"
+      "4:57: cluster.variants.slow.raft: the heartbeat, 150ms, is not shorter than the shortest election timeout, 150ms; use a shorter heartbeat"
     ),
     .init(
       "variants of gossip",
@@ -205,7 +205,7 @@ extension HostileInput {
       "a variant that breaks leases",
       "faultline: 1\nname: a\nduration: 4s\ncluster: {nodes: 3, variants: {a: {raft: {election_timeout: 140ms..300ms}}}}\n"
         + "workload: {rate: 1/s, mix: {get: 100%}, reads: lease}\nexpect: [safety]\n",
-      "4:10: cluster.variants: 'a' would make the lease reads in 'workload.reads' unsafe; expected 'check_quorum' and 'leader_stickiness' on, and the same minimum election timeout in all variants"
+      "4:10: cluster.variants: 'a' would make the lease reads in 'workload.reads' unsafe; enable 'check_quorum' and 'leader_stickiness', and use the same minimum election timeout in all variants"
     ),
     .init(
       "zones as a list",
@@ -224,11 +224,11 @@ extension HostileInput {
     .init(
       "a node in two zones",
       cluster("{nodes: 3, zones: {east: [n1, n2], west: [n3, n2]}}"),
-      "4:51: cluster.zones.west: 'n2' is also in the zone 'east'; expected it in only one"),
+      "4:51: cluster.zones.west: 'n2' is also in the zone 'east'; list it in only one"),
     .init(
       "a zone called like a selector",
       cluster("{nodes: 3, zones: {leader: n1}}"),
-      "4:29: cluster.zones: found the name 'leader'; expected another name: this one is a reserved selector"),
+      "4:29: cluster.zones: found the name 'leader'; expected a name that is not a reserved selector"),
     .init(
       "a zone in capitals",
       cluster("{nodes: 3, zones: {East: n1}}"),
@@ -286,12 +286,12 @@ extension HostileInput {
     .init(
       "duplication on a stream",
       section("network: {duplication: 1%}\n"),
-      "5:11: network: duplication on a stream link, which never reorders or duplicates; expected 'transport: datagram' or duplication of 0%"
+      "5:11: network: duplication is set on a stream link, which never reorders or duplicates messages; use 'transport: datagram' or set duplication to 0%"
     ),
     .init(
       "reordering on a stream",
       section("network: {transport: stream, reordering: 1%}\n"),
-      "5:30: network: reordering on a stream link, which never reorders or duplicates; expected 'transport: datagram' or reordering of 0%"
+      "5:30: network: reordering is set on a stream link, which never reorders or duplicates messages; use 'transport: datagram' or set reordering to 0%"
     ),
     .init(
       "a queue without a bandwidth",
@@ -305,7 +305,7 @@ extension HostileInput {
     .init(
       "a uniform range upside down",
       section("network: {latency: {uniform: [5ms, 1ms]}}\n"),
-      "5:30: network.latency.uniform: found [5ms, 1ms]; expected the first below the second"),
+      "5:30: network.latency.uniform: found [5ms, 1ms]; expected the shorter duration first"),
     .init(
       "a uniform range of three",
       section("network: {latency: {uniform: [5ms, 1ms, 2ms]}}\n"),

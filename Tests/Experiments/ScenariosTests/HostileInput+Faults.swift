@@ -8,7 +8,7 @@ extension HostileInput {
     .init(
       "a fault without a time",
       section("faults: [{crash: n1}]\n"),
-      "5:10: faults: this fault has no time; expected 'at', 'when', or 'every' with 'between' and 'one_of'"),
+      "5:10: faults: this fault has no start time; expected 'at', 'when', or 'every' with 'between' and 'one_of'"),
     .init(
       "a fault that does nothing",
       section("faults: [{at: 1s}]\n"),
@@ -78,7 +78,7 @@ extension HostileInput {
     .init(
       "another transport for some messages",
       section("faults: [{at: 3s, for: 1s, link: {from: n1, to: n2, transport: datagram, kinds: PreVote}}]\n"),
-      "5:53: faults.link.transport applies to the whole link; expected either 'transport' or 'kinds'"),
+      "5:53: faults.link.transport applies to the whole link; use either 'transport' or 'kinds'"),
     .init(
       "a branch of no weight",
       section("faults: [{every: 1s, between: 1s..5s, one_of: [{crash: n1, for: 1s, weight: 0}]}]\n"),
@@ -134,17 +134,17 @@ extension HostileInput {
     .init(
       "a rolling restart that is over before it is done",
       section("faults: [{at: 3s, for: 5s, rolling_restart: {nodes: all, each: 500ms, between: 501ms}}]\n"),
-      "5:45: faults.rolling_restart: up to 5 processes, down for 500ms and then up for 501ms, cannot finish restarting within 5s; expected the fault to last longer"
+      "5:45: faults.rolling_restart: up to 5 processes, down for 500ms and then up for 501ms, cannot finish restarting within 5s; make the fault last longer"
     ),
     .init(
       "a rolling restart of ten years each",
       section("faults: [{at: 3s, rolling_restart: {nodes: n1, each: 3650d, between: 3650d}}]\n"),
-      "5:36: faults.rolling_restart: a process, down for 3650d and then up for 3650d, cannot finish restarting within 29s; expected the fault to last longer"
+      "5:36: faults.rolling_restart: a process, down for 3650d and then up for 3650d, cannot finish restarting within 29s; make the fault last longer"
     ),
     .init(
       "a change to no variant",
       section("faults: [{at: 3s, reconfigure: {nodes: n1, variant: eager}}]\n"),
-      "5:44: faults.reconfigure.variant: the cluster has no variants; expected at least one in 'cluster.variants'"),
+      "5:44: faults.reconfigure.variant: the cluster has no variants; define at least one in 'cluster.variants'"),
     .init(
       "a change that lasts",
       varied("{for: 1s, reconfigure: {nodes: n1, variant: base}}"),
@@ -156,16 +156,16 @@ extension HostileInput {
     .init(
       "a change of clients",
       varied("{reconfigure: {nodes: [n1, c1], variant: eager}}"),
-      "5:40: faults.reconfigure.nodes: found a list; expected nodes: clients have no settings"),
+      "5:40: faults.reconfigure.nodes: found a list; expected only nodes, because clients have no settings"),
     .init(
       "a fault after the core has healed",
       section("heal: core\nfaults: [{at: 1s, crash: n1}, {at: 33s, for: 1s, crash: n1}]\n"),
-      "6:31: faults: with 'heal: core' no fault may start after heal_at, 32s, but this fault could; expected an earlier start"
+      "6:31: faults: with 'heal: core' no fault may start after heal_at, 32s, but this fault could; schedule it earlier"
     ),
     .init(
       "a nemesis that goes on after the core has healed",
       section("heal: core\nfaults: [{every: 1s, between: 1s..33s, one_of: [{restart: n1}]}]\n"),
-      "6:10: faults: with 'heal: core' no fault may start after heal_at, 32s, but this fault could; expected an earlier start"
+      "6:10: faults: with 'heal: core' no fault may start after heal_at, 32s, but this fault could; schedule it earlier"
     ),
     .init(
       "an unknown kind of healing",
@@ -263,7 +263,7 @@ extension HostileInput {
     .init(
       "at and every",
       section("faults: [{at: 3s, every: 1s, crash: n1}]\n"),
-      "5:11: faults: 'at' is for a fault that happens once, 'every' for one that repeats; expected one of them"),
+      "5:11: faults: 'at' is for one-time faults and 'every' is for repeating faults; use only one of them"),
     .init(
       "every without between",
       section("faults: [{every: 1s, one_of: [{crash: n1, for: 1s}]}]\n"),
@@ -287,7 +287,7 @@ extension HostileInput {
     .init(
       "between upside down",
       section("faults: [{every: 1s, between: [3s, 2s], one_of: [{restart: n1}]}]\n"),
-      "5:31: faults.between: found [3s, 2s]; expected the first below the second"),
+      "5:31: faults.between: found [3s, 2s]; expected the shorter duration first"),
   ]
 
   /// Scenarios with invalid expectations or mutually exclusive settings.
@@ -299,12 +299,12 @@ extension HostileInput {
     .init(
       "safety alone without a workload",
       expect("[safety]"),
-      "5:9: without a workload, safety alone proves little; expected a measured expectation too, such as {measure: leader_changes, at_least: 1}"
+      "5:9: without a workload, safety alone proves little; add an expectation on a measure, such as {measure: leader_changes, at_least: 1}"
     ),
     .init(
       "a checker of client operations without clients",
       expect("[linearizable]"),
-      "5:10: this expectation checks client operations; expected a workload in the scenario"),
+      "5:10: this expectation checks client operations; add a workload to the scenario"),
     .init(
       "a mistyped expectation",
       expect("[safty]"),
@@ -318,7 +318,7 @@ extension HostileInput {
     .init(
       "recovery without a workload",
       expect("[{recovers: {within: 2s}}]"),
-      "5:11: this expectation checks client operations; expected a workload in the scenario"),
+      "5:11: this expectation checks client operations; add a workload to the scenario"),
     .init(
       "a measure without a bound",
       expect("[{measure: elections}]"),
@@ -348,7 +348,7 @@ extension HostileInput {
     .init(
       "a measure that needs a workload",
       expect("[{measure: availability, at_least: 99%}]"),
-      "5:20: 'availability' needs a workload, and there is none; expected agreement_time, messages_sent, bytes_sent, leader_changes, elections, failover_time, leaderless_time, election_time, election_terms, split_vote, membership_changes, membership_changes_open, leadership_transfers, snapshots_taken, snapshots_installed, snapshot_bytes or snapshot_bytes_saved"
+      "5:20: 'availability' needs a workload, which the scenario does not define; expected agreement_time, messages_sent, bytes_sent, leader_changes, elections, failover_time, leaderless_time, election_time, election_terms, split_vote, membership_changes, membership_changes_open, leadership_transfers, snapshots_taken, snapshots_installed, snapshot_bytes or snapshot_bytes_saved"
     ),
     .init(
       "a measure of another program",

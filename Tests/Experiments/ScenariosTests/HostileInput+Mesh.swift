@@ -49,19 +49,19 @@ extension HostileInput {
     .init(
       "a probe that is waited for longer than the period lasts",
       cluster("{nodes: 3, program: mesh, mesh: {period: 1s, probe_timeout: 1s}}"),
-      "4:70: cluster.mesh: found a probe timeout of 1s and a period of 1s; expected the period to be longer"),
+      "4:70: cluster.mesh: found a probe timeout of 1s and a period of 1s; the period must be longer than the probe timeout"),
     .init(
       "requests that wait longer than the run lasts",
       cluster("{nodes: 3, program: mesh, mesh: {requests: 5/s, timeout: 100h}}"),
-      "4:10: cluster.mesh: found a request timeout of 100h in a run of 40s; expected the run to be longer"),
+      "4:10: cluster.mesh: found a request timeout of 100h in a run of 40s; increase the run's duration"),
     .init(
       "memory for requests that take nothing",
       mesh("memory: 1MiB"),
-      "4:58: cluster.mesh.memory without 'work'; expected requests that take time"),
+      "4:58: cluster.mesh.memory is set without 'work'; expected 'work' to be set"),
     .init(
       "a queue for requests that take nothing",
       mesh("queue: 5"),
-      "4:58: cluster.mesh.queue without 'work'; expected requests that take time"),
+      "4:58: cluster.mesh.queue is set without 'work'; expected 'work' to be set"),
     .init(
       "a queue of nothing",
       mesh("work: 1ms, queue: 0"),
@@ -135,7 +135,7 @@ extension HostileInput {
     .init(
       "a council whose heartbeat is too slow",
       healing("{heartbeat: 1s}"),
-      "4:79: cluster.mesh.healing: the heartbeat, 1s, is not shorter than the shortest election timeout, 1s; expected a heartbeat below it"
+      "4:79: cluster.mesh.healing: the heartbeat, 1s, is not shorter than the shortest election timeout, 1s; use a shorter heartbeat"
     ),
     .init(
       "a control loop interval of zero",
@@ -207,7 +207,7 @@ extension HostileInput {
     .init(
       "healing by nodes that say no hello",
       mesh("hello: none, healing: on"),
-      "4:71: cluster.mesh.healing: nodes cannot monitor their links without hellos; expected a duration for 'hello'"
+      "4:71: cluster.mesh.healing: nodes cannot monitor their links without heartbeats; set 'hello' to a duration"
     ),
   ]
 
@@ -233,7 +233,7 @@ extension HostileInput {
     .init(
       "memory that an idle process fills",
       section("resources: {memory: 64MiB, idle: 64MiB}\n"),
-      "5:12: resources: an idle process uses 64MiB; expected a higher memory limit"),
+      "5:12: resources: an idle process uses 64MiB; set a higher memory limit"),
     .init(
       "a load on nodes that use no processor",
       section("faults: [{at: 3s, for: 1s, load: {nodes: n1, cpu: 50%}}]\n"),

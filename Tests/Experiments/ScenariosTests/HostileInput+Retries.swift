@@ -54,11 +54,11 @@ extension HostileInput {
       "5:40: workload.retry.timeout: found '2s'; expected at most the operation timeout, 1s"),
     .init(
       "a time to dial where nobody dials", section("network: {setup_timeout: 1s}\n"),
-      "5:11: network.setup_timeout: streams connect instantly by default; expected 'setup' or 'setup_failure' as well"
+      "5:11: network.setup_timeout: streams connect instantly by default; also set 'setup' or 'setup_failure'"
     ),
     .init(
       "a pause after dialling where nobody dials in vain", section("network: {reconnect: {initial: 1s}}\n"),
-      "5:11: network.reconnect: streams connect instantly by default; expected 'setup' or 'setup_failure' as well"),
+      "5:11: network.reconnect: streams connect instantly by default; also set 'setup' or 'setup_failure'"),
     .init(
       "attempts of a host", section("network: {setup: 1ms, reconnect: {attempts: 3}}\n"),
       "5:35: unknown key 'attempts' in network.reconnect; expected initial, factor, max or jitter"),
@@ -66,6 +66,6 @@ extension HostileInput {
       "a connection setting for one kind of message",
       section(
         "faults: [{at: 3s, for: 1s, link: {from: n1, to: n2, kinds: [AppendEntries], setup_failure: 100%}}]\n"),
-      "5:77: faults.link.setup_failure applies to the whole link; expected either 'setup_failure' or 'kinds'"),
+      "5:77: faults.link.setup_failure applies to the whole link; use either 'setup_failure' or 'kinds'"),
   ]
 }

@@ -51,7 +51,7 @@ extension HostileInput {
     .init(
       "a window beyond the end",
       schedule("{pct: {window: 41s}}"),
-      "5:26: schedule.pct.window: found '41s'; expected a length of time within the duration of 40s"),
+      "5:26: schedule.pct.window: found '41s'; expected a time no longer than the run's duration of 40s"),
     .init(
       "priorities of nobody",
       schedule("{pct: {priorities: nodes}}"),
@@ -96,12 +96,12 @@ extension HostileInput {
     .init(
       "rare events alone",
       expect("[{sometimes: split_vote}]"),
-      "5:9: 'sometimes' is only checked across many runs; expected a per-run expectation too, such as safety"
+      "5:9: 'sometimes' is only checked across many runs; add a per-run expectation, such as safety"
     ),
     .init(
       "safety and rare events without a workload",
       expect("[safety, {sometimes: split_vote}]"),
-      "5:9: without a workload, safety alone proves little; expected a measured expectation too, such as {measure: leader_changes, at_least: 1}"
+      "5:9: without a workload, safety alone proves little; add an expectation on a measure, such as {measure: leader_changes, at_least: 1}"
     ),
     .init(
       "a rare event of another program",

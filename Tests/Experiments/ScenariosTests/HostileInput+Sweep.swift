@@ -5,7 +5,7 @@ extension HostileInput {
   }
 
   private static let seeds =
-    "seeds such as 1..1000, both ends included, at most 100,000,000 of them and none above 2⁶³ − 1"
+    "an inclusive range such as 1..1000, with at most 100,000,000 seeds and none above 2⁶³ − 1"
 
   /// Invalid sweeps.
   static let sweeps: [HostileInput] = [
@@ -55,13 +55,13 @@ extension HostileInput {
     .init(
       "a combination that is no scenario",
       sweep("{vary: {cluster.raft.heartbeat: [10ms, 200ms], cluster.raft.election_timeout: [150ms..300ms]}}"),
-      "6:47: cluster.raft: the heartbeat, 200ms, is not shorter than the shortest election timeout, 150ms; expected a heartbeat below it; at sweep point cluster.raft.heartbeat=200ms, cluster.raft.election_timeout=150ms..300ms"
+      "6:47: cluster.raft: the heartbeat, 200ms, is not shorter than the shortest election timeout, 150ms; use a shorter heartbeat; at sweep point cluster.raft.heartbeat=200ms, cluster.raft.election_timeout=150ms..300ms"
     ),
     .init(
       "a grid with too many points",
       sweep(
         "{vary: {cluster.nodes: [\((1...40).map(String.init).joined(separator: ", "))], duration: [\((1...26).map { "\($0)s" }.joined(separator: ", "))]}}"
       ),
-      "6:184: sweep.vary: found more than 1,000 points; a grid has at most 1,000"),
+      "6:184: sweep.vary: found more than 1,000 points; expected at most 1,000 in a sweep"),
   ]
 }

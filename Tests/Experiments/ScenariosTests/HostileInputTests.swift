@@ -87,10 +87,10 @@ import Testing
 
   @Test(
     arguments: [
-      ([0x61, 0xFF], "1:2: this byte is not UTF-8; expected a text file in UTF-8"),
-      ([0x61, 0x0A, 0xC3], "2:1: this byte is not UTF-8; expected a text file in UTF-8"),
-      ([0xED, 0xA0, 0x80], "1:1: this byte is not UTF-8; expected a text file in UTF-8"),
-      ([0xFE, 0xFF, 0x00, 0x61], "1:1: this byte is not UTF-8; expected a text file in UTF-8"),
+      ([0x61, 0xFF], "1:2: found an invalid UTF-8 byte; expected a UTF-8 text file"),
+      ([0x61, 0x0A, 0xC3], "2:1: found an invalid UTF-8 byte; expected a UTF-8 text file"),
+      ([0xED, 0xA0, 0x80], "1:1: found an invalid UTF-8 byte; expected a UTF-8 text file"),
+      ([0xFE, 0xFF, 0x00, 0x61], "1:1: found an invalid UTF-8 byte; expected a UTF-8 text file"),
       ([0x61, 0x00], "1:2: the character U+0000 is not allowed; expected a text file in UTF-8"),
       ([0x7F, 0x45, 0x4C, 0x46], "1:1: the character U+007F is not allowed; expected a text file in UTF-8"),
       ([], "1:1: the file is empty; expected a scenario, which begins with 'faultline: 1'"),

@@ -38,7 +38,7 @@ struct Server {
       case .save(let state): volatile.state = state
       case .append(let first, let count):
         let next = self.first + LogIndex(volatile.entries.count)
-        precondition(first == next, "an append leaves a hole or overlaps")
+        precondition(first == next, "an append must start at the log's end")
         volatile.entries += raft.log.slice(from: first, limit: count)
       case .truncate(let index):
         let end = first + LogIndex(volatile.entries.count) - 1

@@ -101,14 +101,14 @@ struct TranscriptTests {
       ("  campaign n4", "column 12: found 'n4', expected a node, n1 to n3"),
       ("deliver n1 n2", "column 12: found 'n2', expected '->' between sender and receiver"),
       ("deliver Heartbet", "did you mean 'Heartbeat'?"),
-      ("deliver m9", "column 1: no message m9 is under way"),
+      ("deliver m9", "column 1: no message m9 is in flight"),
       ("reorder m2 m1 m2", "column 15: found 'm2', expected each message once"),
       ("propose n1", "column 11: found the end of the line"),
-      ("propose n1 \"x", "column 12: found a quoted text without an end"),
+      ("propose n1 \"x", "column 12: found an unterminated string"),
       ("propose n1 \"\\x\"", "found a lone '\\'"),
-      ("timeout n1 1s", "expected a time-out in the cluster's range, 150ms to below 300ms"),
+      ("timeout n1 1s", "expected a timeout in the cluster's range, 150ms to below 300ms"),
       ("restart n1", "column 1: n1 is up"),
-      ("write n1", "n1 has no write under way"),
+      ("write n1", "n1 has no write in flight"),
       ("cut n1 n2 n3", "expected nodes on both sides"),
       ("cut n1 | n1", "expected each node once"),
       ("disconnect n1 n1", "expected another node"),
@@ -127,8 +127,8 @@ struct TranscriptTests {
   @Test(
     "Initial disk contents that Raft cannot produce are rejected",
     arguments: [
-      ("n1.log=2,1", "terms that fall"), ("n1.log=1,2 n1.term=1", "behind its log's last term 2"),
-      ("n1.log=1,1,2 n2.log=1,2,2", "agree at index 3 and not before it"), ("n1.vote=n2", "term 0"),
+      ("n1.log=2,1", "has invalid terms"), ("n1.log=1,2 n1.term=1", "behind its log's last term 2"),
+      ("n1.log=1,1,2 n2.log=1,2,2", "agree at index 3 but not before it"), ("n1.vote=n2", "term 0"),
       ("n1.log=1 n1.term=1 n2.term=0 n3.term=0", "a majority could still elect"),
     ])
   func impossibleDisks(settings: String, message: String) {
@@ -153,7 +153,7 @@ struct TranscriptTests {
     let preVote = seed % 2 == 0 ? "on" : "off"
     _ = try? script.execute("add nodes 3 batch=2 in-flight=3 pre-vote=\(preVote) check-quorum=on")
     for _ in 0..<600 {
-      let command = Script.words[draw(Script.words.count)]
+      let command = Script.keywords[draw(Script.keywords.count)]
       // `new` would remove the cluster.
       if command == "new" { continue }
       let words = (0..<draw(4)).map { _ in others[draw(others.count)] }

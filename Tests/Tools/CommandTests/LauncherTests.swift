@@ -27,7 +27,7 @@ struct LauncherTests {
           for product; do :; done
           mkdir -p .build/release
           printf '#!/bin/sh\\necho "%s $FAULTLINE_COMMAND $*"\\n' "${FAULTLINE_COMMIT:-unknown}" >.build/release/$product
-          printf '#!/bin/sh\\ncat ../results\\nexit $(cat ../code)\\n' >.build/release/faultlinePackageTests.xctest
+          printf '#!/bin/sh\\n[ "$3" != --list-tests ] || exec echo "A/a()"\\ncat ../results\\nexit $(cat ../code)\\n' >.build/release/faultlinePackageTests.xctest
           chmod +x .build/release/*
 
           """, as: "\(directory)/bin/swift")

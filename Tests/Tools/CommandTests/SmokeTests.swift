@@ -8,7 +8,7 @@ struct SmokeTests {
     arguments: [["run"], ["sweep", "--seeds", "1..2"]])
   func verdicts(command: [String]) throws {
     try Tool.within { (directory: String) throws -> Void in
-      #expect(try Tool.run(command + [Tool.leaderCrash], in: directory).status == 0)
+      #expect(try Tool.run(command + [Tool.leaderCrash, "--out", "passing"], in: directory).status == 0)
       let impossible = ["--set", "expect=[{measure: leader_changes, at_most: 0}]", "--out", "failing"]
       #expect(try Tool.run(command + [Tool.leaderCrash] + impossible, in: directory).status == 1)
     }

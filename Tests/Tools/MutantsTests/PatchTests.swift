@@ -41,7 +41,7 @@ struct OwnMutantTests {
     let mutant = try Package.read(id)
     #expect(mutant.id == id && mutant.sentence.hasSuffix("."))
     #expect(mutant.fault != nil || mutant.oracle != nil)
-    let sources = try WorkTree(home: Package.root).sources()
+    let sources = try WorkTree(packageRoot: Package.root).sources()
     let planted = try mutant.planted(in: sources)
     let changed = sources.keys.filter { planted[$0] != sources[$0] }
     #expect(Set(changed) == Set(mutant.paths) && planted.count == sources.count)
@@ -55,7 +55,7 @@ struct OwnMutantTests {
   func small() throws {
     let mutants = try (Package.ids + Package.others.map(\.1)).map(Package.read)
     #expect(mutants.count >= 25)
-    let sources = try WorkTree(home: Package.root).sources()
+    let sources = try WorkTree(packageRoot: Package.root).sources()
     for mutant in mutants {
       var file = [Substring]()
       var changed = 0

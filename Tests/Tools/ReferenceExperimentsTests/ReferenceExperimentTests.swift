@@ -34,7 +34,7 @@ struct ReferenceExperimentTests {
       ),
       (
         head + "cases: [{name: a, published: {quantiles: {50%: 2s, 40%: 3s}}}]\n",
-        "7:52: cases.published.quantiles: '40%' is not above the one before it"
+        "7:52: cases.published.quantiles: '40%' is out of order; expected ascending quantiles"
       ),
       (
         head + "cases: [{name: a}]\norder: [{cases: [a, b]}]\n",
@@ -46,11 +46,11 @@ struct ReferenceExperimentTests {
       ),
       (
         head + "cases: [{name: a, published: {mean: 1s}}]\n",
-        "7:9: cases: 'a' has no gate and is not listed in 'order'; expected one of the two"
+        "7:9: cases: 'a' has no gate and is not listed in 'order'; add a gate or list it there"
       ),
       (
         head + "cases: [{name: a, holds: true}]\n",
-        "7:9: cases: 'a' uses 'elections', which does not support 'holds'; expected a gate"
+        "7:9: cases: 'a' uses 'elections', which does not support 'holds'; use a gate instead"
       ),
       (
         head + "cases: [{name: a, published: {mean: 1s}, gate: {mean: 100%}}]\n",

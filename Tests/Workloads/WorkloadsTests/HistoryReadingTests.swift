@@ -262,7 +262,7 @@ struct HistoryReadingTests {
   }
 
   static let hostile: [(String, Bool, String)] = [
-    ("", false, "h:1:1: the file has no event; expected a history in EDN or JSON, or Jepsen's log"),
+    ("", false, "h:1:1: the file has no events; expected a history in EDN or JSON, or Jepsen's log"),
     ("{", false, "h:1:1: this map is unterminated; expected '}'"),
     ("[1]", false, "h:1:2: found '1'; expected an event such as {:type :invoke, :f :read, …}"),
     ("{\"process\":1}", false, "h:1:1: this event has no 'type'; it is required"),
@@ -295,15 +295,15 @@ struct HistoryReadingTests {
     ),
     (
       "{:process 0 :type :invoke :f :write :value 1}\n{:process 0 :type :ok :f :read :value 9}", true,
-      "h:2:1: process 0 ends with the operation 'read'; expected 'write', with which it began"
+      "h:2:1: process 0 ends with the operation 'read'; expected 'write' to match its invocation"
     ),
     (
       "{:process 0 :type :invoke :f :read :value [1 nil]}\n{:process 0 :type :ok :f :read :value [2 9]}", true,
-      "h:2:1: process 0 ends with the key 2; expected 1, with which it began"
+      "h:2:1: process 0 ends with the key 2; expected 1 to match its invocation"
     ),
     ("{:type :invoke", true, "h:1:1: this map is unterminated; expected '}'"),
     ("[{:process 0, :type :invoke, :f :read}", true, "h:1:1: this list is unterminated; expected ']'"),
-    ("42", true, "h:1:1: the file has no event; expected a history in EDN or JSON, or Jepsen's log"),
+    ("42", true, "h:1:1: the file has no events; expected a history in EDN or JSON, or Jepsen's log"),
     (
       "{:type :invoke :process 0}", true,
       "h:1:1: found no operation in 'f'; expected one of read, write for the model register"

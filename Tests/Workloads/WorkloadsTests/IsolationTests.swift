@@ -162,7 +162,7 @@ struct IsolationTests {
   @Test(
     "A history that cannot be checked is rejected with its line",
     arguments: [
-      ("[[:append :x 1]]", "h:2:1: 1 is written to key x a second time; expected a new value in each write"),
+      ("[[:append :x 1]]", "h:2:1: 1 is written to key x a second time; each write must use a unique value"),
       (
         "[[:w :y 1]]",
         "h:2:1: found both lists and single values; expected either appends and lists, or writes and values"

@@ -163,7 +163,7 @@ struct HostedProcessTests {
 
   @Test(
     "A spinning thread yields to the others, and the run is flagged if the loop counts iterations",
-    arguments: [("spin", nil), ("count", "was interrupted while computing without a system call")])
+    arguments: [("spin", nil), ("count", "was preempted after running too long between system calls")])
   func spinning(line: String, nondeterminism: String?) throws {
     let tool = try Tool(hangTimeout: 5)
     #expect(tool(line) == "flag is set")
@@ -210,10 +210,10 @@ struct HostedProcessTests {
     arguments: [
       (
         "compute",
-        "used too much CPU time without a system call: it may be in an infinite loop or busy-waiting for another thread"
+        "used too much CPU time without making a system call: it may be in an infinite loop or busy-waiting"
       ),
       ("lock", "waits"),
-      ("exit", "ended with exit code 3"), ("crash", "was ended by signal 11 (Segmentation fault)"),
+      ("exit", "ended with exit code 3"), ("crash", "was terminated by signal 11 (Segmentation fault)"),
     ])
   func ends(line: String, end: String) throws {
     let tool = try Tool()

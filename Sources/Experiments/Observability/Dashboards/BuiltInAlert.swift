@@ -1,10 +1,10 @@
 import FaultlineReports
 import FaultlineTelemetry
 
-/// A built-in alerting rule written by `faultline dashboards`, with its recording rule and test cases. Windows are
-/// short because most scenarios last less than a minute.
+/// A built-in Prometheus alerting rule written by `faultline dashboards`, with its recording rule and test cases.
+/// Query time windows are short because most scenarios last less than a minute.
 struct BuiltInAlert {
-  /// A recording rule that produces one series per run.
+  /// A Prometheus recording rule that computes the input value of an alert. It produces one time series per run.
   struct Signal {
     let name: String
     let expression: String
@@ -18,7 +18,7 @@ struct BuiltInAlert {
   let signal: Signal
   let condition: String
   let summary: String
-  /// Test values of the signal: one that fires the alert and one that does not.
+  /// The recording rule values used in the generated tests: one that fires the alert and one that does not.
   let cases: (firing: Double, silent: Double)
 
   private init(
@@ -51,11 +51,14 @@ struct BuiltInAlert {
       Self(
         "FrequentLeaderChanges", "warning", .leaderChanges, "> 0.2", "The leader changes more than twice in 10 s.",
         firing: 0.3, silent: 0.1),
-      Self("HighMTTR", "warning", recovery, "> 10", "Recovery takes longer than 10 s.", firing: 20, silent: 9),
       Self(
-        "CriticalMTTR", "critical", recovery, "> 30", "Recovery takes longer than 30 s.", firing: 40, silent: 20),
+        "HighMTTR", "warning", recovery, "> 10", "Incident recovery takes longer than 10 s.", firing: 20, silent: 9),
       Self(
-        "HighMTTD", "warning", .percentile(95, .timeToDetect, "1m"), "> 1.9", "Detection takes longer than 1.9 s.",
+        "CriticalMTTR", "critical", recovery, "> 30", "Incident recovery takes longer than 30 s.", firing: 40,
+        silent: 20),
+      Self(
+        "HighMTTD", "warning", .percentile(95, .timeToDetect, "1m"), "> 1.9",
+        "Incident detection takes longer than 1.9 s.",
         firing: 2, silent: 1),
       Self(
         "MeshConnectivityDegraded", "warning", connectivity, "< 0.8", "Nodes reach less than 80 % of the mesh.",
@@ -68,7 +71,7 @@ struct BuiltInAlert {
         "A control loop is more than 1 s late.", firing: 2, silent: 0.9),
       Self(
         "CRDTSyncSlow", "warning", .percentile(99, .crdtSyncDuration, "5s"), "> 2.5",
-        "Changes take longer than 2.5 s to reach a replica.", firing: 3, silent: 2),
+        "CRDT updates take longer than 2.5 s to reach a replica.", firing: 3, silent: 2),
     ]
   }
 
@@ -119,7 +122,8 @@ extension BuiltInAlert.Signal {
   private static let runs = "scenario, run"
   private static let gauges = Query(filter: #"job="faultline-node""#, window: "")
 
-  /// Returns a rule that records the maximum of a percentile across processes.
+  /// Returns a recording rule that computes a percentile of `metric` for each process and records the highest
+  /// value.
   fileprivate static func percentile(_ percent: Int, _ metric: Metric, _ window: String, _ filter: String = "")
     -> Self
   {

@@ -20,7 +20,7 @@ struct Dashboard {
         .traces(
           "Violations", "Each violation links to the traces involved.",
           "name = \"\(SpanType.violation.definition.name)\""),
-        .traces("Traces with errors", "Operations and other work with a failed span.", "status = error"),
+        .traces("Traces with errors", "The traces that contain a failed span.", "status = error"),
         .lines("Operations", .clientOperations, Panel.cluster),
         .lines("Operation latency", .clientOperationDuration, Panel.cluster),
         .heatmap("Operation latency", .clientOperationDuration, Panel.cluster),
@@ -67,7 +67,7 @@ struct Dashboard {
         .states,
         .topology,
         .traces(
-          "Incidents", "Incident traces, with the actions as child spans.",
+          "Incidents", "Incident traces, with remediation actions as child spans.",
           "name = \"\(SpanType.incident.definition.name)\""),
         .lines("Connectivity", .meshConnectivity),
         .lines("Suspected nodes", .meshSuspects),

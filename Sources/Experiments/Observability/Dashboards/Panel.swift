@@ -5,8 +5,9 @@ import FaultlineTelemetry
 struct Panel {
   static let prometheus: SchemaValue = ["type": "prometheus", "uid": "${datasource}"]
   private static let tempo: SchemaValue = ["type": "tempo", "uid": "${traces}"]
-  /// The query builder for cluster-wide series. `nodes` restricts it to the selected nodes.
+  /// The PromQL query builder for the series of all processes in the selected scenario and run.
   static let cluster = Query(filter: #"scenario=~"$scenario", run=~"$run""#, window: "$window")
+  /// A PromQL query builder that restricts queries to the nodes selected in the dashboard.
   static let nodes = Query(
     filter: cluster.filter + #", job="faultline-node", instance=~"$node""#, window: "$window")
 
@@ -110,7 +111,8 @@ struct Panel {
       ])
   }
 
-  /// A node graph panel of the links. Grafana derives the nodes from the edges.
+  /// A node graph panel that shows the network links between nodes. Grafana derives the graph's nodes from its
+  /// edges.
   static var topology: Panel {
     let links = "sum by (instance, peer) (last_over_time(\(nodes.series(.linkMessages))[$__range]))"
     let ends = #"label_join(label_join(\#(links), "source", "", "instance"), "target", "", "peer")"#

@@ -3,18 +3,19 @@ import FaultlineTelemetry
 /// Builds PromQL expressions from `Metric` values, so that dashboards and rules cannot refer to nonexistent
 /// metrics.
 struct Query {
-  /// The label matchers added to every selector.
+  /// The label matchers added to every PromQL series selector.
   var filter = ""
   /// The range window for `rate` expressions.
   let window: String
 
-  /// Returns the selector for a gauge, a counter, or a histogram's buckets.
+  /// Returns the PromQL selector for a metric. For a histogram, the selector matches the bucket series.
   func series(_ metric: Metric, _ more: String = "") -> String {
     let matchers = [filter, more].filter { !$0.isEmpty }.joined(separator: ", ")
     return metric.seriesNames[0] + (matchers.isEmpty ? "" : "{\(matchers)}")
   }
 
-  /// Selects a gauge only for processes that are up, because it reads 0 for the others.
+  /// Returns a query expression that selects a gauge for running processes only. Processes that are down are
+  /// excluded because their gauges read 0.
   func live(_ metric: Metric) -> String {
     "\(series(metric)) and on (scenario, run, instance) \(series(.processUp)) == 1"
   }

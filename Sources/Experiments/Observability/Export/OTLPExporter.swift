@@ -7,15 +7,15 @@ import FaultlineSystem
 import FaultlineTelemetry
 import Foundation
 
-/// Sends batches over OTLP with retries. The default transport posts JSON using `curl`, which provides TLS and
-/// proxy support.
+/// Sends batches of spans or metrics to an OTLP receiver, with retries. The default transport posts JSON using
+/// `curl`, which provides TLS and proxy support.
 ///
 /// Source: OTLP 1.x, "OTLP/HTTP Response", "OTLP/HTTP Throttling" and "OTLP/HTTP Connection".
 package struct OTLPExporter: Sendable {
   /// A receiver's response to a fully or partially accepted batch.
   package struct Receipt: Sendable {
     package let rejected: Int
-    /// The reason for the rejections, or a warning; empty if there is none.
+    /// The receiver's explanation of why it rejected items, or its warning. Empty if the receiver sent no message.
     package let message: String
 
     package init(rejected: Int, message: String) {
@@ -46,8 +46,9 @@ package struct OTLPExporter: Sendable {
   package var compresses = true
   /// Whether `curl` posts protobuf instead of JSON. Some receivers accept only protobuf.
   package var usesProtobuf = false
-  /// The timeout for one request. `retryTimeout` limits all attempts for one batch.
+  /// The timeout for a single export request, excluding retries.
   package var timeout = Nanoseconds.seconds(10)
+  /// The time limit for all attempts to send one batch.
   package var retryTimeout = Nanoseconds.seconds(60)
 
   /// Creates an exporter. If `transport` is nil, requests are sent with `curl`.
@@ -93,11 +94,11 @@ package struct OTLPExporter: Sendable {
     let curl = try ExternalTool("curl", installHint: "install it to send OTLP", isInterrupted: isInterrupted)
     let body = compresses ? Gzip.compressed(plain) : plain
     // Pass the headers in a file, because other users could see a token on the command line.
-    let own: Headers = [
+    let defaultHeaders: Headers = [
       ("Content-Type", usesProtobuf ? "application/x-protobuf" : "application/json"),
       ("Content-Encoding", compresses ? "gzip" : ""), ("Expect", ""),
     ]
-    let lines = Dictionary((own + headers).map { ($0.name.lowercased(), $0) }) { $1 }.values.map {
+    let lines = Dictionary((defaultHeaders + headers).map { ($0.name.lowercased(), $0) }) { $1 }.values.map {
       "\($0.name):\($0.value.isEmpty ? "" : " ")\($0.value)\n"
     }.joined()
     let (exit, output, responseBody) = try curl.run(files: ["body": body, "headers": Array(lines.utf8)]) {
@@ -135,7 +136,7 @@ package struct OTLPExporter: Sendable {
     guard (200..<300).contains(status) else {
       let message = (json?["message"] as? String ?? body).prefix(300).split(whereSeparator: \.isNewline).joined(
         separator: " ")
-      let hint = [404: "; this URL does not accept this signal", 413: "; use a smaller --batch"][status] ?? ""
+      let hint = [404: "; this URL does not accept this signal type", 413: "; use a smaller --batch"][status] ?? ""
       return .failed(
         "the receiver returned HTTP \(status)" + (message.isEmpty ? "" : " (\(message))") + hint,
         isTemporary: retryableStatuses.contains(status),

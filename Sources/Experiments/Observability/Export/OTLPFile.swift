@@ -8,7 +8,7 @@ package struct OTLPFile {
   package enum Signal: String, CaseIterable, Sendable {
     case traces, metrics
 
-    /// The name of one item of this signal, for use in messages.
+    /// The noun for one exported item in user-facing messages: "span" or "data point".
     package var item: String { self == .traces ? "span" : "data point" }
     var file: String { self == .traces ? OTLPTrace.name : OTLPMetrics.name }
     package var opening: [UInt8] {
@@ -16,7 +16,7 @@ package struct OTLPFile {
     }
   }
 
-  /// The body of one request.
+  /// The body of one OTLP export request, and the number of spans or data points in it.
   package struct Batch {
     package var bytes: [UInt8]
     package var items: Int
@@ -25,13 +25,14 @@ package struct OTLPFile {
   private static let closing = Array("]}".utf8)
 
   package let signal: Signal
-  /// The resource of each line, with its number of spans or data points.
+  /// For each line of the file, the JSON bytes of its OTLP resource and the number of spans or data points in that
+  /// resource.
   private var lines: [(bytes: ArraySlice<UInt8>, items: Int)] = []
   /// The latest timestamp in the file, in nanoseconds since the Unix epoch.
   package private(set) var end: Int64 = 0
   package var items: Int { lines.reduce(0) { $0 + $1.items } }
 
-  /// Loads a signal's file from a run directory.
+  /// Loads the traces file or the metrics file from a run directory.
   ///
   /// - Throws: if the file is missing or a line is malformed.
   package init(_ signal: Signal, of directory: String) throws {

@@ -18,9 +18,10 @@ package struct RehearsalReport: Encodable {
     let scenario: String
     let fault: String
     let incidents: Int
-    /// The number of incidents during which an operation did not succeed.
+    /// The number of incidents during which at least one client operation did not succeed.
     let harmful: Int
-    /// The number of incidents that raised no new alert but were covered by an earlier incident's alert.
+    /// The number of incidents that raised no alert of their own, but occurred while an alert from an earlier
+    /// incident was still firing.
     let covered: Int
     let missed: Int
     let missed_harmful: Int
@@ -32,13 +33,14 @@ package struct RehearsalReport: Encodable {
     let alert: String
     let incidents: Int
     let median_delay_ns: Estimate?
-    /// The fraction of runs in which the alert was a false positive. `false_in` lists their scenarios.
+    /// The fraction of runs in which the alert fired as a false positive.
     let false_share: Estimate
+    /// The names of the scenarios in which the alert fired as a false positive.
     let false_in: [String]
-    /// The reason the alert could not be evaluated, or nil if it was.
+    /// The reason the alert could not be evaluated, or nil if evaluation succeeded.
     let not_judged: String?
 
-    var counts: Bool { not_judged == nil || incidents > 0 || !false_in.isEmpty }
+    var isEvaluated: Bool { not_judged == nil || incidents > 0 || !false_in.isEmpty }
   }
 
   private let runs: Int
@@ -63,7 +65,7 @@ package struct RehearsalReport: Encodable {
         not_judged: Self.inconclusiveReason(to: rule, rules, all, hasFired: delays.count + falseRuns > 0))
     }
     // If no alert could have fired, do not count any incident as missed.
-    for (scenario, runs) in scenarios where alerts.contains(where: \.counts) {
+    for (scenario, runs) in scenarios where alerts.contains(where: \.isEvaluated) {
       let byFault = Dictionary(grouping: runs.flatMap(\.incidents), by: \.fault).sorted { $0.key < $1.key }
       faults += byFault.map { Self.fault($0.value, of: scenario, rules) }
     }
@@ -107,7 +109,7 @@ package struct RehearsalReport: Encodable {
     guard !hasFired else { return nil }
     let pending = rules.rules[rule].pending + (expressions.map(\.lag).max() ?? .zero)
     if runs.allSatisfy({ $0.duration <= pending }) {
-      return "the rule waits for \(Units.text(pending)), which no run exceeds; see --shorten"
+      return "the rule waits for \(Units.text(pending)), but no run lasts longer than that; see --shorten"
     }
     if let window = expressions.flatMap(\.windows).min(), runs.allSatisfy({ window <= $0.interval }) {
       return "the rule's window of \(Units.text(window)) has too few samples; set a shorter telemetry.interval"
@@ -141,7 +143,7 @@ package struct RehearsalReport: Encodable {
         "\($0.missed_harmful)",
       ]
     }
-    let evaluated = alerts.filter(\.counts).map { alert in
+    let evaluated = alerts.filter(\.isEvaluated).map { alert in
       let more = alert.false_in.count > 3 ? " and \(alert.false_in.count - 3) more" : ""
       return [
         alert.alert, "\(alert.incidents)", alert.median_delay_ns.map(Self.time) ?? "",
@@ -166,7 +168,7 @@ package struct RehearsalReport: Encodable {
 
   private var conclusion: String {
     func sum(_ count: (Fault) -> Int) -> UInt64 { UInt64(faults.map(count).reduce(0, +)) }
-    let unevaluated = alerts.count { !$0.counts }
+    let unevaluated = alerts.count { !$0.isEvaluated }
     guard unevaluated == 0 || unevaluated < alerts.count else {
       return "No alert could be evaluated, so incident coverage is unknown.\n"
     }
@@ -194,7 +196,8 @@ package struct RehearsalReport: Encodable {
     return "\(HumanFormat.percent(share.value * 100)) (\(Int(low))–\(Int(high)))"
   }
 
-  /// Formats a duration estimate, omitting the interval if there were too few samples for one.
+  /// Formats an estimated duration with its confidence interval. Omits the interval if there were too few samples
+  /// to compute it.
   private static func time(_ time: Estimate) -> String {
     let texts = [time.value, time.low, time.high].compactMap { $0.map { HumanFormat.duration(Int64($0)) } }
     guard texts.count == 3 else { return texts[0] }

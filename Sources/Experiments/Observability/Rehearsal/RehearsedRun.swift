@@ -4,26 +4,26 @@ import FaultlineReports
 import FaultlineTelemetry
 import FaultlineWorld
 
-/// The alerts of one run, attributed to its faults.
+/// The alerts that fired during one run, attributed to the injected faults that caused them.
 package struct RehearsedRun: Sendable {
-  /// An occurrence of a fault that had an effect.
+  /// One occurrence of an injected fault that affected the run and should therefore raise an alert.
   package struct Incident: Sendable {
     /// The index of the fault in the scenario.
     let fault: Int
     let name: String
     let time: ClosedRange<Int64>
-    /// True if an operation that overlaps the incident did not succeed.
+    /// True if a client operation that was in progress during the incident did not succeed.
     let affectsClients: Bool
-    /// The nanoseconds from fault injection until each alert started firing, by rule index.
+    /// The delay in nanoseconds from fault injection until each alert started firing, keyed by rule index.
     package fileprivate(set) var delays: [Int: Int64] = [:]
-    /// True if an earlier incident's alert was pending or firing when this incident started, and firing when it
-    /// ended.
+    /// Whether this incident was covered by the alert for an earlier incident. The alert must have been pending or
+    /// firing at the start of this incident, and firing at its end.
     package fileprivate(set) var isCovered = false
 
     package var isMissed: Bool { delays.isEmpty && !isCovered }
   }
 
-  /// The time that a cluster is given to recover from a fault.
+  /// The recovery time allowed after a fault ends, during which new alerts are still attributed to the fault.
   static let recoveryGrace = Nanoseconds.seconds(2)
 
   package private(set) var incidents: [Incident] = []
@@ -32,16 +32,16 @@ package struct RehearsedRun: Sendable {
   /// The number of faults that had no effect and therefore do not count as incidents.
   let ineffectiveFaults: Int
   let matched: Set<String>
-  /// The names of the metrics that had more series than the limit.
+  /// The names of the metrics that had more series than `telemetry.series_limit` allows.
   let overflowed: [String]
   /// The names of the metrics scraped from the servers.
   let scraped: Set<String>
-  /// The longest sampling interval.
+  /// The longest interval between metric samples, across the simulator's metrics and all scraped servers.
   let interval: Nanoseconds
   let duration: Nanoseconds
 
-  /// Attributes each alert to the faults that are active when its condition becomes true. If there are none, uses
-  /// the most recently ended faults within the rule's lookback window.
+  /// Attributes each alert to the faults that are active when the alert's condition becomes true. If no fault is
+  /// active, uses the most recently ended faults within the rule's lookback window.
   ///
   /// - Parameter rerun: evaluates the same seed without the faults at the given indices. An alert that also fires
   ///   with no faults is a false positive. Among overlapping faults, an alert is attributed to those required for

@@ -7,12 +7,13 @@ import FaultlineWorld
 import Foundation
 
 /// Evaluates rules against a run's metrics using `promtool test rules`, which embeds the Prometheus query engine
-/// and rule manager. That command prints only unexpected results, so every query declares an empty expected result.
+/// and rule manager. That command prints a result only if it differs from the expected one, so every query declares
+/// an empty expected result to force the actual result to be printed.
 package struct RuleEngine: Sendable {
   package struct Evaluation: Sendable {
     /// The fired alerts, ordered by start time. `rule` is an index into the rule set.
     package var firings: [(rule: Int, alert: FiringAlert)] = []
-    /// The selectors that matched a series.
+    /// The PromQL selectors in the rules that matched at least one time series.
     package var matched: Set<String> = []
 
     package init() {}
@@ -85,8 +86,8 @@ package struct RuleEngine: Sendable {
     return evaluation
   }
 
-  /// Writes the series that the rules reference, as Prometheus would have scraped them. For a process that is down
-  /// or paused, `up` is 0 and its own series are stale.
+  /// Writes the time series that the rules reference as `promtool` test input, as Prometheus would have scraped
+  /// them. While a process is down or paused, `up` is 0 and the series that the process exports are marked stale.
   private func writeSeries(of source: TelemetrySource, at steps: [Nanoseconds], into text: inout TextBytes) {
     let names = Set(selectors.map(\.metric))
     func write(_ name: String, _ labels: String, _ value: (Int, inout TextBytes) -> Void) {
@@ -116,8 +117,8 @@ package struct RuleEngine: Sendable {
       write("up", source.labelText(of: up)) { $1.append(values[$0] ? "1" : "0") }
     }
     for series in all {
-      let isFromOutside = [.processUp, .processPaused, .processRestarts, .linkCut].contains(series.metric)
-      let isResponsive = isFromOutside ? nil : series.process.flatMap { isResponsive[$0] }
+      let isReportedBySimulator = [.processUp, .processPaused, .processRestarts, .linkCut].contains(series.metric)
+      let isResponsive = isReportedBySimulator ? nil : series.process.flatMap { isResponsive[$0] }
       for row in OpenMetricsText.rows(of: series, source) {
         write(row.name, row.labels) { sample, text in
           if isResponsive?[sample] ?? true { row.write(sample: sample, into: &text) } else { text.append("stale") }

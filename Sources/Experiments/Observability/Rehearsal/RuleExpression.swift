@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 
-/// The selectors and time ranges of a valid PromQL expression. Only tokenizes the expression; Prometheus parses and
-/// evaluates it.
+/// The selectors and time ranges extracted from a valid PromQL expression. This type only tokenizes the expression,
+/// and leaves parsing and evaluation to Prometheus.
 package struct RuleExpression: Sendable {
   package struct Selector: Hashable, Sendable {
     /// The metric name, or an empty string if the selector has only label matchers.
@@ -12,12 +12,13 @@ package struct RuleExpression: Sendable {
   private static let labelLists = ["by", "without", "on", "ignoring", "group_left", "group_right"]
   private static let keywords = labelLists + ["and", "or", "unless", "bool", "offset", "atan2", "inf", "nan"]
 
-  /// The expression with durations scaled down and comments removed.
+  /// The PromQL expression with comments removed and all durations divided by the `shortenedBy` factor.
   package private(set) var text = ""
   package private(set) var selectors: [Selector] = []
-  /// The range durations after scaling.
+  /// The durations of the expression's range selectors, such as `[5m]`, divided by the `shortenedBy` factor.
   package private(set) var windows: [Nanoseconds] = []
-  /// The longest offset or subquery step. A shorter run cannot affect that part of the expression.
+  /// The longest `offset` or subquery step in the expression. The part of the expression that uses it sees a run's
+  /// data only if the run lasts longer than this duration.
   package private(set) var lag = Nanoseconds.zero
   /// An upper bound on how far back in time the expression reads.
   package private(set) var lookback = Nanoseconds.zero
@@ -66,7 +67,7 @@ package struct RuleExpression: Sendable {
     lookback = lookback + longest
   }
 
-  /// The cap on all durations: ten years, longer than any run.
+  /// The upper limit for durations in a rule: ten years, which is longer than any run.
   static let longest = Nanoseconds.seconds(315_360_000)
 
   /// Parses a duration such as `1h30m`, or a number of seconds, and divides it by `divisor`. Rounds up to whole

@@ -60,7 +60,7 @@ package struct RuleSet: Sendable {
     }
   }
 
-  /// A rule file with all rules in one group.
+  /// The rules serialized as a Prometheus rule file with a single group.
   var yaml: String {
     rules.enumerated().reduce("groups:\n- name: rehearsal\n  rules:\n") { text, each in
       let (index, rule) = each

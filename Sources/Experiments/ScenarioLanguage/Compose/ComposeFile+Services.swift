@@ -129,8 +129,8 @@ extension ComposeFile {
     return Tree(conditions, at: field.value.location)
   }
 
-  /// Translates a service's health check. The check runs more often than configured, so that a short run can
-  /// observe the recovery.
+  /// Translates the health check of a Compose service. The translated check runs more often than the Compose file
+  /// specifies, so that even a short run can observe the service recovering.
   private mutating func health(of service: Service) throws(ScenarioError) -> Tree? {
     guard let check = service.field.given("healthcheck"), check.inner("disable")?.isFalse ?? true else {
       return nil

@@ -139,6 +139,8 @@ struct ComposeFile {
     return try field.value.renamingKeys()
   }
 
+  /// Builds a scenario from the Compose services, and merges `additions` into it.
+  ///
   /// - Parameter directory: the directory that clients see as `/scenario`.
   mutating func scenario(with additions: Tree, directory: Tree) throws(ScenarioError) -> Tree {
     let location = tree.location
@@ -183,19 +185,19 @@ struct ComposeFile {
     let defaultChecks = ScenarioReader.defaultExpectations(for: AnyWorkload.all.first { $0.name == type })
     let expectations =
       defaultChecks.map(ExpectationParameters.text) + (hasHealthChecks ? ["{recovers: {within: 30s}}"] : [])
-    let spared = services.filter(isSpared).flatMap(\.nodes)
-    let sparesSome = !spared.isEmpty && spared.count < services.flatMap(\.nodes).count
+    let exemptNodes = services.filter(isExemptFromFaults).flatMap(\.nodes)
+    let hasExemptNodes = !exemptNodes.isEmpty && exemptNodes.count < services.flatMap(\.nodes).count
     let text = """
       {faultline: 1, name: \(CanonicalYAML.word(Self.name(like: project, limit: 64))), \
       duration: \(hasHealthChecks && workload == nil ? 80 : 30)s, expect: \(CanonicalYAML.list(expectations))\
-      \(sparesSome ? ", hunt: {spare: \(CanonicalYAML.list(spared.map(CanonicalYAML.word)))}" : "")}
+      \(hasExemptNodes ? ", hunt: {spare: \(CanonicalYAML.list(exemptNodes.map(CanonicalYAML.word)))}" : "")}
       """
     return try YAMLTree.read(text: text, file: tree.location.file) ?? tree
   }
 
   /// Whether a service is exempt from faults: either by label, or because it is a job that finishes before the
   /// first fault.
-  private func isSpared(_ service: Service) -> Bool {
+  private func isExemptFromFaults(_ service: Service) -> Bool {
     isJob(service) || (try? service.field.inner("labels")?.pairs())?["com.antithesis.exclude_from_faults"] != nil
   }
 
@@ -215,7 +217,7 @@ struct ComposeFile {
     }
     let overrides = ["yaml", "yml"].map { tree.location.file.replacing(/\.ya?ml$/, with: "") + ".override.\($0)" }
     notes += overrides.filter(CommandResolver.exists).map { _ in
-      "the override file is not read; `docker compose config` merges the two"
+      "the override file is not read; merge it into the Compose file with `docker compose config`"
     }
     let networks = services.map { Set(((try? $0.field.inner("networks")?.pairs()) ?? [:]).keys) }
     if Set(networks).count > 1 { notes.append("all services are on one network, regardless of their `networks`") }

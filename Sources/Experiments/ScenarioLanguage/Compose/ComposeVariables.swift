@@ -4,7 +4,8 @@ import Foundation
 
 /// The variables of a Compose file (The Compose Specification, "Interpolation").
 ///
-/// In commands and environments, a variable becomes a marked `VariableReference`, so that the scenario does not contain its value.
+/// A variable that is used in a command or an environment entry is replaced with a `VariableReference` placeholder,
+/// so that the variable's value does not appear in the scenario.
 struct ComposeVariables {
   private(set) var values = ProcessInfo.processInfo.environment
   /// The variables that were used but have neither a value nor a default.
@@ -12,10 +13,11 @@ struct ComposeVariables {
   var secretFiles: Set<String> = []
   private var dotenv: String?
   private var envFiles: [String] = []
-  /// The references and their values, keyed by reference text.
+  /// The variable references found so far and their values, keyed by the text of the reference.
   private var referenced: [String: (reference: VariableReference, value: String)] = [:]
 
-  /// The service keys whose values are only passed through to processes.
+  /// The key paths within a Compose service whose values are passed to processes without being interpreted.
+  /// Variable references in these values can therefore stay unexpanded, which keeps secrets out of the scenario.
   private static let concealedKeys = [["command"], ["entrypoint"], ["environment"], ["healthcheck", "test"]]
 
   /// Loads a `.env` file. Variables from the process environment take precedence.
@@ -36,7 +38,8 @@ struct ComposeVariables {
     referenced.values.reduce(text) { $0.replacingBytes(of: $1.reference.marked, with: $1.value) }
   }
 
-  /// Returns a reference for each variable in an env file.
+  /// Reads an env file and returns its variables, keyed by name. Each value is replaced with a reference to the
+  /// variable, so that secrets are not copied into the scenario.
   mutating func references(inFile path: String) throws(ScenarioError) -> [String: String] {
     let index = envFiles.firstIndex(of: path) ?? envFiles.count
     if index == envFiles.count { envFiles.append(path) }
@@ -47,7 +50,8 @@ struct ComposeVariables {
     return references
   }
 
-  /// Resolves an entry of `environment` without a value: a name, or a variable that contains `NAME=value`.
+  /// Resolves an `environment` entry that has no explicit value. The entry is either a variable name or a reference
+  /// that expands to `NAME=value`.
   mutating func assignment(_ entry: String) -> (name: String, value: String?) {
     let text = revealed(entry)
     let name = String(text.prefix { $0 != "=" })
@@ -56,8 +60,9 @@ struct ComposeVariables {
     return (name, conceal(value, as: VariableReference(name: name)))
   }
 
-  /// Replaces each reference to a value containing spaces or quotes with references to its words. Compose splits a
-  /// command line after interpolation, so these characters are significant.
+  /// Rewrites a command line so that spaces and quotes inside variable values appear literally. A reference to such
+  /// a value becomes one reference per word. This is needed because Compose splits a command line into arguments
+  /// after it interpolates variables.
   mutating func exposingSeparators(in commandLine: String) -> String {
     var result = commandLine
     for (reference, value) in referenced.values where reference.file == nil && reference.word == nil {
@@ -75,7 +80,8 @@ struct ComposeVariables {
     return result
   }
 
-  /// The value of the scenario key `variables`; nil if the scenario needs none.
+  /// Builds the scenario's `variables` section, which lists the referenced variables and the files that define
+  /// them. Returns nil if the scenario uses no variables or secret files.
   func sources(usedIn scenario: Tree) -> Tree? {
     let text = CanonicalYAML.flow(scenario)
     let used = referenced.keys.filter { reference in text.withCString { strstr($0, "${\(reference)}") != nil } }
@@ -117,8 +123,9 @@ struct ComposeVariables {
     return found
   }
 
-  /// Interpolates variables in a tree. Skips `x-` extensions: `x-faultline` uses scenario placeholders, and the
-  /// others matter only where an alias copies them.
+  /// Interpolates variables in a YAML tree. Extension keys (`x-…`) are skipped: `x-faultline` contains scenario
+  /// placeholders instead of Compose variables, and other extensions take effect only where a YAML alias copies
+  /// them.
   ///
   /// - Parameter keys: the path to the tree in its file.
   mutating func expand(_ tree: Tree, at keys: [String] = []) throws(ScenarioError) -> Tree {
@@ -171,7 +178,7 @@ struct ComposeVariables {
     return result + rest
   }
 
-  /// - Parameter body: the text between the braces.
+  /// Evaluates a variable expression such as `${NAME:-default}`, given the text between the braces.
   private mutating func value(of body: Substring, at location: FileLocation, conceals: Bool, depth: Int)
     throws(ScenarioError)
     -> String

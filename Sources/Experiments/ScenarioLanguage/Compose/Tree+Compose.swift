@@ -2,8 +2,8 @@ import FaultlineLanguage
 import FaultlineSystem
 
 extension Tree {
-  /// Whether the tree is a Compose file, by content or by file name. A file named like a Compose file must never
-  /// get the privileges of a scenario.
+  /// Whether the tree is a Compose file, judging by its content or its file name. The name is checked too, because
+  /// a file that users take for a Compose file must never get the broader privileges of a scenario.
   var isCompose: Bool {
     let name = location.file.pathParts.last ?? ""
     return name.hasPrefix("compose.") || name.hasPrefix("docker-compose")
@@ -11,8 +11,8 @@ extension Tree {
   }
   var whole: Field { Field(name: "", keyLocation: location, value: self) }
 
-  /// Converts a Compose file, or a scenario that references one, into a plain scenario. Returns the settings that
-  /// remain to be applied.
+  /// Converts a Compose file, or a scenario that references one, into a plain scenario. Returns the overrides in
+  /// `settings` that the caller still needs to apply.
   mutating func importCompose(_ settings: [(key: String, value: String)]) throws(ScenarioError) -> [(
     key: String, value: String
   )] {

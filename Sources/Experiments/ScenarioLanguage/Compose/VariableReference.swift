@@ -5,16 +5,18 @@ import Foundation
 
 /// A placeholder for the value of a variable in a scenario.
 ///
-/// `env:NAME` is from the environment or `.env`, and `env2:NAME` is from the second env file. `env:NAME:3` is the third word of
-/// a value that a command line splits.
+/// `env:NAME` refers to a variable from the environment or from `.env`, and `env2:NAME` to a variable from the
+/// second env file. If a command line splits the value into words, `env:NAME:3` refers to the third word.
 struct VariableReference {
-  /// A stand-in for `${` until the literal text around a reference is escaped. No source file can contain it.
+  /// A character that temporarily replaces the `${` of a variable reference, so that the reference is unaffected
+  /// when the surrounding text is escaped. Source files cannot contain this character.
   static let marker = "\u{10FFF8}"
 
-  /// The 1-based index of the env file; nil for the environment.
+  /// The 1-based index of the env file that defines the variable, or nil if it comes from the process environment.
   var file: Int?
   let name: String
-  /// The 1-based index of a word in the value; nil for the whole value.
+  /// The 1-based index of the word that this reference selects from the variable's value, or nil to select the
+  /// whole value.
   var word: Int?
 
   var text: String { "env\(file.map { "\($0)" } ?? ""):\(name)\(word.map { ":\($0)" } ?? "")" }
@@ -38,25 +40,28 @@ extension String {
   var asScenarioString: String { escapingPlaceholders.replacingBytes(of: VariableReference.marker, with: "${") }
 }
 
-/// The scenario key `variables`.
+/// Parsing and serialization of the scenario's `variables` section.
 extension Secrets {
   private static let path = Format<String>(
     read: { field throws(ScenarioError) in try field.hostPath() }, write: CanonicalYAML.quoted,
     schema: ["type": "string"])
 
-  static let keys = Section("The value sources for references such as `${env:TOKEN}`.", Sources()) {
-    Key("references", \.references, .list("references"), "The references that the scenario uses.")
+  static let keys = Section("Where references such as `${env:TOKEN}` get their values.", Sources()) {
+    Key("references", \.references, .list("references"), "The variable references that the scenario uses.")
     Key("dotenv", \.dotenv, path, "The fallback file for variables that are not set in the environment.")
-    Key("env_files", \.envFiles, .list("paths", path.read), "The files for `env1:NAME`, `env2:NAME` and so on.")
-      .written { !$0.envFiles.isEmpty }
+    Key(
+      "env_files", \.envFiles, .list("paths", path.read),
+      "The env files that define variables. `env1:NAME` refers to the first file, `env2:NAME` to the second."
+    )
+    .written { !$0.envFiles.isEmpty }
     Key("secret_files", \.secretFiles, .list("paths", path.read), "Files whose lines are masked in the output.")
       .written { !$0.secretFiles.isEmpty }
     Key(
-      "checksum", ["type": "string"], "A hash of the values, which prevents the reuse of stale results.")
+      "checksum", ["type": "string"], "A hash of the variable values, which prevents the reuse of stale results.")
   }
 
-  /// The number of bytes to mask at the start of a secret file. Searching the output for every line of a large file
-  /// would be slow.
+  /// The maximum number of bytes at the start of a secret file that are masked in the output. A limit is needed
+  /// because searching the output for every line of a large file would be slow.
   private static let maxMaskedBytes = 64 << 10
 
   /// Resolves the references in `variables` to their current values.

@@ -5,19 +5,19 @@ import FaultlineWorld
 
 /// Stores the hunt runs that found new behavior, and selects the next run.
 ///
-/// A run either uses fresh faults, or replays a saved run up to a site and then diverges. The selection depends
-/// only on the feedback so far, the seed and the run number.
+/// A run either uses newly generated faults, or replays a saved run up to a point of interest (a `Site`) and then
+/// diverges. The selection depends only on the feedback so far, the seed and the run number.
 package struct Corpus {
   /// A hunt run that is scheduled for execution.
   package struct HuntJob: Sendable {
     package let trial: HuntTrial
-    let aim: UInt64?
+    let targetBehavior: UInt64?
     let known: Set<UInt64>
     fileprivate let collectsFeedback: Bool
     let point: HuntPoint
     var latestTargetTime: Nanoseconds { point.window.upperBound }
 
-    /// - Parameter budget: the number of events after which the run is aborted.
+    /// Creates the run for this job, limited to `budget` events.
     package func run(budget: UInt64) -> Run {
       var telemetry = TelemetryPlan.off
       telemetry.knownBehaviors = collectsFeedback ? known : nil
@@ -34,8 +34,8 @@ package struct Corpus {
     let trial: HuntTrial
     var tries = 0
 
-    /// The selection weight. It decays with each try, so new entries get most runs until they catch up with the
-    /// rest.
+    /// The entry's weight when choosing what to run next. The weight decreases each time the entry is tried, so new
+    /// entries are favored until they have been tried about as often as older ones.
     var weight: Double { site.priority / Double((1 + tries) * (1 + tries)) }
   }
 
@@ -50,9 +50,8 @@ package struct Corpus {
     var failures = 0.0
     var cost = 0.0
 
-    /// Returns the point's selection weight. Its share of time is proportional to its node count and drops with
-    /// each failure, because more runs would mostly duplicate a finding, and a run's first failure masks later
-    /// ones.
+    /// Returns the sweep point's selection weight. A point's share of the search time is proportional to its node
+    /// count. The share drops with each failure, because more runs would mostly repeat a known finding.
     func weight(nodes: Int) -> Double {
       let potential = (passes + 1) / (runs + 1) * 2 / (2 + failures)
       return Double(nodes) * max(0.1, potential) * runs / max(1, cost)
@@ -63,10 +62,14 @@ package struct Corpus {
   private let choices: Choices
   package var isGuided: Bool
   private var pointStates: [PointState]
-  /// The fault patterns that every other run uses at the start of a hunt.
+  /// The predefined fault patterns to try at the start of a hunt. Each odd-numbered run uses the next pattern until
+  /// none are left.
   private let opening: [(point: Int, pattern: FaultPattern)]
 
-  /// - Parameter isGuided: whether feedback guides the search. If false, each run depends only on its number.
+  /// Creates an empty corpus for the given sweep points.
+  ///
+  /// - Parameter isGuided: whether feedback from earlier runs guides the search. If false, each run is generated
+  ///   independently from its run number.
   package init(_ points: [HuntPoint], seed: UInt64, isGuided: Bool) {
     self.points = points
     self.isGuided = isGuided
@@ -89,7 +92,9 @@ package struct Corpus {
     known.passes += verdict == .pass ? 1 : 0
     known.failures += verdict == .violation ? 1 : 0
     known.cost += Double(feedback.cost)
-    if let (kind, index) = feedback.aim.flatMap({ known.positions[$0] }) { known.entries[kind]?[index].tries += 1 }
+    if let (kind, index) = feedback.targetBehavior.flatMap({ known.positions[$0] }) {
+      known.entries[kind]?[index].tries += 1
+    }
     if let timeout = feedback.timeout { known.timeouts.append(timeout.wrappedValue) }
     guard let trial = feedback.kept, points[feedback.point].canMutate(trial) else { return }
     for site in feedback.sites {
@@ -106,22 +111,26 @@ package struct Corpus {
   // MARK: Choosing
 
   /// The baseline job: the first sweep point, unmodified and without faults.
-  package var baseline: HuntJob { job(HuntTrial(point: 0, rules: points[0].rules, environmentSeed: nil), aim: nil) }
+  package var baseline: HuntJob {
+    job(HuntTrial(point: 0, rules: points[0].rules, environmentSeed: nil), targetBehavior: nil)
+  }
 
-  /// Whether a trial saved for another version of the scenario uses only faults that are still allowed.
+  /// Whether a saved trial, possibly from another version of the scenario, can be reused. Its sweep point must
+  /// still exist and allow the same faults.
   package func allows(_ trial: HuntTrial) -> Bool {
     points.indices.contains(trial.point) && points[trial.point].rules == trial.rules
   }
 
-  package func job(repeating trial: HuntTrial) -> HuntJob { job(trial, aim: nil) }
+  package func job(repeating trial: HuntTrial) -> HuntJob { job(trial, targetBehavior: nil) }
 
-  private func job(_ trial: HuntTrial, aim: UInt64?) -> HuntJob {
+  private func job(_ trial: HuntTrial, targetBehavior: UInt64?) -> HuntJob {
     HuntJob(
-      trial: trial, aim: aim, known: pointStates[trial.point].behaviors, collectsFeedback: isGuided,
+      trial: trial, targetBehavior: targetBehavior, known: pointStates[trial.point].behaviors,
+      collectsFeedback: isGuided,
       point: points[trial.point])
   }
 
-  /// - Parameter number: the 1-based run number.
+  /// Selects the sweep point and generates the faults for the run with the given 1-based number.
   package func job(_ number: Int) -> HuntJob {
     var draws = Draws(choices, trial: UInt64(number))
     let isWeighted = isGuided && pointStates.allSatisfy { $0.runs > 0 }
@@ -150,12 +159,14 @@ package struct Corpus {
     trial.faults = faults.faults
     if entry == nil { trial.workloadChanges = faults.drawWorkloadChanges() }
     trial.clientsStop = faults.clientsStop.map(CodableDuration.init)
-    return job(trial, aim: entry?.site.behavior)
+    return job(trial, targetBehavior: entry?.site.behavior)
   }
 
-  /// Selects a corpus entry to mutate. Returns nil, meaning fresh faults, for at least half of the runs.
+  /// Selects a corpus entry to mutate. Returns nil with a probability of at least 50 %, in which case the run uses
+  /// newly generated faults.
   ///
-  /// A server has far more functions than kinds of calls, so the kind of site is chosen first.
+  /// The kind of site is chosen first, and then an entry of that kind. Otherwise function sites would dominate,
+  /// because a server has far more functions than kinds of system calls.
   private static func choose(from entries: [Site.Kind: [Entry]], nodes: Int, _ draws: inout Draws) -> Entry? {
     let kinds = Site.Kind.allCases.compactMap { entries[$0] }
     let weights = kinds.map { $0.map(\.weight).max() ?? 0 }
@@ -170,7 +181,8 @@ package struct Corpus {
     return candidates[draws.index(weighted: candidates.map(\.weight))]
   }
 
-  /// Selects sweep points round-robin, shuffled by the seed in each round.
+  /// Returns the index of the sweep point for the run with this number. Each round of runs visits every point once,
+  /// in a random order derived from the seed.
   private func roundRobinPoint(_ number: Int) -> Int {
     var draws = Draws(choices, trial: ~UInt64((number - 1) / points.count))
     var shuffled = Array(points.indices)

@@ -4,7 +4,7 @@ import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineWorld
 
-/// Extracts the previously unknown behaviors from a run.
+/// Scans a run for behaviors that the hunt has not seen before, such as new system calls and log lines.
 struct FeatureExtractor {
   private struct Counter: Hashable {
     let process: Int
@@ -22,11 +22,11 @@ struct FeatureExtractor {
   private let periods: [Period]
   private let known: Set<UInt64>
   private(set) var sites: [Site] = []
-  /// Indices into `sites`, by behavior.
+  /// The index of each site in `sites`, keyed by the hash of the site's behavior.
   private var indices: [UInt64: Int] = [:]
   private var lines: [(behavior: UInt64, at: Instant)] = []
   private var triggers: [ProcessObservation.Event: (text: String, hash: UInt64)] = [:]
-  /// The files that calls have changed since their last sync.
+  /// The files that were modified since their last sync.
   private var changed: Set<Counter> = []
   private var latest: [Counter: Site.Moment] = [:]
 
@@ -61,8 +61,9 @@ struct FeatureExtractor {
     }
   }
 
-  /// Records a system call. It counts as a separate behavior during an action such as a checkpoint, or if it syncs
-  /// an unchanged file, which a recovery can do thousands of times.
+  /// Records a system call as a behavior. A call made during an operator action, such as a checkpoint, counts as a
+  /// separate behavior. A sync of an unchanged file also counts separately, because crash recovery can issue
+  /// thousands of such syncs.
   private mutating func addCall(_ call: FaultTrigger.Call, of path: String, _ observation: ProcessObservation) {
     let trigger = triggers[observation.event] ?? Self.trigger(after: call, of: path)
     triggers[observation.event] = trigger
@@ -77,8 +78,9 @@ struct FeatureExtractor {
     add(.call, behavior, at: moment, trigger: trigger.text, priority: priority)
   }
 
-  /// Records messages sent with unsynced changes, which may acknowledge data that a power loss discards. Sends
-  /// during a sync are common, so longer waits and simultaneous cases on several nodes count as separate behaviors.
+  /// Records the messages that a node sent while it had unsynced disk changes. Such messages may acknowledge data
+  /// that a power loss would discard. Because briefly unsynced changes are common, separate behaviors are recorded
+  /// for changes that stay unsynced for a long time or on several nodes at once.
   private mutating func addUnsyncedSends() {
     var open: [Int: (change: Instant, send: Instant?)] = [:]
     let longestSync = result.scenario.disks.base.sync.limit
@@ -119,8 +121,9 @@ struct FeatureExtractor {
     }
   }
 
-  /// Estimates the program's reaction time to a fault, usually one of its timeouts, as the median delay until each
-  /// log line pattern first appears. Returns nil unless a long fault was active alone.
+  /// Estimates how long the program takes to react to a fault, which usually corresponds to one of its timeouts.
+  /// The estimate is the median time from the start of the fault to the first appearance of each log line pattern.
+  /// Returns nil unless the run had a long fault that overlapped no other fault.
   func reactionTime(at point: HuntPoint) -> Nanoseconds? {
     let lone = periods.first { period in
       let isLong = period.times.upperBound - period.times.lowerBound >= point.span / 4
@@ -149,7 +152,8 @@ struct FeatureExtractor {
     if let moment { sites[index].moments.append(moment) }
   }
 
-  /// Records a progress report, keeping the first occurrence with the best score.
+  /// Records a program's report of progress toward a target behavior. Only the report with the highest score is
+  /// kept for each behavior; ties go to the earliest.
   private mutating func addProgress(_ behavior: UInt64, _ score: Double, at moment: Site.Moment) {
     let site = Site(
       kind: .progress, behavior: behavior, moments: [moment], score: score,
@@ -168,8 +172,9 @@ struct FeatureExtractor {
     return Site.Moment(node: process < nodes.count ? nodes[process] : nil, at: time - result.recording.readyAt)
   }
 
-  /// Records an occurrence, counted from the midpoint since the previous one, so that the trigger still matches if
-  /// shrinking shifts it slightly.
+  /// Records an occurrence of a behavior, and returns the information that a fault trigger needs to target it. The
+  /// trigger starts counting events halfway between the previous occurrence and this one, so that it still matches
+  /// if shrinking shifts the timing slightly.
   private mutating func count(_ hash: UInt64, at time: Instant, on process: Int) -> Site.Moment {
     var moment = moment(time, on: process)
     let counter = Counter(process: process, hash: hash)

@@ -2,10 +2,12 @@ import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarios
 
-/// A small combination of faults that tests one mechanism of a system. Random faults rarely form these patterns,
-/// and too many at once leave a cluster no time to return a wrong response. Most reported failures need one
-/// isolated node and at most three events ("An Analysis of Network-Partitioning Failures in Cloud Systems",
-/// Alquraan et al., 2018).
+/// A small combination of faults that tests one mechanism of a system.
+///
+/// Patterns are needed because random faults rarely form these combinations. They are kept small because a cluster
+/// under too many faults has no chance to return a wrong response. Most reported failures need only one isolated
+/// node and at most three events ("An Analysis of Network-Partitioning Failures in Cloud Systems", Alquraan et al.,
+/// 2018).
 enum FaultPattern: CaseIterable {
   /// Clients are paused for longer than their leases.
   case pausedClients
@@ -21,14 +23,15 @@ enum FaultPattern: CaseIterable {
   case slowReplica
   /// The leader is paused or its disk stalls, and it then resumes with stale state.
   case stalledLeader
-  /// The power fails soon after an action of the scenario.
+  /// The power fails soon after one of the scenario's custom hunt actions starts.
   case interruptedAction
   /// The leader slows down, is paused until it is replaced, and then receives the responses to its last messages at
   /// staggered times.
   case lateResponses
 
-  /// Returns the selection weight. Patterns with many possible outcomes weigh more, as do leases under clock drift,
-  /// which fail only at a boundary.
+  /// Returns the pattern's selection weight. Patterns with many possible outcomes get a higher weight.
+  /// `deposedLeader` gets the highest weight if clocks drift, because lease bugs appear only in a narrow time
+  /// window.
   func weight(at point: HuntPoint) -> Double {
     switch self {
     case .deposedLeader where point.drift > 0: 12
@@ -47,9 +50,9 @@ enum FaultPattern: CaseIterable {
     return switch self {
     case .pausedClients: has(.pause) && point.clientsHoldState && point.baseline.workload?.clients ?? 0 > 1
     case .damagedRestart: has(.damage) && has(.crash)
-    case .outage: (has(.power) || has(.crash)) && !point.plan.sparesMajority
+    case .outage: (has(.power) || has(.crash)) && !point.plan.targetsMinority
     case .deposedLeader: has(.partition) && nodes > 1
-    case .forgetfulQuorum: has(.partition) && has(.power) && point.victims.count > 2 && !point.plan.sparesMajority
+    case .forgetfulQuorum: has(.partition) && has(.power) && point.victims.count > 2 && !point.plan.targetsMinority
     case .slowReplica: has(.latency) && nodes > 1
     case .stalledLeader: has(.pause) && nodes > 1
     case .interruptedAction: has(.power) && !point.plan.actions.isEmpty
@@ -59,9 +62,10 @@ enum FaultPattern: CaseIterable {
 }
 
 extension HuntFaults {
-  /// Adds the pattern as many times as it fits into the run.
+  /// Schedules the fault pattern as many times as the run's duration allows.
   ///
-  /// - Parameter isLong: whether the faults should outlast any timeout that fits into the run.
+  /// - Parameter isLong: whether the faults should last for at least half of the available time, so that even long
+  ///   timeouts expire.
   mutating func draw(_ pattern: FaultPattern, isLong: Bool) {
     let defaultLength =
       timeout.map { min(span * 3 / 4, draws.time($0 * 2, $0 * 4)) } ?? draws.time(timeScale, timeScale * 2)
@@ -70,7 +74,7 @@ extension HuntFaults {
     var start = window.lowerBound + draws.time(length / 16, length / 4)
     // A preselected minority rarely contains the leader. The leader alone is also a minority, but only if targeted
     // once.
-    if point.plan.sparesMajority, canTargetLeader, [.deposedLeader, .stalledLeader].contains(pattern) {
+    if point.plan.targetsMinority, canTargetLeader, [.deposedLeader, .stalledLeader].contains(pattern) {
       _ = add(pattern, to: "leader", at: start, for: length)
       return
     }

@@ -3,7 +3,8 @@ import FaultlinePrimitives
 import FaultlineScenarios
 
 extension HuntFaults {
-  /// Mutates a saved trial so that the run reaches one of its sites again, or comes close, and then diverges.
+  /// Derives a new trial from a saved one. The new run repeats the saved trial until about the time of `site`, and
+  /// then injects different faults.
   ///
   /// - Parameter tries: the number of runs that already targeted the site.
   mutating func mutate(_ kept: HuntTrial, at site: Site, tries: Int) {
@@ -16,7 +17,7 @@ extension HuntFaults {
     // Add randomness, because runs in progress are not yet counted in `tries`.
     let turn = draws.happens(onceIn: 4) ? draws.below(kinds.count + 2) : tries % (kinds.count + 2)
     if turn < kinds.count {
-      aim(kinds[turn], at: site, moment)
+      addTargetedFault(kinds[turn], at: site, moment)
       if [.crash, .power, .callError].contains(kinds[turn]), maybeStopClients(at: moment.at + .microseconds(1)) {
         return
       }
@@ -36,7 +37,7 @@ extension HuntFaults {
     }
   }
 
-  /// Returns the fault kinds to try at a site, in order.
+  /// Returns the fault kinds to inject when the behavior at `site` occurs, in the order in which to try them.
   private static func kinds(for site: Site) -> [HuntPlan.Kind] {
     switch site.kind {
     case .call where site.trigger?.hasPrefix("after: sync") == true:
@@ -53,8 +54,8 @@ extension HuntFaults {
     moment.node.flatMap { victims.contains($0) ? $0 : nil } ?? drawSubject()
   }
 
-  /// Mutates a recent fault, which probably led to the site: repeats it, ends it at the site, extends it or delays
-  /// it.
+  /// Repeats, shortens, extends or delays one of the last faults before `time`. Those faults are the most likely
+  /// cause of the behavior that the hunt is exploring.
   private mutating func changeRecentFault(before time: Nanoseconds, repeats: Bool) {
     let index = faults.count - draws.logarithmic(1...min(3, faults.count))
     var fault = faults[index]
@@ -65,8 +66,8 @@ extension HuntFaults {
     }
     if repeats {
       let start = max(time, fault.ends) + draws.time(fault.length / 8, fault.length * 2)
-      let aim = fault.trigger.map { TriggerSpec(trigger: $0, since: start) }
-      return append(fault.action, on: fault.subject, at: start, for: fault.length, aim: aim)
+      let triggerSpec = fault.trigger.map { TriggerSpec(trigger: $0, since: start) }
+      return append(fault.action, on: fault.subject, at: start, for: fault.length, triggerSpec: triggerSpec)
     }
     switch draws.below(3) {
     case 0: fault.length = time - fault.begins + draws.time(timeScale / 1_000, timeScale / 10)
@@ -79,18 +80,21 @@ extension HuntFaults {
     if fault.ends <= window.upperBound { faults[index] = fault }
   }
 
-  private mutating func aim(_ kind: HuntPlan.Kind, at site: Site, _ moment: Site.Moment) {
+  private mutating func addTargetedFault(_ kind: HuntPlan.Kind, at site: Site, _ moment: Site.Moment) {
     let subject = subject(of: moment)
     let isCrash = kind == .crash || kind == .power
     // Other faults matter only if they outlast a timeout.
     let length = isCrash ? draws.time(span / 300, span / 8) : draws.time(span / 12, span / 2)
     var start = moment.at
-    var aim = TriggerSpec?.none
+    var triggerSpec = TriggerSpec?.none
     switch (kind, site.trigger, moment.node) {
     case (.callError, let trigger?, subject) where trigger.contains("path:"):
       let call = trigger.trimmingPrefix("after")
-      aim = TriggerSpec(trigger: "nodes: \(subject), before\(call), nth: \(moment.nth)", since: moment.since)
-      append("io_error: {nodes: \(subject), calls\(call)}", on: subject, at: start, for: length / 50, aim: aim)
+      triggerSpec = TriggerSpec(
+        trigger: "nodes: \(subject), before\(call), nth: \(moment.nth)", since: moment.since)
+      append(
+        "io_error: {nodes: \(subject), calls\(call)}", on: subject, at: start, for: length / 50,
+        triggerSpec: triggerSpec)
       // An operator retries a failed action and trusts a reported success.
       if let action = faults.compactMap(point.action(of:)).last {
         start = start + length / 4
@@ -106,16 +110,16 @@ extension HuntFaults {
     case (.power, _, _) where draws.happens(onceIn: 4): start = start + draws.time(span / 100, span / 4)
     // A log line or function call often precedes a few disk changes.
     case (_, _, let node?) where isCrash && site.kind != .call && draws.happens(onceIn: 2):
-      aim = TriggerSpec(
+      triggerSpec = TriggerSpec(
         trigger: "nodes: \(node), after: [write, sync, rename, remove], nth: \(draws.logarithmic(1...16))",
         since: start)
     case (.power, "after: send", let node?):
-      aim = TriggerSpec(
+      triggerSpec = TriggerSpec(
         trigger: "nodes: \(node), after: send, unsynced: true, nth: \(draws.logarithmic(1...4))", since: start)
     case (_, var trigger?, let node?):
       if kind == .power { trigger = trigger.replacing("after: sync", with: "before: sync") }
       let nth = site.kind == .function ? draws.logarithmic(1...8) : moment.nth
-      aim = TriggerSpec(trigger: "nodes: \(node), \(trigger), nth: \(nth)", since: moment.since)
+      triggerSpec = TriggerSpec(trigger: "nodes: \(node), \(trigger), nth: \(nth)", since: moment.since)
     default: start = start + draws.time(timeScale / 1_000, timeScale / 10)
     }
     guard kind != .holdThread || moment.node == subject else { return }
@@ -123,14 +127,14 @@ extension HuntFaults {
     // Other replicas mask one node's data loss unless they lose the same data or are partitioned.
     guard isCrash, victims.count > 1, site.kind == .call, let trigger = site.trigger, draws.happens(onceIn: 2)
     else {
-      append(action, on: subject, at: start, for: length, aim: aim)
+      append(action, on: subject, at: start, for: length, triggerSpec: triggerSpec)
       if isCrash { isolateAnotherNode(than: subject, at: start + .microseconds(1), beyond: length) }
       return
     }
     let since = max(.zero, start - span / 50)
     for node in victims {
       let own = TriggerSpec(trigger: "nodes: \(node), \(trigger)", since: since)
-      append("\(kind.rawValue): \(node)", on: node, at: start, for: length, aim: own)
+      append("\(kind.rawValue): \(node)", on: node, at: start, for: length, triggerSpec: own)
     }
   }
 }

@@ -14,7 +14,8 @@ struct HuntFaults {
     case action(PlannedFault.Branch)
   }
 
-  /// A fault trigger as the YAML content of `when`, with the time from which matching events are counted.
+  /// A fault trigger, consisting of the YAML value of the fault's `when` key and the time at which it starts
+  /// counting matching events.
   struct TriggerSpec {
     let trigger: String
     let since: Nanoseconds
@@ -25,7 +26,8 @@ struct HuntFaults {
   var window: Range<Nanoseconds> { point.window }
   var span: Nanoseconds { point.span }
   var draws: Draws
-  /// Triggers for the system calls seen in earlier runs, each with its call count in one run.
+  /// The fault triggers for the system calls seen in earlier runs. `count` is the number of times that the call
+  /// occurred in one run.
   var triggers: [(text: String, count: Int)] = []
   private(set) var victims: [String]
   private(set) var sources: [Source] = []
@@ -33,7 +35,8 @@ struct HuntFaults {
   private(set) var timeScale = Nanoseconds.zero
   /// The program timeout from which `timeScale` is derived, if any.
   private(set) var timeout: Nanoseconds?
-  /// The maximum number of clock steps. Steps accumulate, so a run has either a few large ones or many small ones.
+  /// The maximum number of clock jumps in a run. The errors from the jumps add up, so a run has either a few large
+  /// jumps or many small ones.
   private let maxClockSteps: Int
   var faults: [HuntTrial.Fault] = []
   /// The time after which clients issue only final reads; nil if they do not stop early.
@@ -44,20 +47,24 @@ struct HuntFaults {
   /// The maximum number of faults per run. It is lower for real programs, where shrinking costs several slow runs
   /// per fault.
   var maxFaults: Int { point.isReal ? 32 : 200 }
-  private var sparesNodes: Bool { plan.sparesMajority || !plan.spared.isEmpty }
+  private var hasExemptNodes: Bool { plan.targetsMinority || !plan.exemptNodes.isEmpty }
   /// Whether a fault may target the current leader.
-  var canTargetLeader: Bool { plan.spared.isEmpty && point.baseline.cluster.program.settings.findsLeader }
-  /// Whether any number of faults may target the leader.
-  var canTargetLeaderRepeatedly: Bool { canTargetLeader && !plan.sparesMajority }
+  var canTargetLeader: Bool { plan.exemptNodes.isEmpty && point.baseline.cluster.program.settings.findsLeader }
+  /// Whether faults may target the leader repeatedly. This is not allowed if faults must be confined to a minority
+  /// of the nodes.
+  var canTargetLeaderRepeatedly: Bool { canTargetLeader && !plan.targetsMinority }
   var canStepClock: Bool { faults.count { $0.action.hasPrefix("clock") && $0.length == .zero } < maxClockSteps }
   var largestClockStep: Nanoseconds { plan.clockError / Int64(maxClockSteps) }
-  /// A fault action that pauses all clients except the first, which can then overtake them.
+  /// The YAML of a fault action that pauses all clients except the first, so that the first client can get ahead of
+  /// the others.
   var clientPauseAction: String {
     "pause: \(CanonicalYAML.list((2...(point.baseline.workload?.clients ?? 2)).map { "c\($0)" }))"
   }
 
-  /// - Parameter environmentSeed: the trial's environment seed, so that a mutated run keeps its minority and clock
-  ///   step size.
+  /// Creates a fault generator with a random time scale and a random subset of fault kinds.
+  ///
+  /// - Parameter environmentSeed: the trial's environment seed. Reusing it keeps the target nodes and the clock
+  ///   step size unchanged when a run is mutated.
   init(_ point: HuntPoint, environmentSeed: UInt64?, timeouts: [Nanoseconds] = [], _ draws: Draws) {
     self.point = point
     self.draws = draws
@@ -65,7 +72,7 @@ struct HuntFaults {
     var own = Draws(Choices(seed: environmentSeed ?? 0), trial: 1)
     let usefulSteps = point.plan.clockError.count * 30 / point.span.count
     maxClockSteps = own.logarithmic(2...min(16, max(2, Int(usefulSteps))))
-    if plan.sparesMajority {
+    if plan.targetsMinority {
       var all = victims
       victims = (0..<(all.count - 1) / 2).map { _ in all.remove(at: own.below(all.count)) }
     }
@@ -103,8 +110,8 @@ struct HuntFaults {
     }
   }
 
-  /// Returns the selection weight of a fault kind. Network faults weigh less for a single node, which only talks to
-  /// clients.
+  /// Returns the selection weight of a fault kind. Network faults have a lower weight in a single-node cluster,
+  /// where they can affect only client traffic.
   private func weight(of kind: HuntPlan.Kind) -> Int {
     let isAlone = point.baseline.cluster.nodes.count == 1
     switch kind {
@@ -124,7 +131,7 @@ struct HuntFaults {
 
   mutating func draw() {
     let patterns = point.patterns
-    if !patterns.isEmpty, draws.happens(onceIn: point.isReal || plan.sparesMajority ? 2 : 6) {
+    if !patterns.isEmpty, draws.happens(onceIn: point.isReal || plan.targetsMinority ? 2 : 6) {
       let pattern = patterns[draws.index(weighted: patterns.map { $0.weight(at: point) })]
       return draw(pattern, isLong: point.isReal && draws.happens(onceIn: timeout == nil ? 2 : 5))
     }
@@ -132,8 +139,8 @@ struct HuntFaults {
     crashInFirstStart()
   }
 
-  /// Stops the clients at `time` in half of the runs, so that later writes cannot mask data loss. Returns whether
-  /// they stop.
+  /// With probability 1/2, stops the clients at `time`, so that later writes cannot mask data loss. Returns whether
+  /// the clients will be stopped.
   @discardableResult
   mutating func maybeStopClients(at time: Nanoseconds) -> Bool {
     guard point.canStopClients(at: time), clientsStop == nil, draws.happens(onceIn: 2) else {
@@ -143,7 +150,8 @@ struct HuntFaults {
     return true
   }
 
-  /// Adds about as many faults as fit into the period.
+  /// Adds random faults within `period`. Their number is random too, and roughly proportional to the length of the
+  /// period divided by `timeScale`.
   mutating func fill(_ period: Range<Nanoseconds>) {
     let fitting = Int((period.upperBound - period.lowerBound).count / timeScale.count)
     let count = draws.logarithmic(max(2, fitting / 2)...max(2, fitting * 3))
@@ -177,8 +185,8 @@ struct HuntFaults {
     }
   }
 
-  /// Sometimes adds a crash during the first startup, when programs often write files differently. With `ready`,
-  /// startup has already finished by then.
+  /// Occasionally adds a crash during a node's first startup, because programs often use separate code to create
+  /// their initial files. If the scenario has a `ready` check, the crash occurs after startup instead.
   private mutating func crashInFirstStart() {
     let kinds = point.kinds.filter { $0 == .crash || $0 == .power }
     guard point.isReal, !kinds.isEmpty, draws.happens(onceIn: 6) else { return }
@@ -187,11 +195,11 @@ struct HuntFaults {
     let node = draws.one(of: victims)
     append(
       "\(kind.rawValue): \(node)", on: node, at: .zero, for: span / 200,
-      aim: TriggerSpec(trigger: trigger, since: .zero))
+      triggerSpec: TriggerSpec(trigger: trigger, since: .zero))
   }
 
-  /// Returns a random fault duration. Most faults matter only if they outlast a timeout, but crashes take effect
-  /// immediately, and short ones leave time for more.
+  /// Returns a random fault duration. Most faults must outlast a timeout to have any effect. Crashes take effect
+  /// immediately, so they can be short, which leaves time for more faults.
   private mutating func length(of kind: HuntPlan.Kind, from start: Nanoseconds, like other: HuntTrial.Fault?)
     -> Nanoseconds
   {
@@ -215,15 +223,16 @@ struct HuntFaults {
   }
 
   mutating func append(
-    _ action: String, on subject: String, at start: Nanoseconds, for length: Nanoseconds, aim: TriggerSpec? = nil
+    _ action: String, on subject: String, at start: Nanoseconds, for length: Nanoseconds,
+    triggerSpec: TriggerSpec? = nil
   ) {
     guard start < window.upperBound else { return }
     let id = (faults.map(\.id).max() ?? 0) + 1
     faults.append(
       HuntTrial.Fault(
-        id: id, action: action, subject: subject, at: aim?.since ?? start,
+        id: id, action: action, subject: subject, at: triggerSpec?.since ?? start,
         length: min(length, window.upperBound - start),
-        trigger: aim?.trigger, begins: start))
+        trigger: triggerSpec?.trigger, begins: start))
   }
 
   mutating func add(
@@ -249,10 +258,12 @@ struct HuntFaults {
       let length = length(of: kind, from: start, like: other)
       let trigger = drawTrigger(for: kind)
       let subject = trigger == nil || victims.contains(subject) ? subject : draws.one(of: victims)
-      let aim = trigger.map { TriggerSpec(trigger: "nodes: \(subject), \($0)", since: start) }
+      let triggerSpec = trigger.map { TriggerSpec(trigger: "nodes: \(subject), \($0)", since: start) }
       let action = text(of: kind, on: subject, lasting: length)
-      append(action, on: subject, at: start, for: kind == .clock || kind == .damage ? .zero : length, aim: aim)
-      if kind == .power, aim == nil, draws.happens(onceIn: 2) {
+      append(
+        action, on: subject, at: start, for: kind == .clock || kind == .damage ? .zero : length,
+        triggerSpec: triggerSpec)
+      if kind == .power, triggerSpec == nil, draws.happens(onceIn: 2) {
         isolateAnotherNode(than: subject, at: start, beyond: length)
       }
       if kind.isDestructive, point.isReal {
@@ -265,12 +276,12 @@ struct HuntFaults {
   /// other nodes.
   mutating func addDrift(on subject: String, at start: Nanoseconds, for length: Nanoseconds) {
     let share = "\(Double(point.drift) / 10_000)%"
-    if !sparesNodes { append("clock: {nodes: all, fast: \(share)}", on: subject, at: start, for: length) }
+    if !hasExemptNodes { append("clock: {nodes: all, fast: \(share)}", on: subject, at: start, for: length) }
     append("clock: {nodes: \(subject), slow: \(share)}", on: subject, at: start, for: length)
   }
 
-  /// Usually isolates another node, because data loss on `subject` is visible only in a quorum without the nodes
-  /// that still have the data.
+  /// With probability 2/3, adds a partition that isolates a node other than `subject`. This helps to expose data
+  /// loss on `subject`, which is visible only if a quorum forms without the nodes that still have the data.
   mutating func isolateAnotherNode(than subject: String, at start: Nanoseconds, beyond downtime: Nanoseconds) {
     guard victims.count > 2, point.kinds.contains(.partition), !draws.happens(onceIn: 3) else { return }
     let other = draws.one(of: victims.filter { $0 != subject })
@@ -278,8 +289,8 @@ struct HuntFaults {
       "partition: {isolate: \(other)}", on: other, at: start, for: downtime + draws.time(timeScale, timeScale * 3))
   }
 
-  /// Usually adds a later restart, because a program notices corrupt files or data dropped by a failed sync only at
-  /// startup.
+  /// With probability 3/4, schedules a restart after a disk fault to expose its effect. A program notices corrupt
+  /// files, or data lost in a failed sync, only at startup.
   mutating func reveal(_ kind: HuntPlan.Kind, on subject: String, after time: Nanoseconds) {
     let restart: HuntPlan.Kind = kind == .damage ? .crash : .power
     guard kind != .wipe, point.kinds.contains(restart), time < window.upperBound, !draws.happens(onceIn: 4) else {
@@ -291,8 +302,8 @@ struct HuntFaults {
       action, on: subject, at: time + draws.time(left / 30, left), for: draws.time(timeScale / 100, timeScale / 2))
   }
 
-  /// Returns a random system call trigger, or nil for a timed fault. A timed fault cannot strike between two
-  /// consecutive system calls.
+  /// Returns a random system call trigger for a fault, or nil if the fault should start at a fixed time. Triggers
+  /// are needed because a fault with a fixed time cannot occur between two consecutive system calls.
   private mutating func drawTrigger(for kind: HuntPlan.Kind) -> String? {
     guard point.isReal else { return nil }
     let isCrash = kind == .crash || kind == .power
@@ -308,11 +319,11 @@ struct HuntFaults {
   }
 
   mutating func text(of kind: HuntPlan.Kind, on one: String, lasting length: Nanoseconds) -> String {
-    let many = sparesNodes ? CanonicalYAML.list(victims) : draws.one(of: ["all", "majority", "some"])
+    let many = hasExemptNodes ? CanonicalYAML.list(victims) : draws.one(of: ["all", "majority", "some"])
     let some = victims.count > 1 && draws.happens(onceIn: 4) ? many : one
     switch kind {
     case .partition:
-      let shapes = plan.sparesMajority ? ["{isolate: \(many)}"] : ["halves", "bridge"]
+      let shapes = plan.targetsMinority ? ["{isolate: \(many)}"] : ["halves", "bridge"]
       let sides = "{\(links(of: one))}"
       let shape = draws.one(of: ["{isolate: \(one)}", "{isolate: \(one)}", sides, sides] + shapes)
       return "partition: \(shape), hold: \(draws.happens(onceIn: 3))"
@@ -320,7 +331,7 @@ struct HuntFaults {
       let delay = draws.happens(onceIn: 2) ? length : draws.time(length / 16, length)
       return "latency: {\(links(of: some)), add: \(Units.text(delay))}"
     case .link:
-      let sides = !plan.sparesMajority && draws.happens(onceIn: 2) ? "from: all, to: all" : links(of: some)
+      let sides = !plan.targetsMinority && draws.happens(onceIn: 2) ? "from: all, to: all" : links(of: some)
       let losses = point.hasDatagrams ? ["loss", "duplication", "reordering"] : [draws.one(of: ["drop", "loss"])]
       var changes = losses.map { "\($0): \(draws.logarithmic(1...30))%" }
       let delays = "\(Units.text(timeScale / 1_000))..\(Units.text(draws.time(timeScale / 30, timeScale)))"

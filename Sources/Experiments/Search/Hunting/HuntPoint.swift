@@ -5,16 +5,17 @@ import FaultlineScenarios
 import FaultlineWorkloads
 import FaultlineWorld
 
-/// One point of a scenario's sweep, prepared for a hunt.
+/// One parameter combination of a scenario's sweep, prepared for a hunt.
 package struct HuntPoint: Sendable {
   /// The point's settings in `--set` syntax; empty if the scenario has no sweep.
   package let settings: String
-  /// The scenario without faults, and without the expectations that arbitrary faults may violate.
+  /// The scenario with its faults removed. Expectations that randomly generated faults could legitimately violate
+  /// are also removed.
   package let baseline: Scenario
   /// The enabled fault kinds that the program supports.
   package private(set) var kinds: [HuntPlan.Kind] = []
   package let plan: HuntPlan
-  /// The interval in which faults are scheduled. Faults that target a site or have a trigger can start outside it.
+  /// The interval in which random faults are scheduled. Targeted and triggered faults can start outside it.
   package let window: Range<Nanoseconds>
   /// A hash of all settings that determine which faults are allowed.
   let rules: UInt64
@@ -22,8 +23,8 @@ package struct HuntPoint: Sendable {
   /// The baseline scenario with random thread scheduling; nil if the program does not support it.
   private let shuffled: Scenario?
 
-  /// Whether the scenario is invalid because its program is idle without clients and only `safety` remains to be
-  /// checked.
+  /// Whether a hunt would test nothing: the program is idle without clients, the scenario has no workload, and the
+  /// only expectation is `safety`.
   package var lacksWorkload: Bool {
     baseline.workload == nil && baseline.cluster.program.about.client?.defaultWorkload != nil
       && baseline.expectations == [.safety]
@@ -32,7 +33,7 @@ package struct HuntPoint: Sendable {
   /// Whether some runs have fewer keys, fewer writes or a shorter timeout than the scenario.
   package var changesWorkload: Bool { !workloadChanges.isEmpty }
 
-  /// Whether the hunt is inconclusive without a leader change.
+  /// Whether the hunt must cause at least one leader change for its result to be conclusive.
   package var expectsFailover: Bool {
     isReal && baseline.cluster.nodes.count > 1 && baseline.cluster.program.settings.findsLeader
       && !baseline.settle.skipped.contains(.failover)
@@ -43,10 +44,12 @@ package struct HuntPoint: Sendable {
   var hasDatagrams: Bool { baseline.network.base.transport == .datagram }
   /// Whether clients hold state, such as a lock, between operations, so that pausing them matters.
   var clientsHoldState: Bool { baseline.workload?.operations.base is Lock }
-  /// The clock drift that the scenario allows for every clock, in parts per million.
+  /// The maximum clock drift that the scenario allows, in parts per million. The value is 0 if any host overrides
+  /// the clock settings.
   var drift: Int64 { baseline.clocks.exceptions.isEmpty ? baseline.clocks.base.fastest : 0 }
-  var victims: [String] { baseline.cluster.nodes.filter { !plan.spared.contains($0) } }
-  /// The maximum outage allowed when faults spare a majority. If it is set, no fault targets the clients.
+  var victims: [String] { baseline.cluster.nodes.filter { !plan.exemptNodes.contains($0) } }
+  /// The longest outage that the scenario's expectations allow. Nil if there is no such limit, or if the hunt does
+  /// not restrict faults to a minority of the nodes. If a limit applies, no fault targets the clients.
   var maxOutage: Nanoseconds? { baseline.expectations.lazy.compactMap(\.maxOutage).first }
   var workloadChanges: [WorkloadChange] { WorkloadChange.allCases.filter { $0.isPossible(at: self) } }
   var patterns: [FaultPattern] { FaultPattern.allCases.filter { $0.isPossible(at: self) } }
@@ -54,7 +57,7 @@ package struct HuntPoint: Sendable {
   package init(_ scenario: Scenario, settings: String) {
     self.settings = settings
     plan = scenario.hunt ?? HuntPlan()
-    let outages = plan.sparesMajority ? scenario.expectations.filter { $0.maxOutage != nil } : []
+    let outages = plan.targetsMinority ? scenario.expectations.filter { $0.maxOutage != nil } : []
     let plain = scenario.changed {
       $0.faults = []
       $0.choices = []
@@ -73,7 +76,7 @@ package struct HuntPoint: Sendable {
     kinds = plan.kinds.filter { faults.canDraw($0) }
   }
 
-  /// Formats a custom action as it is stored in a trial.
+  /// Formats a custom fault action as comma-separated `key: value` pairs, the form in which a trial stores it.
   func text(of action: PlannedFault.Branch) -> String {
     action.action.fault.written(context).map { "\($0.key): \($0.value)" }.joined(separator: ", ")
   }
@@ -83,18 +86,18 @@ package struct HuntPoint: Sendable {
     baseline.workload?.hasFinalReads == true && window.contains(time) && maxOutage == nil
   }
 
-  /// Whether a trial can be mutated. A minority-only trial that targets `leader` cannot, because the leader may
-  /// change.
+  /// Returns whether a trial can be mutated. If faults must stay within a minority of the nodes, a trial that
+  /// targets `leader` cannot be mutated, because a different node might then be the leader.
   func canMutate(_ trial: HuntTrial) -> Bool {
-    !plan.sparesMajority || trial.faults.allSatisfy { $0.subject != "leader" }
+    !plan.targetsMinority || trial.faults.allSatisfy { $0.subject != "leader" }
   }
 
   func action(of fault: HuntTrial.Fault) -> PlannedFault.Branch? {
     plan.actions.first { text(of: $0) == fault.action }
   }
 
-  /// Returns the fault window: from 5 % to 90 % of the workload, ending earlier by the recovery timeout and no
-  /// later than `healAt`.
+  /// Returns the interval in which faults are scheduled, normally from 5 % to 90 % of the workload's duration. The
+  /// interval ends earlier if needed to leave time for recovery, and never extends past `healAt`.
   private static func window(of scenario: Scenario) -> Range<Nanoseconds> {
     let work = scenario.operationWindow ?? .zero..<(.zero + scenario.duration)
     let length = work.upperBound - work.lowerBound
@@ -126,7 +129,7 @@ package struct HuntPoint: Sendable {
         draws.happens(onceIn: 2) ? .constant(latency / 4) : .uniform(latency / 20, latency)
     }
     // Duplicated and reordered datagrams matter in any election or recovery, not only during link faults.
-    if plan.kinds.contains(.link), hasDatagrams, !plan.sparesMajority, !draws.happens(onceIn: 4) {
+    if plan.kinds.contains(.link), hasDatagrams, !plan.targetsMinority, !draws.happens(onceIn: 4) {
       let longest = draws.time(span / 300, span / 30)
       scenario.network.base.duplication = Ratio(UInt64(draws.logarithmic(1...8)), 100)
       scenario.network.base.reordering = Ratio(UInt64(draws.logarithmic(1...8)), 100)
@@ -169,8 +172,9 @@ package struct HuntPoint: Sendable {
     return scenario
   }
 
-  /// Returns the longest period of continuous faults. Delayed messages and syncs, queues and TCP backoff can
-  /// outlast the faults by this long, which must not count against the program.
+  /// Returns the length of the longest period in which at least one fault is always active. The program is given
+  /// this much extra time to recover, because delayed messages, delayed syncs, queues and TCP backoff can persist
+  /// that long after the faults end.
   private static func longestStretch(of faults: [HuntTrial.Fault]) -> Nanoseconds {
     var longest = Nanoseconds.zero
     var stretch = Nanoseconds.zero..<Nanoseconds.zero
@@ -193,8 +197,8 @@ extension Scenario.Expectation {
 }
 
 extension Scenario {
-  /// Shifts the end of the run. Does nothing without a workload or health checks, because the program's request
-  /// times may then depend on the duration.
+  /// Moves the end of the run by `time`. Does nothing if the scenario has neither a workload nor health checks,
+  /// because changing the duration could then change when the program's requests are sent.
   fileprivate mutating func moveEnd(by time: Nanoseconds) {
     guard workload != nil || cluster.program.processes?.hasHealthChecks == true else { return }
     duration = duration + time
@@ -204,7 +208,8 @@ extension Scenario {
     workload?.finalReads = old.finalReads.map { $0 + time }
   }
 
-  /// Stops the workload early and removes `recovers`, which can no longer be measured.
+  /// Stops the workload early, at `time`. Also removes the `recovers` expectation, because recovery cannot be
+  /// measured without client operations.
   fileprivate mutating func stopClients(at time: Instant) {
     guard let stop = workload?.stop else { return }
     workload?.stop = min(stop, time)

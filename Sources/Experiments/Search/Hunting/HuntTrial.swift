@@ -15,9 +15,10 @@ package struct HuntTrial: Codable, Sendable {
     @CodableDuration var at: Nanoseconds
     /// The fault's duration; zero if it is instantaneous.
     @CodableDuration var length: Nanoseconds
-    /// The trigger as the YAML content of `when`; nil for a timed fault.
+    /// The fault's trigger, written as the YAML value of the `when` key; nil if the fault starts at a fixed time.
     var trigger: String?
-    /// The actual or expected start time. With a trigger, it is later than `at`.
+    /// The time at which the fault actually started, or is expected to start. For a fault that waits for a trigger,
+    /// this is later than `at`.
     @CodableDuration var begins: Nanoseconds
 
     private enum CodingKeys: String, CodingKey {
@@ -28,7 +29,7 @@ package struct HuntTrial: Codable, Sendable {
 
     var ends: Nanoseconds { begins + length }
 
-    /// Returns the fault's occurrence in a run of its trial; nil if it never started.
+    /// Returns the record of this fault's occurrence in `result`, or nil if the fault never started in that run.
     func occurrence(in result: RunResult) -> FaultRecord.Occurrence? {
       result.recording.faults.first { $0.id == id }?.occurrences.first
     }
@@ -40,9 +41,9 @@ package struct HuntTrial: Codable, Sendable {
     }
   }
 
-  /// The index of the sweep's point.
+  /// The index of the sweep point (parameter combination) that the trial uses.
   package let point: Int
-  /// The value of `HuntPoint.rules` when the trial was generated.
+  /// A hash of the fault settings (`HuntPoint.rules`) under which the trial was generated.
   let rules: UInt64
   /// Determines the run's seed and its disk and network speeds; nil to use the scenario's values.
   var environmentSeed: UInt64?

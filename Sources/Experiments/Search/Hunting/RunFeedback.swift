@@ -4,27 +4,36 @@ import FaultlinePrimitives
 /// The feedback that one run contributes to a hunt's corpus.
 package struct RunFeedback: Codable, Sendable {
   package let point: Int
-  /// The behavior that the run targeted; nil if it used fresh faults.
-  let aim: UInt64?
-  /// The run's event count, which unlike CPU time is the same on every host.
+  /// The hash of the behavior that the run targeted; nil if the run used newly generated faults.
+  let targetBehavior: UInt64?
+  /// The cost of the run, measured in events. Unlike CPU time, the event count is the same on every host.
   let cost: UInt64
   /// Whether any fault in the run had an effect.
   package let hadFault: Bool
   /// The numbers of leader changes and automatic restarts; nil for simulated programs.
   package let failovers, restarts: Int?
   package let mayHideFailure: Bool?
-  /// An estimate of one of the program's timeouts; nil if the run revealed none.
+  /// The estimated length of one of the program's internal timeouts, inferred from this run; nil if none could be
+  /// inferred.
   let timeout: CodableDuration?
   /// The behaviors that no earlier run at this sweep point showed.
   package fileprivate(set) var behaviors: [UInt64] = []
   fileprivate(set) var sites: [Site]
-  /// The trial to save in the corpus, with only the faults that started; nil if it has no sites.
+  /// The trial to save in the corpus, reduced to the faults that actually started; nil if the run found no new
+  /// behavior to explore.
   package fileprivate(set) var kept: HuntTrial?
 
-  /// Collects the features of a run, including known ones that `NoveltyFilter.reduce` removes later.
+  private enum CodingKeys: String, CodingKey {
+    case point
+    case targetBehavior = "aim"
+    case cost, hadFault, failovers, restarts, mayHideFailure, timeout, behaviors, sites, kept
+  }
+
+  /// Creates the feedback for a finished run. It includes features that earlier runs already covered, which
+  /// `NoveltyFilter.reduce` removes later.
   package init(of job: Corpus.HuntJob, _ result: RunResult) {
     point = job.trial.point
-    aim = job.aim
+    targetBehavior = job.targetBehavior
     cost = result.events
     hadFault = result.recording.faults.contains(where: \.hadEffect)
     mayHideFailure = result.mayHideFailure ? true : nil
@@ -55,7 +64,7 @@ package struct NoveltyFilter {
     let at: Nanoseconds
   }
 
-  /// The maximum number of sites kept per step, in which a program can log many lines and call many functions.
+  /// The maximum number of log line or function sites kept per simulation step. One step can produce many of them.
   private static let maxSitesPerStep = 3
   /// The maximum number of sites kept per kind and run, so that random strings in log lines or paths cannot flood
   /// the corpus.

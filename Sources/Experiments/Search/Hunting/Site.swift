@@ -6,7 +6,8 @@ struct Site: Codable, Sendable {
     case call, line, function, progress
     /// A node sends a message while it has unsynced disk changes.
     case unsynced
-    /// A rare event with the order of magnitude of its count. Its times are not recorded.
+    /// A rare event, together with the order of magnitude of how often it occurred. The times at which it occurred
+    /// are not recorded.
     case mark
   }
 
@@ -14,19 +15,22 @@ struct Site: Codable, Sendable {
     /// The node on which the behavior occurred; nil if it is not specific to one node.
     let node: String?
     @CodableDuration var at: Nanoseconds
-    /// The time from which trigger events are counted. This occurrence is the `nth` such event on the node.
+    /// The time at which a fault trigger starts counting matching events on the node. The trigger fires on the
+    /// `nth` matching event after this time.
     @CodableDuration var since = Nanoseconds.zero
     var nth = 1
   }
 
   let kind: Kind
   var behavior: UInt64
-  /// The trigger as the YAML content of `when`, without node and count; nil if only times are known.
+  /// The fault trigger for this site, written as the YAML value of a `when` key but without the node and the count.
+  /// If nil, the site can be targeted only by time.
   var trigger: String?
   var moments: [Moment] = []
-  /// The score of a `progress` site. A site with a higher score replaces this one.
+  /// How much progress the run made, if this is a `progress` site. The hunt replaces the site when it finds one
+  /// with a higher score.
   var score: Double?
-  /// The number of occurrences in the run. `moments` holds only a sample of them.
+  /// The number of times that the run reached this site. `moments` records only a sample of these times.
   var count = 0
   /// The relative likelihood that a fault at this site exposes a bug.
   var priority: Double

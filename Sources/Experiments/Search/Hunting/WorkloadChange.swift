@@ -4,13 +4,14 @@ import FaultlineWorkloads
 
 /// A workload mutation that makes stale reads more likely to be observed.
 ///
-/// No change adds a key, a function or a client, because the program need not support those.
+/// Mutations never add keys, functions or clients, because the program under test might not support them.
 enum WorkloadChange: String, Codable, CaseIterable {
   /// Uses a single key, so that each read follows a write to the same key.
   case oneKey
-  /// Reduces writes to one third, because they block clients of a node that lost its quorum.
+  /// Reduces the share of writes to one third of its configured value, because writes block the clients of a node
+  /// that lost its quorum.
   case fewerWrites
-  /// Reduces the client timeout to one fifth. Otherwise all clients may be blocked during the brief period with two
+  /// Reduces the client timeout to one fifth, so that clients are not all blocked during a brief period with two
   /// leaders.
   case shortTimeout
 
@@ -48,8 +49,9 @@ enum WorkloadChange: String, Codable, CaseIterable {
 }
 
 extension HuntFaults {
-  /// Chooses random workload changes. Returns nil for data loss patterns, which need many keys, and for most runs
-  /// with random faults.
+  /// Chooses random changes to the workload of one hunt run, or returns nil to leave it unchanged. The workload is
+  /// never changed for fault patterns that lose data, because they need many keys. It is changed in only a quarter
+  /// of the runs without a fault pattern.
   mutating func drawWorkloadChanges() -> [WorkloadChange]? {
     guard pattern.map({ !$0.losesData }) ?? draws.happens(onceIn: 4) else { return nil }
     // A deliberately delayed response needs a client that is still waiting.

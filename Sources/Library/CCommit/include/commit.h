@@ -1,8 +1,8 @@
 #ifndef FAULTLINE_COMMIT_H
 #define FAULTLINE_COMMIT_H
 
-/// The commit that the program was built from, with `.modified` behind it where the sources had been changed since;
-/// empty where the build was not told.
+/// Returns the commit from which the program was built, with the suffix `.modified` if there were uncommitted
+/// changes. Returns an empty string if no commit was specified at build time.
 const char *faultline_commit(void);
 
 #endif

@@ -3,9 +3,10 @@ import FaultlineResults
 import FaultlineSystem
 import Foundation
 
-/// Distinguishes results, reports and logs from a program's input files.
+/// Distinguishes Faultline's results, reports and logs from a program's input files.
 ///
-/// Python lists the directory of its script. Without this distinction, results written there would invalidate themselves.
+/// This is needed because Python lists the directory that contains its script, which makes that directory an input.
+/// Writing results there would otherwise count as an input change and invalidate those same results.
 struct OutputPaths {
   private static let logSuffixes = [".log", ".out", ".err"]
   private static let resultKinds: Set = ["runs", "hunts", "sweeps", "crashes"]
@@ -15,14 +16,15 @@ struct OutputPaths {
   private static let resultPrefixes = [
     "results.sqlite", ".results.sqlite", "trials-", "finding-", "cause-", "unrepeated-",
   ]
-  /// Directories omitted from listings. Programs that use them look them up by name, which is tracked separately.
+  /// The tool directories that are ignored when a directory listing is recorded as an input. This is safe because
+  /// programs open these directories by name, and such accesses are tracked separately.
   private static let toolDirectories: Set = [".git", "__pycache__"]
   private static let maximumDepth = 4
   private static let junitHeaderSize = 256
 
-  /// The outputs of this command, including the files to which standard output and error are redirected.
+  /// The output paths of this command, including any files to which standard output and error are redirected.
   private let named: Set<String>
-  /// The directory of the scenario and the working directory, where users put their logs.
+  /// The scenario's directory and the working directory. Users commonly write log files to these directories.
   private let projectDirectories: Set<String>
 
   init(_ paths: [String], scenarioDirectory: String) {
@@ -36,7 +38,8 @@ struct OutputPaths {
     projectDirectories = Set([scenarioDirectory, "."].flatMap(spellings))
   }
 
-  /// Returns true if Faultline writes this path. Such a path is not an input, even if a program reads it.
+  /// Returns true if the path is one of Faultline's own outputs. Outputs never count as scenario inputs, even if a
+  /// program reads them.
   func contains(_ path: String) -> Bool {
     if named.contains(path) { return !HostFile(path).isDirectory }
     var directory = ""
@@ -47,7 +50,8 @@ struct OutputPaths {
     return false
   }
 
-  /// The entries of a directory that may matter to a program.
+  /// Returns a directory listing that omits results, logs and tool directories, because they are not program
+  /// inputs.
   func listing(of directory: String, names: [String]) -> SystemVersion.Listing {
     let isProject = projectDirectories.contains(directory)
     let outputs = names.filter { named.contains("\(directory)/\($0)") && contains("\(directory)/\($0)") }

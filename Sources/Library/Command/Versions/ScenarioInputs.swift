@@ -8,7 +8,7 @@ import FaultlineSystem
 import FaultlineTelemetry
 import Foundation
 
-/// The inputs of a scenario that are known before it runs.
+/// The files, images and environment variables that a scenario is known to depend on before it runs.
 struct ScenarioInputs {
   /// The environment variables that runtimes use to find modules and libraries.
   private static let searchPaths = [
@@ -17,7 +17,8 @@ struct ScenarioInputs {
   private static let systemDirectories = [
     "/usr/bin", "/usr/sbin", "/usr/local/bin", "/bin", "/sbin", "/dev", "/proc",
   ]
-  /// The maximum number of files tracked for an untraced program, whose directory may be arbitrarily large.
+  /// The maximum number of files checked for changes when a program's file accesses cannot be traced. The limit is
+  /// needed because the program's directory may be arbitrarily large.
   private static let maximumUntracedFiles = 10_000
 
   private(set) var accesses: [FileAccess] = []
@@ -54,7 +55,8 @@ struct ScenarioInputs {
     values["a setting or variable of the nodes"] = Self.digest(reflecting: settings).hexadecimal
   }
 
-  /// Hashes the strings and numbers in a value. The serialized scenario cannot be used, because it omits secrets.
+  /// Hashes the strings and numbers in a scenario value by reflection. Hashing the serialized scenario would not be
+  /// enough, because serialization omits secrets.
   private static func digest(reflecting value: Any) -> Digest {
     var digest = Digest()
     let mirror = Mirror(reflecting: value)
@@ -85,7 +87,8 @@ struct ScenarioInputs {
     for inner in add(path) { addTree(inner, except: mounted) }
   }
 
-  /// Adds what a program could load: the files in its command, their directories, and its search paths.
+  /// Records every file that an untraced program might load: the files named in its command, the contents of their
+  /// directories, and the contents of its module search paths.
   private mutating func addUntraced(_ command: ProcessCommand) {
     let files = command.arguments.filter { $0.hasPrefix("/") && CommandResolver.exists($0) }
     let targets = files.compactMap { resolvedPath($0) }
@@ -103,7 +106,7 @@ struct ScenarioInputs {
       guard seen.insert(path).inserted else { continue }
       guard seen.count <= Self.maximumUntracedFiles else {
         return Terminal.log(
-          "warning: only \(Self.maximumUntracedFiles) files around \(files.last?.sanitized ?? "") are checked for changes; move it to a smaller directory\n"
+          "warning: only \(Self.maximumUntracedFiles) files around \(files.last?.sanitized ?? "") are checked for changes; move the program to a directory with fewer files\n"
         )
       }
       // A policy that learns stores its state beside its code.

@@ -3,7 +3,7 @@ import FaultlineProcesses
 import FaultlineReports
 import FaultlineResults
 
-/// Keeps the results of a sweep tied to the system under test of each of its scenarios.
+/// Tracks which version of each system under test produced a sweep's results, and discards stale results.
 struct SweepVersions {
   private let grid: SweepGrid
   /// The system under test for each element of `grid.sets`.
@@ -17,9 +17,10 @@ struct SweepVersions {
     }
   }
 
-  /// Registers the scenarios in the results, and deletes runs that may belong to another version.
+  /// Registers the scenarios in the result set, and deletes runs that may come from a different version of the
+  /// system under test.
   ///
-  /// - Returns: the set IDs, and whether any run was discarded.
+  /// - Returns: the database ID of each scenario, and whether any run was discarded.
   func resume(_ results: ResultSet) throws -> (sets: [Int64], hasDiscarded: Bool) {
     let sets = try grid.sets.map { try results.enter($0) }
     var hasDiscarded = false
@@ -37,7 +38,7 @@ struct SweepVersions {
     return (sets, hasDiscarded)
   }
 
-  /// Stores the inputs that runs accessed. Must be called before their results are stored.
+  /// Records the input files that runs accessed. Must be called before the results of those runs are stored.
   func record(_ accesses: [FileAccess], ofSet index: Int, in results: ResultSet) throws {
     guard let system = systems[index], try !system.record(accesses).isEmpty else { return }
     try results.store(system.version, of: grid.sets[index].scenario)

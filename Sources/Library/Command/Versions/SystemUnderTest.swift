@@ -10,17 +10,19 @@ import FaultlineSystem
 ///
 /// A run is deterministic, so its result stays valid until one of its inputs changes.
 final class SystemUnderTest {
-  /// The fingerprint prefix for a file that programs may not read. Its content hash must not be stored.
+  /// The prefix that marks the fingerprint of a file that programs are not allowed to read. The content hash of
+  /// such a file must not be stored.
   private static let denied = "denied "
 
-  /// All inputs that are known so far.
+  /// The version of the system under test, defined by all the inputs discovered so far.
   private(set) var version = SystemVersion()
   private let directory: [String]
   private let outputs: OutputPaths
   private let imageDigests: Set<String>
-  /// The expected stamp of each file in `version`, keyed by absolute path.
+  /// The expected metadata stamp of each input file, keyed by absolute path. Used to detect modifications.
   private var stamps: [String: UInt64] = [:]
-  /// Paths that the programs themselves may modify. A change invalidates stored results, but does not end the command.
+  /// The paths that the programs under test may modify. A change to one of these files invalidates stored results.
+  /// Unlike a change to any other input file, it does not abort the running command.
   private var written: Set<String> = []
   private var fingerprints: [String: (stamp: UInt64, text: String)] = [:]
 
@@ -44,7 +46,7 @@ final class SystemUnderTest {
     try record(inputs.accesses)
   }
 
-  /// Checks the version of stored results. If they are valid, their inputs become part of `version`.
+  /// Checks whether the inputs of stored results are unchanged and, if so, merges them into `version`.
   ///
   /// - Returns: a description of what changed, or nil if the results are valid.
   func resume(from stored: SystemVersion) -> String? {
@@ -70,8 +72,8 @@ final class SystemUnderTest {
 
   /// Records the runs' file accesses and checks that no input changed. Must be called before storing their results.
   ///
-  /// - Returns: the inputs that are new in `version`.
-  /// - Throws: `CommandError` if the runs may have seen different versions.
+  /// - Returns: the inputs that this call added to `version`.
+  /// - Throws: `CommandError` if an input changed while the command was running.
   @discardableResult
   func record(_ accesses: [FileAccess]) throws -> SystemVersion {
     var new = SystemVersion()
@@ -108,7 +110,7 @@ final class SystemUnderTest {
     new.files[key(of: path)] = fingerprint(of: path, isDenied: isDenied)
   }
 
-  /// Returns true if the file appeared after a run listed its directory. Unused new files do not abort the command.
+  /// Returns true if the file was created after a run listed its parent directory.
   private func isNewEntry(_ path: String) -> Bool {
     guard let listing = version.listings[key(of: path.parentPath)], let name = path.pathParts.last,
       !listing.names.contains(name), !listing.outputs.contains(name), HostFile(path).exists
@@ -128,14 +130,14 @@ final class SystemUnderTest {
   private static func changed(_ input: String) -> CommandError {
     CommandError(
       .badInput,
-      "\(input.sanitizedLine) changed while the command was running; expected one version for all runs. Run the command again"
+      "\(input.sanitizedLine) changed while the command was running; all runs must use the same version. Run the command again"
     )
   }
 
   // MARK: Stored paths
 
-  /// Returns the storage key of a path. Non-system paths are relative, so that a moved checkout checks its own
-  /// files.
+  /// Returns the key under which a path is stored. Paths outside system directories are made relative to the
+  /// scenario, so that the keys stay valid when the project is moved.
   private func key(of path: String) -> String {
     let parts = path.pathParts
     let common = zip(parts, directory).prefix { $0 == $1 }.count

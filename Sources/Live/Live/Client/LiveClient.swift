@@ -44,7 +44,7 @@ public final class LiveClient: Sendable {
     public let name, role: String
     /// The leader's name, or nil if the node has no known leader.
     public let leader: String?
-    /// The node's current term and the index of its last applied entry.
+    /// The node's current Raft term and the index of the last log entry that it applied.
     public let term, applied: UInt64
     /// The cluster members according to the latest configuration in the node's log.
     public let voters, learners: [String]
@@ -125,7 +125,7 @@ public final class LiveClient: Sendable {
     if case .value(let value) = try await perform(.get(KVKey(key), consistency.mode)) { value } else { nil }
   }
 
-  /// Stores a value of at most `max_value` bytes.
+  /// Sets the value of a key. The value must not exceed the `max_value` size in the configuration.
   public func put(_ key: [UInt8], _ value: [UInt8]) async throws(LiveError) {
     _ = try await perform(.put(KVKey(key), value))
   }
@@ -139,8 +139,8 @@ public final class LiveClient: Sendable {
     try await perform(.compareAndSet(KVKey(key), expected: expected, new: new)) == .done
   }
 
-  /// Performs a linearizable prefix scan. Returns one page of key-value pairs in byte order, and whether more
-  /// follow.
+  /// Performs a linearizable prefix scan. Returns one page of key-value pairs, sorted bytewise by key, and whether
+  /// more pages follow.
   ///
   /// - Parameters:
   ///   - after: the last key of the previous page.
@@ -179,7 +179,7 @@ public final class LiveClient: Sendable {
     let time = HumanFormat.duration(timeout.count)
     if isUncertain {
       return LiveError(
-        .deadlineExceeded, "timed out after \(time); the change may still be applied" + reasons)
+        .deadlineExceeded, "the request timed out after \(time); the change may still be applied" + reasons)
     }
     return failures.compactMap(\.self).first { $0.code == .unauthenticated || $0.code == .permissionDenied }
       ?? LiveError(.unavailable, "no leader responded within \(time)" + reasons)

@@ -35,8 +35,8 @@ package struct Addresses: Hashable, Sendable {
   package var http = Address("", 0)
 
   static let keys = Section("The addresses of a node.", Addresses()) {
-    Key("grpc", \.grpc, .address, "The gRPC address.").required
-    Key("http", \.http, .address, "The HTTP address.").required
+    Key("grpc", \.grpc, .address, "The address of the node's gRPC API.").required
+    Key("http", \.http, .address, "The address of the node's HTTP API.").required
   }
 }
 
@@ -46,7 +46,7 @@ package enum TransportKind: String, CaseIterable, Sendable {
   package var title: String { self == .grpc ? "gRPC" : self == .http1 ? "HTTP/1.1" : "HTTP/2" }
 }
 
-/// The settings for connecting to a cluster: an entire client configuration file, or part of a node's.
+/// The settings for connecting to a cluster. Client and node configuration files both contain these settings.
 package struct ClusterAccess: Sendable {
   package struct Member: Sendable {
     package let name: String
@@ -56,13 +56,13 @@ package struct ClusterAccess: Sendable {
   struct TLSFiles: Sendable {
     var authority = "", certificate = "", key = ""
 
-    static let keys = Section("Mutual TLS. The PEM files are reloaded when they change.", TLSFiles()) {
-      Key("ca", \.authority, .path, "The trusted CA certificates.").required
+    static let keys = Section("The PEM files for mutual TLS. They are reloaded when they change.", TLSFiles()) {
+      Key("ca", \.authority, .path, "The file that contains the trusted CA certificates.").required
       Key(
         "certificate", \.certificate, .path,
-        "The certificate chain of this process. A node's certificate must include its name as a DNS name."
+        "The certificate chain file. A node's certificate must include the node's name as a DNS name."
       ).required
-      Key("key", \.key, .path, "The private key.").required
+      Key("key", \.key, .path, "The file that contains the certificate's private key.").required
     }
   }
 
@@ -117,17 +117,18 @@ package struct ClusterAccess: Sendable {
       "A file containing a secret of at least 16 characters, sent as the bearer token of every request.")
     Key(
       "connection_timeout", \.connectionTimeout, .duration(.milliseconds(100) ... .seconds(60)),
-      "How long to wait for an acknowledgment before closing the connection.")
+      "How long to wait for an acknowledgment from a node before closing the connection to it.")
     Key(
       "max_backoff", \.maxBackoff, .duration(.milliseconds(10) ... .seconds(120)),
       "The maximum delay between connection attempts.")
-    Key("max_value", \.maxValue, .size(1...4 << 20), "The maximum size of a value. Keys are limited to 4 KiB.")
+    Key(
+      "max_value", \.maxValue, .size(1...4 << 20), "The maximum size of a stored value. Keys are limited to 4 KiB.")
   } check: { access, fields throws(ScenarioError) in
     if access.tls != nil, let field = fields.optional("spiffe") {
-      throw field.keyError("expected either `tls` or `spiffe`")
+      throw field.keyError("found two sources of certificates; set either `tls` or `spiffe`, but not both")
     }
     if access.transport == .http2, !access.usesTLS {
-      throw try fields.required("transport").error("HTTP/2 requires TLS; expected a `tls` section, or http1")
+      throw try fields.required("transport").error("HTTP/2 requires TLS; expected a `tls` section or `http1`")
     }
   }
 }
@@ -151,7 +152,8 @@ extension Format<Address> {
 }
 
 extension Format<String> {
-  /// A file path. Relative paths are resolved against the directory of the configuration file.
+  /// The format of a configuration value that is a file path. Relative paths are resolved against the directory of
+  /// the configuration file.
   static let path = Format(
     read: { field throws(ScenarioError) in
       let path = try field.text("a path")
@@ -159,7 +161,9 @@ extension Format<String> {
     }, write: CanonicalYAML.quoted, schema: ["type": "string"])
 
   static let name = Format.text.checked { name, field throws(ScenarioError) in
-    guard ScenarioReader.isName(name, limit: 64) else { throw field.mismatch(expected: "a name of a-z, 0-9 and -") }
+    guard ScenarioReader.isName(name, limit: 64) else {
+      throw field.mismatch(expected: "a name using a-z, 0-9 and -")
+    }
   }
 }
 
@@ -171,7 +175,7 @@ extension Format<[ClusterAccess.Member]> {
       }
       return try entries.map { name, member throws(ScenarioError) in
         guard ScenarioReader.isName(name, limit: 63) else {
-          throw member.keyError("expected a name of a-z, 0-9 and -")
+          throw member.keyError("expected a name using a-z, 0-9 and -")
         }
         return ClusterAccess.Member(name: name, addresses: try Addresses.keys.read(member))
       }

@@ -12,7 +12,7 @@ final class Credentials: Sendable {
   struct TLS: Sendable {
     typealias Security = @Sendable (_ node: String) throws -> HTTP2ClientTransport.Posix.TransportSecurity
 
-    /// The contents of the CA, certificate and key files. Empty for an SVID.
+    /// The contents of the CA, certificate and key files. Empty if the credentials come from the Workload API.
     let files: [[UInt8]]
     private(set) var client, server: TLSConfiguration
     let grpcServer: NIOSSLContext
@@ -95,8 +95,8 @@ final class Credentials: Sendable {
     watch(channel, towards: server)
   }
 
-  /// Verifies the peers of all open connections against the current time, bundles and CRLs, and closes the
-  /// connections that fail. Returns the reasons.
+  /// Verifies the peers of all open connections against the current time, trust bundles and CRLs, and closes the
+  /// connections that fail verification. Returns the reasons for closing them.
   func closeUntrustedConnections() async -> [String] {
     struct Peer: Hashable {
       let leaf: NIOSSLCertificate
@@ -139,18 +139,18 @@ final class Credentials: Sendable {
     let key = try contents(files.key)
     if tls?.files == [authority, certificate, key] { return nil }
     guard let roots = try? NIOSSLCertificate.fromPEMBytes(authority) else {
-      throw LiveError(.invalidArgument, "\(files.authority): expected certificates in PEM")
+      throw LiveError(.invalidArgument, "\(files.authority): expected certificates in PEM format")
     }
     guard let chain = try? NIOSSLCertificate.fromPEMBytes(certificate),
       let leaf = chain.first.flatMap(Certificate.init)
     else {
-      throw LiveError(.invalidArgument, "\(files.certificate): expected certificates in PEM")
+      throw LiveError(.invalidArgument, "\(files.certificate): expected certificates in PEM format")
     }
     guard
       (try? Certificate.PrivateKey(pemEncoded: String(decoding: key, as: UTF8.self)))?.publicKey == leaf.publicKey,
       let privateKey = try? NIOSSLPrivateKey(bytes: key, format: .pem)
     else {
-      throw LiveError(.invalidArgument, "\(files.key): expected the unencrypted key of \(files.certificate) in PEM")
+      throw LiveError(.invalidArgument, "\(files.key): expected the unencrypted key of \(files.certificate) as PEM")
     }
     var server = TLSConfiguration.makeServerConfigurationWithMTLS(
       certificateChain: chain.map { .certificate($0) }, privateKey: .privateKey(privateKey),
@@ -166,7 +166,7 @@ final class Credentials: Sendable {
   }
 }
 
-/// A shared secret.
+/// A shared secret that authenticates requests.
 package struct Token: Equatable, Sendable {
   private let secret: String
 

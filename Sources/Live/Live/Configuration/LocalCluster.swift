@@ -70,7 +70,7 @@ package struct LocalCluster: Sendable {
     try Directory(creating: directory).replace(name, with: Array(text.replacing(" \n", with: "\n").utf8))
   }
 
-  /// Creates a CA and issues certificates that are valid for one year.
+  /// Creates a CA and issues a certificate for each node and for the client, valid for one year.
   private func issueCertificates() throws {
     let authorityKey = Certificate.PrivateKey(P256.Signing.PrivateKey())
     func issue(_ name: String, _ key: Certificate.PrivateKey, _ extensions: Certificate.Extensions) throws {

@@ -7,7 +7,7 @@ import FaultlineTelemetry
 
 /// The contents of a node's configuration file.
 package struct NodeConfiguration: Sendable {
-  /// The maximum batch size in bytes, large enough for any client request or AppendEntries message.
+  /// The maximum size of a message batch in bytes, large enough for any client request or AppendEntries message.
   static let batchLimit = 16 << 20
 
   var name = ""
@@ -35,10 +35,10 @@ package struct NodeConfiguration: Sendable {
     (["| key | default | meaning |", "|---|---|---|"] + keys.rows.map(\.markdown)).map { $0 + "\n" }.joined()
   }
 
-  static let keys = Section("A node.", NodeConfiguration()) {
-    Key("name", \.name, .name, "The node's name in `members`.").required
+  static let keys = Section("The configuration of a live node.", NodeConfiguration()) {
+    Key("name", \.name, .name, "The name of this node, as listed in `members`.").required
     ClusterAccess.keys.keys.map { $0.within(\.access) }
-    Key("data", \.data, .path, "The data directory.").required
+    Key("data", \.data, .path, "The directory in which the node stores its Raft log and snapshots.").required
     Key(
       "listen", \.listen, Addresses.keys.format,
       "The addresses to listen on. Non-loopback addresses require `tls` or `token_file`."
@@ -46,17 +46,17 @@ package struct NodeConfiguration: Sendable {
     .otherwise("as in `members`")
     Key(
       "clients", \.clients, .names,
-      "The clients allowed in addition to the nodes: DNS names with `tls`, or SPIFFE IDs with `spiffe`."
+      "The clients that may connect, by DNS name (`tls`) or SPIFFE ID (`spiffe`). Nodes may always connect."
     ).otherwise("all")
     Key(
       "max_connections", \.maxConnections, .integer(16...1_000_000),
-      "The connection limit. When it is exceeded, the oldest unauthenticated connection is closed.")
+      "The limit on incoming connections. When it is exceeded, the oldest unauthenticated connection is closed.")
     Key("compression", \.compresses, .flag, "Whether to compress log entry batches of 4 KiB or more.").otherwise(
       "off on loopback")
     Key(
       "record", \.record, .path,
-      "A directory in which each incarnation records its inputs, including all keys and values.")
-    Key("record_limit", \.recordLimit, .size(1_024...3 << 30), "The size at which recording stops.")
+      "The directory in which the node records its inputs for replay. Recordings include all keys and values.")
+    Key("record_limit", \.recordLimit, .size(1_024...3 << 30), "The file size at which input recording stops.")
     Key(
       "seed", \.seed, .integer(0 ... .max), "The random seed for election timeouts. It must differ between nodes."
     )
@@ -64,16 +64,20 @@ package struct NodeConfiguration: Sendable {
     Key(
       "otlp", \.otlp, .receiver,
       "The URL of an OTLP receiver for spans and metrics. If unset, no spans are recorded.")
-    Key("otlp_protocol", \.otlpProtocol, .word, "The OTLP protocol: `http/protobuf`, `http/json` or `grpc`.")
-    Key("sampler", \.sampler, .sampler, "Which spans are recorded.").otherwise("the caller's decision, or all")
-      .page(
-        "reference/telemetry.md")
+    Key(
+      "otlp_protocol", \.otlpProtocol, .word,
+      "The telemetry export protocol: `http/protobuf`, `http/json` or `grpc`.")
+    Key("sampler", \.sampler, .sampler, "The sampler that selects the trace spans to record.").otherwise(
+      "the caller's decision, or all"
+    )
+    .page(
+      "reference/telemetry.md")
     Key(
       "propagation", \.propagators, .propagators,
       "The trace context formats accepted in requests. If several are present, the last one wins.")
     Key(
       "raft", \.raft, { RaftSettings.keys($0?.access.names ?? []).format },
-      "Raft settings, like `cluster.raft` in a scenario. `voters` lists the initial voters and must never change."
+      "The Raft settings, as in a scenario's `cluster.raft`. `voters` is the initial voter set; never change it."
     ).otherwise("as in a scenario").page("reference/scenarios.md")
   } check: { node, fields throws(ScenarioError) in
     try ClusterAccess.keys.check(&node.access, fields)
@@ -85,7 +89,7 @@ package struct NodeConfiguration: Sendable {
       let open = [node.addresses.grpc, node.addresses.http].first(where: { !$0.isLoopback })
     {
       throw try fields.required(node.listen == nil ? "members" : "listen")
-        .keyError("\(open) is not a loopback address; expected `tls` or `token_file` to be set")
+        .keyError("\(open) is not a loopback address; set `tls` or `token_file`")
     }
     guard let raft = fields.optional("raft") else { return }
     if node.raft.randomizes || node.raft.begin.term > 0 {

@@ -12,14 +12,17 @@ struct SPIFFESettings: Sendable {
   var nodes: SPIFFEID?
   var id: SPIFFEID?
 
-  static let keys = Section("Mutual TLS with SVIDs from a Workload API, instead of `tls`.", SPIFFESettings()) {
+  static let keys = Section(
+    "The settings for mutual TLS with SVIDs from a SPIFFE Workload API. Replaces `tls`.", SPIFFESettings()
+  ) {
     Key(
       "endpoint", \.endpoint, .endpoint,
       "The Workload API endpoint: `unix:///PATH`, `tcp://HOST:PORT` or the path of a socket."
     )
     .otherwise("`SPIFFE_ENDPOINT_SOCKET`")
     Key("nodes", \.nodes, .id, "The SPIFFE ID prefix for nodes. A node's ID is `PREFIX/NAME`.").required
-    Key("id", \.id, .id, "The SPIFFE ID that a client uses if it receives several SVIDs.").otherwise("the first")
+    Key("id", \.id, .id, "The SPIFFE ID that a client uses if it receives several SVIDs.").otherwise(
+      "the first SVID")
   }
 
   func id(ofNode name: String) throws -> SPIFFEID { try SPIFFEID("\(nodes?.description ?? "")/\(name)") }
@@ -38,7 +41,8 @@ struct SPIFFESettings: Sendable {
 /// Watches the Workload API for updates to this process's SVID.
 final class WorkloadIdentity: Sendable {
   private final class Inbox: Sendable {
-    /// The update received since the last `take()`. A failure does not overwrite pending credentials.
+    /// The credentials received since the last `take()`, and the latest Workload API error. An error does not
+    /// discard pending credentials.
     let pending = Mutex<(tls: Credentials.TLS?, failure: LiveError?)>((nil, nil))
   }
 

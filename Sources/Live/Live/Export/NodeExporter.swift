@@ -57,7 +57,7 @@ struct NodeExporter {
     await task.value
   }
 
-  /// Merges OTLP/JSON lines, each a request with one series, into a single request.
+  /// Merges OTLP/JSON export requests into a single request. Each input line is a request for one metric series.
   private static func merged(_ lines: [UInt8]) -> [UInt8] {
     let opening = OTLPFile.Signal.metrics.opening
     let series = lines.split(separator: UInt8(ascii: "\n")).map { $0.dropFirst(opening.count).dropLast(2) }

@@ -57,7 +57,7 @@ package enum OTLPProtocol: String, CaseIterable, Sendable {
   }()
 
   private final class GRPCChannel: Sendable {
-    /// The retryable status codes. Source: OTLP 1.x, "OTLP/gRPC Response", "Failures".
+    /// The gRPC status codes for which an export is retried. Source: OTLP 1.x, "OTLP/gRPC Response", "Failures".
     private static let retryable: [RPCError.Code] = [
       .cancelled, .deadlineExceeded, .aborted, .outOfRange, .unavailable, .dataLoss,
     ]
@@ -117,7 +117,7 @@ package enum OTLPProtocol: String, CaseIterable, Sendable {
     do {
       return try type.init(jsonUTF8Bytes: Array(parts.joined(separator: [UInt8(ascii: "\"")]))).serializedBytes()
     } catch {
-      throw ObservabilityError.badInput("the \(signal.rawValue) are not OTLP/JSON as written by a run (\(error))")
+      throw ObservabilityError.badInput("the \(signal.rawValue) are not in the OTLP/JSON format that runs write (\(error))")
     }
   }
 }

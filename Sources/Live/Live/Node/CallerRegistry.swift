@@ -8,8 +8,8 @@ import FaultlineRaftKVProgram
 import Synchronization
 import FaultlineTelemetry
 
-/// Tracks in-flight client calls and streams. The program sees each one as an endpoint with an ID outside the range
-/// of node IDs.
+/// Tracks in-flight client calls and streams. The key-value server sees each caller as an endpoint with an ID
+/// outside the range of node IDs.
 final class CallerRegistry: Sendable {
   struct Caller: Sendable {
     let endpoint: Endpoint
@@ -24,7 +24,8 @@ final class CallerRegistry: Sendable {
     let responses: AsyncStream<[KVMessage]>.Continuation
     let hasDeadline: Bool
     var requests: [RequestID: Request] = [:]
-    /// The number of reads with unsent responses, and the time the last read was admitted.
+    /// The number of reads whose responses have not been sent yet, and the time at which the most recent read was
+    /// admitted.
     var reads = (count: 0, since: Instant.zero)
     var unsentResponses = 0
   }
@@ -45,7 +46,9 @@ final class CallerRegistry: Sendable {
     let endpoint = Endpoint(NodeID(1_024 + count.wrappingAdd(1, ordering: .relaxed).oldValue % (1 << 31)))
     let (stream, responses) = AsyncStream<[KVMessage]>.makeStream(bufferingPolicy: .bufferingOldest(1_024))
     try entries.withLock { entries in
-      guard entries.count < Self.maxCallers else { throw LiveError(.overloaded, "too many calls are in progress") }
+      guard entries.count < Self.maxCallers else {
+        throw LiveError(.overloaded, "too many calls are in progress on this node")
+      }
       entries[endpoint] = Entry(responses: responses, hasDeadline: deadline != nil)
     }
     let timer = deadline.map { deadline in
@@ -62,8 +65,8 @@ final class CallerRegistry: Sendable {
     return try await body(Caller(endpoint: endpoint, responses: stream))
   }
 
-  /// Admits a read unless the caller has too many outstanding. Each response copies a value, so even a small batch
-  /// of reads could use a lot of memory.
+  /// Admits a read and returns true, unless the caller already has too many outstanding reads. The limit is needed
+  /// because each response holds a copy of the value, so even a small batch of reads could use a lot of memory.
   func admitsRead(of caller: Caller) -> Bool {
     entries.withLock { entries in
       guard var reads = entries[caller.endpoint]?.reads else { return false }
@@ -114,7 +117,7 @@ final class CallerRegistry: Sendable {
     if case .dropped? = responses?.yield(messages) { responses?.finish() }
   }
 
-  /// Rejects requests without passing them to the program. The client retries them after a backoff.
+  /// Rejects client requests without passing them to the key-value server. The client retries them after a backoff.
   func postpone(_ requests: [KVRequest], of caller: Caller, at node: NodeID) {
     entries.withLock { entries in
       entries[caller.endpoint]?.unsentResponses += 1
@@ -131,8 +134,8 @@ final class CallerRegistry: Sendable {
 }
 
 extension LiveTelemetry {
-  /// Records a request's duration and ends its span. Following the semantic conventions, only server errors mark
-  /// the span as failed.
+  /// Records a request's duration and ends its span. As the OpenTelemetry semantic conventions require, only server
+  /// errors mark the span as failed.
   func endRequest(_ name: StaticText, since: Instant, _ span: OpenSpan?, _ error: LiveError.Code?) {
     observe(SeriesKey(.requestDuration, name, error?.label ?? "ok"), .monotonic - since, exemplar: span?.context)
     if let span { end(span, error.flatMap { $0.statuses.http >= 500 ? .error($0.label) : nil } ?? .unset) }

@@ -3,7 +3,8 @@ import FaultlineRaft
 import FaultlineRaftKVProgram
 import Synchronization
 
-/// Tracks the commit index announced by the leader. A follower is ready once it has applied that index.
+/// Tracks the commit index announced by the leader. A follower passes its readiness check only after it applies the
+/// log up to that index.
 final class LeaderCommit: Sendable {
   private let latest = Mutex<(term: Term, index: LogIndex)>((0, 0))
 

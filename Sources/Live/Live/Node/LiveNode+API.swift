@@ -56,7 +56,7 @@ extension LiveNode {
     // Wait here, because the program would retain the read until its index is applied, even after the caller
     // disconnects.
     if mode == .session {
-      try await poll(call, "the node has not applied min_index") { $0.applied >= request.minIndex }
+      try await poll(call, "the node has not applied its log up to min_index") { $0.applied >= request.minIndex }
     }
     let outcome = try await perform(.get(KVKey(Array(request.key)), mode), Session(), call)
     return .with { response in
@@ -87,11 +87,11 @@ extension LiveNode {
     }
   }
 
-  /// Scans the store after a linearizable read, which ensures that it contains every write acknowledged before the
-  /// call.
+  /// Returns one page of a prefix scan. Performs a linearizable read first, so that the result reflects every write
+  /// acknowledged before the call.
   private func scan(_ request: ScanRequest, _ call: APICall) async throws -> ScanResponse {
     guard request.limit <= 10_000 else {
-      throw LiveError(.invalidArgument, "the limit is \(request.limit); expected at most 10000")
+      throw LiveError(.invalidArgument, "the scan limit is \(request.limit); expected at most 10000")
     }
     _ = try await perform(.get(KVKey([0]), .readIndex), Session(), call)
     let server = await withServer { $0 }
@@ -134,7 +134,7 @@ extension LiveNode {
     else {
       throw LiveError(
         .invalidArgument,
-        "expected a session with an id, a request number of at least 1, and an oldest_open at most 10000 below it")
+        "invalid session; expected a nonzero `id` and `request`, and `oldest_open` 0 to 10000 below `request`")
     }
     let request = KVRequest(
       // The request ID also distinguishes the spans of concurrent reads.
@@ -155,7 +155,7 @@ extension LiveNode {
     }
   }
 
-  /// Sends a message to the program and returns its response, or nil if the deadline passes first.
+  /// Sends a message to the key-value server and returns its response, or nil if the call's deadline passes first.
   private func sendToProgram(_ message: KVMessage, _ call: APICall) async throws -> KVMessage? {
     guard !host.isBacklogged else { throw reject("overloaded", .overloaded, "the node's request queue is full") }
     return try await callers.withCaller(until: call.deadline) { caller in
@@ -197,10 +197,10 @@ extension LiveNode {
     let learning = try request.learn.map(config.access.node)
     let removing = try request.remove.map(config.access.node)
     guard request.abandon == (adding + learning + removing).isEmpty else {
-      throw LiveError(.invalidArgument, "expected either nodes in `add`, `learn` or `remove`, or `abandon`")
+      throw LiveError(.invalidArgument, "a membership request must either list nodes or set `abandon`")
     }
     // The program silently drops invalid commands, so do a dry run on a copy to get the reason.
-    try await poll(call, "another change is in progress; wait for it or abandon it") { [self] server in
+    try await poll(call, "another membership change is in progress; wait for it or abandon it") { [self] server in
       var raft = server.raft
       var actions = Outbox<Action>()
       do throws(MembershipRefusal) {
@@ -218,7 +218,7 @@ extension LiveNode {
         request.abandon
           ? AdminCommand.abandon : .membership(adding: adding, learning: learning, removing: removing, turning: []))
     )
-    try await poll(call, "the change is still in progress; new nodes must be running for it to complete") {
+    try await poll(call, "the membership change is still in progress; check that the new nodes are running") {
       server in
       let group = server.raft.configuration
       return server.raft.isMembershipSettled && adding.allSatisfy(group.voters.contains)
@@ -242,8 +242,8 @@ extension LiveNode {
     return await status()
   }
 
-  /// Throws a redirect unless this node is the leader. Other nodes cannot validate commands, because their member
-  /// list may be stale.
+  /// Throws an error that redirects the client to the leader, unless this node is the leader. Other nodes cannot
+  /// validate admin commands, because their member list may be stale.
   private func requireLeadership() async throws {
     let leader = await withServer { $0.raft.leader }
     guard leader == config.id else { throw redirection(to: leader) }

@@ -14,7 +14,7 @@ struct IncomingCall: Sendable {
   let transport: TransportKind
   /// The request headers, with lowercase names.
   let headers: Headers
-  /// The DNS names in the caller's certificate; nil without TLS.
+  /// The names in the caller's certificate that are used for authorization, or nil if TLS is disabled.
   let names: [String]?
 
   subscript(name: String) -> String? { headers.first { $0.name == name }?.value }
@@ -40,8 +40,9 @@ extension LiveNode {
     return LiveError(code, message)
   }
 
-  /// Protects an authenticated connection from eviction. With TLS, receiving a call proves that the handshake
-  /// succeeded.
+  /// Marks a connection as authenticated if its token is valid or no token is required. Authenticated connections
+  /// are not evicted when the connection limit is reached. TLS needs no separate check, because a call can only
+  /// arrive after a successful handshake.
   func markAuthenticated(_ connection: any Channel, ifAccepted authorization: String?) {
     if credentials.token?.accepts(authorization) ?? true { limiter.markAuthenticated(connection) }
   }
@@ -132,15 +133,15 @@ extension LiveNode {
 
   // MARK: Batches
 
-  /// Delivers a batch to the program, or rejects the whole batch if any message is invalid. Waits while the input
-  /// queue is full, which applies backpressure to the sender.
+  /// Delivers a batch of messages to the key-value server. Rejects the whole batch if any message is invalid. Waits
+  /// while the input queue is full, which applies backpressure to the sender.
   func receive(_ bytes: [UInt8], _ call: IncomingCall, from caller: CallerRegistry.Caller) async throws -> Batch {
     while host.isBacklogged { try await Task.sleep(for: .milliseconds(2)) }
     let batch: Batch
     do { batch = try Batch(bytes, limit: NodeConfiguration.batchLimit) } catch Frame.FormatError.tooLarge {
-      throw reject("too_large", .tooLarge, "the batch is too large")
+      throw reject("too_large", .tooLarge, "the message batch is too large")
     } catch {
-      throw reject("malformed", .invalidArgument, "the batch is malformed: \(error)")
+      throw reject("malformed", .invalidArgument, "the message batch is malformed: \(error)")
     }
     let header = batch.header
     let isClient = batch.header.lane == .client
@@ -182,7 +183,7 @@ extension LiveNode {
       throw reject("wrong_name", .permissionDenied, "the certificate does not belong to \(sender)")
     }
     guard peers.isNew(header) else {
-      throw reject("replayed", .conflict, "a newer batch from \(sender) was already received")
+      throw reject("replayed", .conflict, "a newer message batch from \(sender) was already received")
     }
   }
 
@@ -208,8 +209,8 @@ extension KVOperation {
   }
 }
 
-/// Returns true if a request has a loopback host and no foreign origin. This blocks cross-site browser requests,
-/// including DNS rebinding attacks.
+/// Returns true if a request's Host header names a loopback address and its Origin header, if present, matches that
+/// host. This check blocks cross-site browser requests, including DNS rebinding attacks.
 func isLocal(host: String?, origin: String?) -> Bool {
   guard let host else { return origin == nil }
   let name = host.lastIndex(of: ":").flatMap { host.hasSuffix("]") ? nil : host[..<$0] } ?? host[...]

@@ -76,8 +76,8 @@ extension LiveNode {
       names: config.access.usesTLS ? credentials.names(in: certificate) : nil)
   }
 
-  /// Converts a read error and counts messages rejected by the gRPC library, which does not distinguish oversized
-  /// from malformed ones.
+  /// Converts an error from reading a gRPC request into a `LiveError`. A message that the gRPC library rejected is
+  /// counted as malformed, because the library does not report oversized messages separately.
   private func unreadable(_ error: any Error) -> LiveError {
     guard let error = error as? RPCError, error.code == .internalError else { return LiveError(error) }
     return reject("malformed", .invalidArgument, error.message)

@@ -25,7 +25,7 @@ extension LiveNode {
     }
     for route in routes {
       on(.get, "\(route.method.path)") { _, _ in
-        throw LiveError(.invalidArgument, "expected POST; see /openapi.yaml")
+        throw LiveError(.invalidArgument, "found a GET request; expected POST; see /openapi.yaml")
       }
       on(.post, "\(route.method.path)") { [self] request, call in
         // A compare-and-set has two values, and base64 adds a third to each.
@@ -50,7 +50,7 @@ extension LiveNode {
       let status = await status()
       if isStopping.load(ordering: .relaxed) { throw LiveError(.unavailable, "the node is stopping") }
       if !(status.voters + status.learners).contains(status.name) {
-        throw LiveError(.unavailable, "the node is not a member")
+        throw LiveError(.unavailable, "the node is not a member of the cluster")
       }
       if status.leader.isEmpty { throw LiveError(.unavailable, "the node has no known leader") }
       if status.impaired { throw LiveError(.unavailable, "the node has lost data") }

@@ -11,8 +11,8 @@ import FaultlineReports
 import Synchronization
 import FaultlineTelemetry
 
-/// A key-value server running as a real process, with its program, storage, peer links, and gRPC and HTTP
-/// listeners.
+/// A key-value server that runs as a real process. Owns the `RaftKV` state machine, its storage, the links to its
+/// peers, and the gRPC and HTTP listeners.
 package final class LiveNode: Sendable {
   let config: NodeConfiguration
   let version: String
@@ -30,7 +30,7 @@ package final class LiveNode: Sendable {
   private let since = LiveTelemetry.now
   private let serverTasks = ServerTasks()
 
-  /// Opens the data directory and starts the program.
+  /// Opens the data directory and starts the key-value server from the recovered state.
   ///
   /// - Parameter isNew: whether the data directory may be created.
   package init(_ config: NodeConfiguration, version: String, isNew: Bool) throws {

@@ -5,13 +5,14 @@ import FaultlineRaft
 import FaultlineRaftKVProgram
 import Synchronization
 
-/// A node's outgoing links, three per peer, and the last sequence number received from each peer.
+/// Manages a node's communication with its peers. Holds one outgoing link per peer and traffic lane, and tracks the
+/// sequence numbers of incoming batches.
 final class Peers: Sendable {
-  /// The cluster fingerprint for batches exchanged with each peer. The entry at this node's own index is for
-  /// clients.
+  /// The cluster fingerprints used in message batches, indexed by peer. The entry at this node's own index holds
+  /// the fingerprint used with clients.
   private let fingerprints: [UInt64]
   private let id: NodeID
-  /// The links, indexed by node and lane. Empty for this node.
+  /// The outgoing links, indexed by destination node and then by traffic lane. The local node's entry is empty.
   private let links: [[Link]]
   private let received: Mutex<[[(incarnation: UInt64, sequence: UInt64)]]>
   private let names: [String]
@@ -65,8 +66,9 @@ final class Peers: Sendable {
     return header.from != id && header.from.index < fingerprints.count ? fingerprints[header.from.index] : nil
   }
 
-  /// Records a batch and returns true if it is the newest in its lane or comes from another incarnation. Raft
-  /// itself ignores stale messages.
+  /// Records a received batch's sequence number. Returns false if the same sender process already delivered this
+  /// batch or a later one on the same lane. Batches from another incarnation of the sender are accepted, because
+  /// Raft itself ignores stale messages.
   func isNew(_ header: Batch.Header) -> Bool {
     received.withLock { received in
       let peer = header.from.index

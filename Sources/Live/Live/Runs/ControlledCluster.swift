@@ -24,7 +24,8 @@ final class ControlledCluster: @unchecked Sendable {
     var client: ClientHost?
     var incarnation: UInt64 = 0
     var isPaused = false
-    /// True while the old process is terminating. A new process cannot start until the data directory is released.
+    /// True while the node's killed process is still exiting. Its replacement cannot start until the data directory
+    /// is unlocked.
     var isTerminating = false
     var mustStart = false
     var mustWipe = false
@@ -33,8 +34,9 @@ final class ControlledCluster: @unchecked Sendable {
   let loop: any EventLoop
   var control: ControlSimulation
   private(set) var timeline = ProcessTimeline(origin: .zero)
-  /// The combined log output of the nodes. `usage` holds their resource usage per second as CSV.
+  /// The combined log output of the nodes.
   private(set) var output = ""
+  /// The nodes' resource usage as CSV, sampled once per second.
   private(set) var usage = "second,node,incarnation,resident_bytes,descriptors,cpu_seconds\n"
   /// Unexpected failures that were not caused by an injected fault.
   private(set) var failures: [String] = []

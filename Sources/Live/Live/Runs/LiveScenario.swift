@@ -10,14 +10,15 @@ package struct LiveScenario: Sendable {
   package private(set) var scenario: Scenario
   /// The scenario features that the live run omits. A run with omissions cannot pass.
   package private(set) var omissions: [String] = []
-  /// The aspects of the run that the host determines instead of the scenario.
+  /// Descriptions of how the live run differs from a simulation, such as disks running at their real speed.
   package private(set) var differences = ["disks run at their real speed"]
   let raft: RaftSettings
 
   package init(_ original: Scenario, file: String, seed: UInt64?) throws(ScenarioError) {
     guard let raft = original.cluster.raft else {
       throw ScenarioError(
-        at: FileLocation(file: file), "found the program \(original.cluster.program.name); only raft-kv runs live")
+        at: FileLocation(file: file),
+        "found the program \(original.cluster.program.name); only raft-kv supports live runs")
     }
     guard original.identity == nil else {
       throw ScenarioError(
@@ -27,7 +28,7 @@ package struct LiveScenario: Sendable {
       original.duration <= .seconds(3_600)
     else {
       throw ScenarioError(
-        at: FileLocation(file: file), "a live run is limited to 15 nodes, 128 clients and 1h")
+        at: FileLocation(file: file), "a live run is limited to 15 nodes, 128 clients and a duration of 1h")
     }
     scenario = original
     self.raft = raft
@@ -92,8 +93,8 @@ package struct LiveScenario: Sendable {
 }
 
 extension LinkProfile {
-  /// True if the profile affects individual messages. A proxy cannot do that, because it sees only a possibly
-  /// encrypted byte stream.
+  /// Whether the link profile acts on individual messages. A proxy cannot apply such a profile, because it sees
+  /// only a byte stream, which may be encrypted.
   fileprivate var needsMessages: Bool {
     transport == .datagram || ![drop, corruption, duplication, reordering].allSatisfy(\.isZero)
   }

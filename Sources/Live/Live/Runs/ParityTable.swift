@@ -5,8 +5,8 @@ import FaultlinePrimitives
 
 /// A Markdown table that compares live and simulated runs of the same scenarios.
 package enum ParityTable {
-  /// The number of simulated seeds that each live run is compared with. One is not enough, because real processes
-  /// make different random choices even with the same seed.
+  /// The number of simulated runs, each with its own seed, that a live run is compared with. A single run is not
+  /// enough, because real processes make different random choices even with the same seed.
   package static let seeds: UInt64 = 40
 
   private static let columns: [(title: String, measure: String, statistic: Statistic)] = [
@@ -42,7 +42,7 @@ package enum ParityTable {
       return
         "\(milliseconds(values.percentile(50))) (\(milliseconds(minimum))–\(milliseconds(maximum))) / \(found ?? "–")"
     }
-    let verdicts = "\(simulated.count { $0.verdict == .pass }) passed / \(real.verdict.words)"
+    let verdicts = "\(simulated.count { $0.verdict == .pass }) passed / \(real.verdict.displayName)"
     let remarks =
       live.omissions
       + real.expectations.filter { $0.outcome != .passed && $0.name != "left_out" }.map {

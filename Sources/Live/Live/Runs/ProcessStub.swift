@@ -5,7 +5,7 @@ import FaultlineRaftHosting
 import FaultlineRaftKVProgram
 import FaultlineWorld
 
-/// The simulation that controls a live run.
+/// The simulation that schedules the faults and client operations of a live run.
 typealias ControlSimulation = Simulation<ProcessStub, ActionCollector>
 
 /// Represents a real process in the control simulation. Mirrors the process's role, so that faults can target it,
@@ -40,8 +40,8 @@ struct ProcessStub: Program {
   }
 }
 
-/// Collects the control simulation's actions on the process stubs so that they can be applied to the real
-/// processes.
+/// Collects the actions, such as starts and kills, that the controlling simulation performs on its process stubs,
+/// so that the same actions can be applied to the real processes.
 final class ActionCollector: Checker, @unchecked Sendable {
   enum ProcessAction {
     case start, kill, wipe

@@ -15,9 +15,9 @@ final class ProxyConnection: @unchecked Sendable {
   private struct Side {
     let host: NodeID
     var channel: (any Channel)?
-    /// The bytes this side sent while the link was held. `lastArrival` is the delivery time of its last forwarded
-    /// bytes.
+    /// The bytes received from this side that are buffered while a fault suspends delivery on the link.
     var held: [ByteBuffer] = []
+    /// The delivery time of the bytes most recently forwarded from this side.
     var lastArrival = Instant.zero
   }
 
@@ -46,7 +46,8 @@ final class ProxyConnection: @unchecked Sendable {
     try channel.pipeline.syncOperations.addHandler(Handler(self, side: 0))
   }
 
-  /// Releases held bytes. If the connection is broken, closes each side once the link to it is up.
+  /// Forwards buffered bytes once their link resumes delivery. If the connection is broken, closes each side as
+  /// soon as the link to that side is up.
   ///
   /// - Returns: true if either side is still open.
   func update() -> Bool {

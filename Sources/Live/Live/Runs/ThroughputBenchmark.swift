@@ -9,18 +9,18 @@ import FaultlineRaft
 import FaultlineRaftHosting
 import Synchronization
 
-/// Benchmarks puts on a three-node cluster with `fsync`, compared with the raw write-ahead log and with etcd on the
-/// same disk.
+/// Benchmarks put operations on a three-node cluster with `fsync` enabled. For comparison, it also benchmarks the
+/// write-ahead log alone and etcd on the same disk.
 package struct ThroughputBenchmark: Sendable {
   package struct Measurement: Sendable {
     package var perSecond = 0.0
     /// The latencies in nanoseconds, sorted in ascending order.
     package var latencies: [Double] = []
-    /// The number of cores that the servers and the clients kept busy.
+    /// The average number of CPU cores used by the servers and by the clients.
     package var serverCores = 0.0, clientCores = 0.0
   }
 
-  /// How the clients reach the cluster.
+  /// How the benchmark clients send their requests to the cluster.
   package enum Style: Sendable {
     /// All clients share one `LiveClient`, so their requests are batched.
     case shared
@@ -41,7 +41,8 @@ package struct ThroughputBenchmark: Sendable {
     self.isInterrupted = isInterrupted
   }
 
-  /// Measures the write-ahead log under ideal group commit: one thread, with one record per client in every sync.
+  /// Measures the throughput and latency of the write-ahead log under ideal group commit: a single thread writes
+  /// one record per client in every sync.
   package func log() throws -> Measurement {
     let local = try LocalCluster.temporary(in: directory, name: "bench", nodes: ["n1"], .grpc, usesTLS: false)
     defer { local.remove() }
@@ -79,8 +80,8 @@ package struct ThroughputBenchmark: Sendable {
 
   /// Starts the nodes, runs `measure`, and terminates the nodes.
   ///
-  /// - Throws: if `measure` throws, or as soon as a node fails. Puts cannot be canceled, so `measure` then keeps
-  ///   running until it times out.
+  /// - Throws: if `measure` throws, or as soon as a node fails. After a node failure, `measure` keeps running until
+  ///   it times out, because its put requests cannot be canceled.
   private func withNodes<Value: Sendable>(
     of local: LocalCluster, measure: @escaping @Sendable ([WatchedProcess]) async throws -> Value
   ) async throws -> Value {
@@ -113,8 +114,9 @@ package struct ThroughputBenchmark: Sendable {
     package let latencies: [Double]
   }
 
-  /// Measures put latency with a store of the given size. Returns three phases, in this order: no snapshot
-  /// activity, three nodes taking a snapshot, and the leader sending the snapshot to a new member.
+  /// Measures put latency with a store of the given size. Returns the results of three phases, in this order:
+  /// without snapshot activity, while three nodes take a snapshot, and while the leader sends its snapshot to a new
+  /// member.
   package func largeSnapshot(mebibytes: Int) async throws -> [Phase] {
     let local = try LocalCluster.temporary(
       in: directory, name: "bench", nodes: ["n1", "n2", "n3", "n4"], .grpc, usesTLS: false)
@@ -138,7 +140,7 @@ package struct ThroughputBenchmark: Sendable {
     var term = try await client.status(of: "n1").term
     func hasSnapshot(_ node: String) -> Bool { access("\(local.directory)/\(node)/files/3.record", F_OK) == 0 }
 
-    /// Measures puts until `isDone` has been true for one second.
+    /// Measures the latency of put operations, stopping one second after `isDone` returns true.
     func phase(_ name: String, until isDone: () -> Bool) async throws -> Phase {
       let start = Instant.monotonic
       var latencies: [Double] = []
@@ -148,7 +150,7 @@ package struct ThroughputBenchmark: Sendable {
         latencies.append(Double((.monotonic - begin).count))
         try await Task.sleep(for: .milliseconds(2))
         guard begin - start < .seconds(1_200) else {
-          throw LiveError(.deadlineExceeded, "\(name) timed out after 20 minutes")
+          throw LiveError(.deadlineExceeded, "the benchmark phase '\(name)' timed out after 20 minutes")
         }
         if latencies.count % 50 == 0 { end = isDone() ? min(end, .monotonic + .seconds(1)) : .never }
       }
@@ -178,8 +180,8 @@ package struct ThroughputBenchmark: Sendable {
     return [quiet, taking, try await phase("sending it to a new member") { hasSnapshot("n4") }]
   }
 
-  /// Benchmarks etcd with this package's gRPC client, whose put request uses the same field numbers, and optionally
-  /// with `etcdctl check perf`.
+  /// Benchmarks etcd with Faultline's gRPC client, whose put request is wire-compatible with etcd's. Also runs
+  /// `etcdctl check perf` if `runsCheckPerf` is true.
   ///
   /// - Returns: nil if etcd is not installed.
   package func etcd(runsCheckPerf: Bool) async throws -> (Measurement, own: String?)? {

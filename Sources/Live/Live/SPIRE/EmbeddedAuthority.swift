@@ -7,16 +7,16 @@ import FaultlineLiveHost
 import Synchronization
 import X509
 
-/// The signing keys and registry of the embedded server. Changes are persisted before they become visible to
-/// callers.
+/// The signing keys and identity registry of the embedded SPIRE server. Changes are persisted before they become
+/// visible to callers.
 final class EmbeddedAuthority: Sendable {
-  /// The persistent state, stored in one file with mode 0600.
+  /// The embedded SPIRE server's persistent state, stored in one file with mode 0600.
   fileprivate struct Stored: Codable, Equatable {
     struct Keys: Codable, Equatable { let certificate, key, jwtKey: Data }
 
     var registry: IdentityRegistry
     var schedule: RootSchedule
-    /// The certificate and keys of each root, by root number.
+    /// The certificate and private keys of each root CA, keyed by root number.
     var keys: [UInt32: Keys] = [:]
     var crlNumber: UInt64 = 0
   }
@@ -32,7 +32,7 @@ final class EmbeddedAuthority: Sendable {
     fileprivate(set) var now = UnixTime.current
     fileprivate var stored: Stored
     private var signers: [UInt32: Signer] = [:]
-    /// The cached SVIDs of local workloads. These are never persisted.
+    /// The SVIDs of local workloads, cached in memory only.
     private var cached: [RegistrationEntry: (identity: X509Identity, serial: UInt64, renewAt: UnixTime)] = [:]
     private var lists: [UInt32: (der: [UInt8], revoked: [IdentityRegistry.Issued], renewAt: UnixTime)] = [:]
 
@@ -58,7 +58,7 @@ final class EmbeddedAuthority: Sendable {
         sequence: stored.schedule.sequence, refreshHint: max(1, min(300, settings.rootLifetime / 10)))
     }
 
-    /// Rotates the roots according to the schedule.
+    /// Creates, activates and removes root CAs according to the rotation schedule.
     fileprivate mutating func advance() throws {
       now = .current
       stored.schedule.lifetime = settings.rootLifetime
@@ -90,7 +90,7 @@ final class EmbeddedAuthority: Sendable {
 
     // MARK: SVIDs
 
-    /// Issues an X.509-SVID under the active root and records it in the registry.
+    /// Issues an X.509-SVID signed by the active root CA and records it in the registry.
     ///
     /// - Parameter lifetime: the TTL in seconds; 0 or less selects the default.
     mutating func issue(
@@ -103,7 +103,8 @@ final class EmbeddedAuthority: Sendable {
       return try active.authority.issue(id, for: key, serial: serial, validity: validity, dnsNames: dnsNames)
     }
 
-    /// Returns the current SVID for an entry, issuing a new one if it is revoked or due for renewal.
+    /// Returns the cached SVID for a registration entry. Issues a new SVID if the cached one is missing, revoked or
+    /// due for renewal.
     mutating func identity(for entry: RegistrationEntry) throws -> X509Identity {
       if let cached = cached[entry], now < cached.renewAt, registry.isGood(serial: cached.serial, holder: entry.id)
       {
@@ -125,7 +126,7 @@ final class EmbeddedAuthority: Sendable {
       token: String, expiry: UnixTime
     ) {
       guard !audience.isEmpty, !audience.contains("") else {
-        throw RegistryError(.invalidArgument, "expected an audience")
+        throw RegistryError(.invalidArgument, "expected an audience for the JWT-SVID")
       }
       let expiry = stored.schedule.validity(lasting: lifetime > 0 ? Int64(lifetime) : 300, at: now).notAfter
       let claims = JWTSVID(id: id, audience: audience, validity: Validity(from: now, through: expiry - 1))
@@ -137,7 +138,7 @@ final class EmbeddedAuthority: Sendable {
     private var statementValidity: Validity { Validity(from: now, through: now + 600) }
 
     private func authority(_ root: UInt32) throws -> CertificateAuthority {
-      guard let signer = signers[root] else { throw RegistryError(.notFound, "root \(root) not found") }
+      guard let signer = signers[root] else { throw RegistryError(.notFound, "root CA \(root) not found") }
       return signer.authority
     }
 

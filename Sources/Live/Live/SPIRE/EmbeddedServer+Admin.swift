@@ -81,7 +81,7 @@ extension EmbeddedServer {
     admin(ServerAPI.createJoinToken) { state, request, token in
       try request.rejectUnknownFields()
       guard request.ttl > 0 else {
-        throw RegistryError(.invalidArgument, "expected a lifetime of at least a second")
+        throw RegistryError(.invalidArgument, "the join token's lifetime must be at least one second")
       }
       token.value = request.token.isEmpty ? UUID().uuidString.lowercased() : request.token
       token.expiresAt = state.now + Int64(request.ttl)
@@ -151,8 +151,8 @@ extension EmbeddedServer {
     return router
   }
 
-  /// Requires an administrator: either a Unix socket peer running as root or as the server's user, or the holder of
-  /// an SVID whose entry has `admin` set.
+  /// Throws unless the caller is an administrator. A Unix socket peer qualifies if it runs as root or as the
+  /// server's user. Any other caller must present an SVID whose registration entry has `admin` set.
   private func authorize(_ metadata: Metadata, _ context: ServerContext) throws {
     if metadata.selectors.contains(where: { ["unix:uid:\(geteuid())", "unix:uid:0"].contains("\($0)") }) { return }
     let leaf = try (context.transportSpecific as? Transport.Context)?.peerCertificate?.serializeAsPEM().derBytes
@@ -175,7 +175,7 @@ extension EmbeddedServer {
     var messages = request.messages.makeAsyncIterator()
     let params = try await Spire_AttestAgentRequest(serializedBytes: messages.next() ?? []).params
     guard let method = NodeAttestation.Method(rawValue: params.data.type) else {
-      throw RegistryError(.invalidArgument, "expected the attestor join_token or x509pop")
+      throw RegistryError(.invalidArgument, "the node attestor is not supported; expected join_token or x509pop")
     }
     let key = try SigningRequest(Array(params.params.csr)).key
     let challenge = ProofOfPossession.Signature()
@@ -248,16 +248,16 @@ extension EmbeddedAuthority.State {
     guard exists == (old != nil) else {
       throw RegistryError(
         exists ? .notFound : .alreadyExists,
-        "there is \(exists ? "no" : "already a") relationship with \(new.trustDomain)")
+        "there is \(exists ? "no" : "already a") federation relationship with \(new.trustDomain)")
     }
     if let old, mask?.bundleEndpointURL == false { new.endpoint = old.endpoint }
     if let old, mask?.bundleEndpointProfile == false { new.endpointID = old.endpointID }
     guard new.trustDomain != settings.trustDomain, new.endpoint.hasPrefix("https://") else {
-      throw RegistryError(.invalidArgument, "expected a foreign trust domain and an https URL")
+      throw RegistryError(.invalidArgument, "federation requires a foreign trust domain and an https URL")
     }
     if message.hasTrustDomainBundle, mask?.trustDomainBundle != false {
       guard try TrustDomain(nameOrID: message.trustDomainBundle.trustDomain) == new.trustDomain else {
-        throw RegistryError(.invalidArgument, "expected a bundle for \(new.trustDomain)")
+        throw RegistryError(.invalidArgument, "expected a trust bundle for \(new.trustDomain)")
       }
       try federate(message.trustDomainBundle)
     }

@@ -71,7 +71,7 @@ extension EmbeddedServer {
           })
       }
       guard !response.svids.isEmpty else {
-        throw RegistryError(.permissionDenied, "no entry grants the caller \(request.spiffeID)")
+        throw RegistryError(.permissionDenied, "no registration entry grants the caller \(request.spiffeID)")
       }
       return response
     }
@@ -98,12 +98,14 @@ extension EmbeddedAuthority.State {
     let entries = registry.entries(
       of: try EmbeddedServer.agentID(in: settings.trustDomain), matching: caller.selectors, at: now)
     guard !entries.isEmpty else {
-      throw RegistryError(.permissionDenied, "no entry matches the caller's selectors \(caller.selectors)")
+      throw RegistryError(
+        .permissionDenied, "no registration entry matches the caller's selectors \(caller.selectors)")
     }
     return entries
   }
 
-  /// Returns the local trust domain's bundle, followed by the bundles that the entries federate with.
+  /// Returns the local trust domain's bundle, followed by the bundles of the federated trust domains listed in
+  /// `entries`.
   fileprivate func bundles(for entries: [RegistrationEntry]) -> [TrustBundle] {
     [bundle] + Set(entries.flatMap(\.federatesWith)).sorted().compactMap { registry.federatedBundles[$0] }
   }

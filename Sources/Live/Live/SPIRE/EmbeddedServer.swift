@@ -17,7 +17,7 @@ package final class EmbeddedServer: Sendable {
     /// The default SVID lifetime and the root certificate lifetime, in seconds.
     package var svidLifetime: Int64 = 3_600, rootLifetime: Int64 = 86_400
     package var serverAPI: [SPIREAddress] = [], workloadAPI: [SPIREAddress] = []
-    /// The address that serves CRLs and OCSP responses.
+    /// The HTTP address on which CRLs and OCSP responses are served, or nil to disable the listener.
     package var http: Address?
     /// The DER-encoded root certificates trusted for agent attestation.
     package var nodeRoots: [[UInt8]] = []
@@ -40,7 +40,8 @@ package final class EmbeddedServer: Sendable {
   private let limiter = ConnectionLimiter(limit: 500) { _ in }
   private let serverTasks = ServerTasks()
 
-  /// Returns the embedded agent's ID, which is the parent ID of all entries served by the Workload API.
+  /// Returns the embedded agent's SPIFFE ID, which is the parent ID of all registration entries served by the
+  /// Workload API.
   package static func agentID(in domain: TrustDomain) throws -> SPIFFEID {
     try SPIFFEID(domain, path: "/spire/agent/embedded")
   }
@@ -121,8 +122,8 @@ package final class EmbeddedServer: Sendable {
     }
   }
 
-  /// Adds TLS using the server's current SVID. A client certificate is optional and is verified on each call that
-  /// requires one.
+  /// Enables TLS on an accepted connection, using the server's current SVID. A client certificate is optional and
+  /// is verified on each call that requires one.
   private func secure(_ channel: any Channel) throws {
     let id = settings.trustDomain.serverID
     var tls = try authority.transact { try $0.identity(for: RegistrationEntry(id: id, parent: id, selectors: [])) }

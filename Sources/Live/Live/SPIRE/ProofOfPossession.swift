@@ -26,7 +26,7 @@ struct ProofOfPossession: Codable {
 
   func response(signedBy key: SigningKey) throws -> Self {
     guard let challenge = signature?.nonce, challenge.count == 32 else {
-      throw LiveError(.invalidArgument, "the challenge is invalid")
+      throw LiveError(.invalidArgument, "the server's x509pop challenge is invalid")
     }
     var response = Signature()
     let numbers = try key.key.signature(for: challenge + response.nonce).rawRepresentation

@@ -11,13 +11,13 @@ extension RevocationCache {
       return config
     }())
 
-  /// Creates a cache that fetches over HTTP. Each fetch is limited to 16 MiB and 5 s, and redirects are not
-  /// followed.
+  /// Creates a cache that fetches CRLs and OCSP responses over HTTP. Each fetch is limited to 16 MiB and 5 seconds,
+  /// and redirects are not followed.
   public static func overHTTP(sendsNonce: Bool) -> RevocationCache {
     RevocationCache(sendsNonce: sendsNonce) { url, body in
       // Restrict the scheme, because the HTTP library can also connect to Unix sockets.
       guard url.hasPrefix("http://") || url.hasPrefix("https://") else {
-        throw LiveError(.invalidArgument, "expected an HTTP URL")
+        throw LiveError(.invalidArgument, "expected an HTTP URL for the CRL or OCSP responder")
       }
       let request = try HTTPClient.Request(
         url: url, method: body == nil ? .GET : .POST,

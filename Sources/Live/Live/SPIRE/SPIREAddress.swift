@@ -53,7 +53,7 @@ public struct X509Identity: Hashable, Sendable, CustomStringConvertible, CustomR
   }
 
   public var description: String { "\(svid.id)" }
-  /// Hides the key from `dump`.
+  /// A mirror that omits the private key, so that `dump` does not print it.
   public var customMirror: Mirror { Mirror(self, children: ["id": svid.id]) }
 
   /// Returns a server TLS configuration that requires a client certificate.
@@ -67,8 +67,8 @@ public struct X509Identity: Hashable, Sendable, CustomStringConvertible, CustomR
   }
 }
 
-/// Caches the intermediates of recently validated chains, because the TLS library exposes only the leaf after a
-/// handshake.
+/// Caches the intermediate certificates of recently validated chains, because the TLS library exposes only the leaf
+/// certificate after a handshake.
 final class KnownIntermediates: Sendable {
   private let certificates = Mutex<[[UInt8]]>([])
 

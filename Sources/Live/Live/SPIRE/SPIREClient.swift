@@ -44,7 +44,7 @@ public final class SPIREClient: Sendable {
     servers: [String], trusting bundle: TrustBundle? = nil, as identity: X509Identity? = nil,
     timeout: Duration = .seconds(10)
   ) throws {
-    guard !servers.isEmpty else { throw LiveError(.invalidArgument, "expected at least one server") }
+    guard !servers.isEmpty else { throw LiveError(.invalidArgument, "expected at least one SPIRE server address") }
     self.servers = try servers.map(SPIREAddress.init)
     self.identity = identity
     self.timeout = Nanoseconds(timeout: timeout)
@@ -67,18 +67,19 @@ public final class SPIREClient: Sendable {
     .map(RegistrationEntry.init)
   }
 
-  /// Returns the entry with the given name. Throws `invalidArgument` if it does not exist.
+  /// Returns the registration entry with the given name. Throws `invalidArgument` if it does not exist.
   public func entry(named name: String) async throws -> RegistrationEntry {
     try await RegistrationEntry(call(ServerAPI.getEntry, .with { $0.id = name }))
   }
 
-  /// Creates entries and returns them with their server-assigned names.
+  /// Creates registration entries and returns them with their server-assigned names.
   public func create(_ entries: [RegistrationEntry]) async throws -> [Result<RegistrationEntry, RegistryError>] {
     try await call(ServerAPI.createEntries, .with { $0.entries = entries.map(\.message) }).results
       .map { try $0.status.result(RegistrationEntry($0.entry)) }
   }
 
-  /// Updates entries, matched by name. Fields not represented in `RegistrationEntry` are left unchanged.
+  /// Updates registration entries, matched by name. Fields not represented in `RegistrationEntry` are left
+  /// unchanged.
   public func update(_ entries: [RegistrationEntry]) async throws -> [Result<RegistrationEntry, RegistryError>] {
     try await call(
       ServerAPI.updateEntries,
@@ -91,7 +92,7 @@ public final class SPIREClient: Sendable {
     .map { try $0.status.result(RegistrationEntry($0.entry)) }
   }
 
-  /// Deletes entries and returns the name of each deleted entry.
+  /// Deletes registration entries and returns the name of each deleted entry.
   public func deleteEntries(named names: [String]) async throws -> [Result<String, RegistryError>] {
     try await delete(ServerAPI.deleteEntries, names)
   }
@@ -108,7 +109,7 @@ public final class SPIREClient: Sendable {
     try await call(ServerAPI.createJoinToken, .with { $0.ttl = lifetime }).value
   }
 
-  /// Attests as an agent with a new key, and returns the agent's SVID.
+  /// Performs node attestation with a newly generated key, and returns the agent's SVID and that key.
   public func attest(_ evidence: AttestationCredential) async throws -> X509Identity {
     let key = SigningKey()
     let first = try Spire_AttestAgentRequest.with {
@@ -174,7 +175,7 @@ public final class SPIREClient: Sendable {
 
   // MARK: Bundles and federation
 
-  /// Returns the bundle of the servers' trust domain.
+  /// Returns the trust bundle of the SPIRE servers' own trust domain.
   public func bundle() async throws -> TrustBundle { try await TrustBundle(call(ServerAPI.getBundle, Empty())) }
 
   /// Lists the bundles of federated trust domains.
@@ -189,7 +190,8 @@ public final class SPIREClient: Sendable {
     }
   }
 
-  /// Deletes federated bundles. A bundle cannot be deleted while an entry federates with it.
+  /// Deletes the bundles of federated trust domains. A bundle cannot be deleted while a registration entry
+  /// federates with its trust domain.
   public func deleteBundles(of domains: [TrustDomain]) async throws -> [Result<String, RegistryError>] {
     try await delete(ServerAPI.deleteBundles, domains.map(\.description))
   }
@@ -232,7 +234,7 @@ public final class SPIREClient: Sendable {
           if case .tcp = server {
             _ = try await connection.call(ServerAPI.getBundle, Empty(), timeout: timeout)
           } else if try await connection.call(ServerAPI.health, Empty(), timeout: timeout).status != 1 {
-            throw RPCError(code: .unavailable, message: "the server is not serving")
+            throw RPCError(code: .unavailable, message: "the SPIRE server reports that it is not serving")
           }
         }
         all.append(("\(server)", nil))

@@ -21,7 +21,7 @@ extension SPIFFEID {
 }
 
 extension TrustDomain {
-  /// Parses a trust domain given as a name or as a SPIFFE ID. The APIs use both forms.
+  /// Parses a trust domain given as a name or as a SPIFFE ID. The SPIRE APIs use both forms.
   init(nameOrID text: String) throws { self = try (try? SPIFFEID(text).trustDomain) ?? TrustDomain(text) }
 }
 
@@ -184,7 +184,7 @@ extension RPCError {
 }
 
 extension LiveError {
-  /// Converts an error from a Server API or Workload API call.
+  /// Creates a `LiveError` from the error of a failed SPIRE Server API or Workload API call.
   init(_ error: any Error, from server: SPIREAddress) {
     let code: Code =
       switch (error as? RPCError)?.code {

@@ -16,14 +16,14 @@ import FaultlineRPC
 /// Each stream yields the current state, followed by every update. On failure it yields the error and reconnects,
 /// so callers should keep the last good value. A stream ends when its consumer stops iterating.
 public final class WorkloadClient: Sendable {
-  /// A stream of updates, interleaved with any errors.
+  /// A stream of Workload API updates, interleaved with any errors.
   public typealias Updates<Value> = AsyncStream<Result<Value, LiveError>>
 
   /// The identities, bundles and CRLs that a workload needs for mutual TLS.
   public struct X509Context: Hashable, Sendable {
-    /// The workload's identities. The first is the default.
+    /// The workload's X.509-SVIDs and their private keys. The first element is the default identity.
     public let identities: [X509Identity]
-    /// The bundles of the workload's own trust domains and of federated ones.
+    /// The trust bundles of the workload's own trust domains and of federated trust domains.
     public let bundles: [TrustBundle]
     /// The DER-encoded certificate revocation lists.
     public let crls: [[UInt8]]
@@ -48,7 +48,7 @@ public final class WorkloadClient: Sendable {
   public func x509Contexts() -> Updates<X509Context> {
     watch(WorkloadAPI.x509SVIDs) { response in
       guard !response.svids.isEmpty else {
-        throw RPCError(code: .permissionDenied, message: "the response has no SVID")
+        throw RPCError(code: .permissionDenied, message: "the Workload API response has no SVID")
       }
       let identities = try response.svids.map {
         X509Identity(try X509SVID(unverified: PEM.decode(Array($0.x509Svid))), key: Array($0.x509SvidKey))
@@ -60,7 +60,7 @@ public final class WorkloadClient: Sendable {
     }
   }
 
-  /// Streams bundles and CRLs without identities, for a process that only validates peers.
+  /// Streams trust bundles and CRLs without SVIDs, for a process that only validates its peers.
   public func x509Bundles() -> Updates<X509Context> {
     watch(WorkloadAPI.x509Bundles) {
       X509Context(identities: [], bundles: try Self.bundles($0.bundles), crls: $0.crl.map(Array.init))

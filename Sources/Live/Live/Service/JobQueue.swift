@@ -16,7 +16,8 @@ package actor JobQueue {
     let seeds: String?
   }
 
-  /// The environment variable that switches this executable to the simulator's commands. Sweep workers inherit it.
+  /// The environment variable that makes `faultline-live` behave like the `faultline` command. Sweep worker
+  /// processes inherit it.
   package static let simulatorVariable = "FAULTLINE_LIVE_SIMULATES"
 
   let directory: String
@@ -81,7 +82,7 @@ package actor JobQueue {
       let text = try SourceText.checked(bytes: submission.scenario.utf8, file: file)
       if let entry = try YAMLTree.read(text: text, file: file).flatMap(entryNamingFile) {
         throw ScenarioError(
-          at: entry.location, "the service does not read other files; expected a scenario without `\(entry.key)`")
+          at: entry.location, "the service does not read other files; remove `\(entry.key)` from the scenario")
       }
       var runsPrograms = false
       let scenario = try ScenarioReader.read(
@@ -89,7 +90,7 @@ package actor JobQueue {
       guard !runsPrograms, !scenario.cluster.program.startsProcesses else {
         throw ScenarioError(
           at: FileLocation(file: file),
-          "the service does not run external programs or servers; expected a built-in program")
+          "the service does not run external programs or servers; use a built-in program")
       }
       if kind == .live { _ = try LiveScenario(scenario, file: file, seed: nil) }
       return Job(name: scenario.name, kind: kind, seeds: submission.seeds)
@@ -102,8 +103,8 @@ package actor JobQueue {
     "extends", "file", "compose", "services", "volumes", "variables",
   ]
 
-  /// Returns the first entry, at any depth, that would make the scenario reader open a file. A sweep key can
-  /// combine several key paths.
+  /// Returns the first YAML map entry, at any depth, that would make the scenario reader open a file. Checks every
+  /// component of a key, because a sweep key can combine several key paths.
   private static func entryNamingFile(in tree: Tree) -> Tree.Entry? {
     switch tree.content {
     case .text: nil

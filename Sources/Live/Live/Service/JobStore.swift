@@ -45,7 +45,7 @@ struct JobStore: Sendable {
       }
     } catch let error as DatabaseError {
       throw StorageError(
-        path, error.isBusy ? "in use by another service" : error.description)
+        path, error.isBusy ? "the job database is in use by another service" : error.description)
     }
   }
 

@@ -114,7 +114,7 @@ package struct TeamService: Sendable {
   /// Adds security headers that prevent browsers from executing submitted content.
   private struct SecurityHeaders: RouterMiddleware {
     private static let common = "default-src 'none'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'"
-    /// The content security policy for the web UI, which may run its single script and call the service.
+    /// The Content Security Policy for the web UI. It allows the UI to run its own script and to call this service.
     private static let webUIPolicy = {
       let page = String(decoding: PackageResources.service_html, as: UTF8.self)
       let script = page.firstMatch(of: /(?s)<script type="module">(.*?)<\/script>/)?.output.1 ?? ""

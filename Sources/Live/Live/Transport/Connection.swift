@@ -28,7 +28,7 @@ struct Method: Sendable {
   static let status = Method("Status", "/v1/status")
   static let membership = Method("ChangeMembership", "/v1/membership")
   static let transfer = Method("TransferLeadership", "/v1/transfer")
-  /// The internal method that carries batches from peers and from `LiveClient`.
+  /// The internal API method that carries message batches from peer nodes and from `LiveClient`.
   static let exchange = Method("Exchange", "/internal/exchange", service: "faultline.v1.Internal")
 }
 

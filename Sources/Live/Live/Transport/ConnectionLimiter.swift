@@ -6,7 +6,7 @@ import NIOSSL
 import Synchronization
 import FaultlineTelemetry
 
-/// Limits a server's connections, closes idle or slow ones, and reports each rejection.
+/// Limits the number of open connections to a server, closes idle or slow connections, and reports each rejection.
 final class ConnectionLimiter: Sendable {
   /// The open connections. `since` is the accept time, or nil once the connection has authenticated.
   private let channels = Mutex<[ObjectIdentifier: (channel: any Channel, since: NIODeadline?)]>([:])
@@ -72,7 +72,7 @@ private final class SlowConnectionHandler: ChannelDuplexHandler {
   typealias OutboundIn = NIOAny
 
   private static let interval = TimeAmount.seconds(5)
-  /// The idle timeout, in intervals. Must exceed the maximum call timeout.
+  /// The idle timeout as a multiple of `interval`. The timeout must exceed the maximum call timeout.
   private static let idleIntervals = 14
 
   private let onRejection: (StaticText) -> Void

@@ -7,7 +7,8 @@ import FaultlinePrimitives
 import SwiftProtobuf
 import Synchronization
 
-/// Passes gRPC messages as bytes, so that both transports share the code that decodes them and counts malformed ones.
+/// A codec that passes gRPC messages through as raw bytes, so that gRPC and HTTP share the code that decodes
+/// requests and counts malformed ones.
 struct RawCodec: MessageSerializer, MessageDeserializer {
   func serialize<Bytes: GRPCContiguousBytes>(_ message: [UInt8]) -> Bytes { Bytes(message) }
   func deserialize<Bytes: GRPCContiguousBytes>(_ bytes: Bytes) -> [UInt8] { bytes.withUnsafeBytes { Array($0) } }
@@ -110,7 +111,7 @@ extension GRPCConnection {
     try Response(serializedBytes: await call(method.descriptor, request.serializedBytes(), timeout: timeout))
   }
 
-  /// Receives responses until the server ends the call.
+  /// Starts a server-streaming call and passes each response to `receive` until the server ends the call.
   func watch<Response>(
     _ method: SPIREMethod<Empty, Response>, receive: @escaping @Sendable (Response) throws -> Void
   ) async throws {
@@ -142,7 +143,7 @@ extension GRPCConnection {
         guard let request = try next(response) else { return response }
         queue.yield(try request.serializedBytes())
       }
-      throw RPCError(code: .unavailable, message: "the call ended without a result")
+      throw RPCError(code: .unavailable, message: "the server ended the gRPC stream without a result")
     }
   }
 }

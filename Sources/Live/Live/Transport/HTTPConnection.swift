@@ -5,7 +5,8 @@ import NIOCore
 import FaultlinePrimitives
 import SwiftProtobuf
 
-/// A pool of HTTP/1.1 connections, or one HTTP/2 connection. Each batch is sent as one request.
+/// An HTTP client for one node, backed by an HTTP/1.1 connection pool or a single HTTP/2 connection. Each message
+/// batch is sent as one request.
 final class HTTPConnection: Connection {
   /// The maximum number of in-flight requests.
   private static let poolSize = 16

@@ -6,8 +6,9 @@ import FaultlineRPC
 import FaultlineRaftKVProgram
 import Synchronization
 
-/// Sends the messages of one lane to one node, connecting on demand. Reports failures like the simulated network:
-/// `undelivered` for a message that was definitely not sent, and `connectionClosed` if messages may have been lost.
+/// Sends the messages of one traffic class (`Batch.Lane`) to one node, connecting on demand. Reports failures in
+/// the same way as the simulated network: `undelivered` if a message was definitely not sent, and
+/// `connectionClosed` if messages may have been lost.
 final class Link: Sendable {
   private enum Phase { case idle, connecting, open, backingOff }
 
@@ -27,7 +28,8 @@ final class Link: Sendable {
 
   private static let queueLimit = 32 << 20
   private static let batchSize = 1 << 20
-  /// How often a busy entries lane sends an empty batch to request an acknowledgment. Other links use `keepAlive`.
+  /// How often a link requests an acknowledgment, by sending an empty batch, while it is busy carrying log entries.
+  /// Other links use the `keepAlive` interval.
   private static let probeInterval = Nanoseconds.milliseconds(20)
   private static let keepAlive = Nanoseconds.seconds(1)
 
@@ -86,7 +88,7 @@ final class Link: Sendable {
       .yield()
   }
 
-  /// Connects, sends and reconnects until the task is canceled.
+  /// Sends queued messages until the task is canceled, connecting and reconnecting as needed.
   func run() async {
     let backoff = Backoff(
       initial: .milliseconds(10), factorThousandths: 2_000, longest: access.maxBackoff, jitter: Ratio(1, 2))
@@ -197,7 +199,7 @@ final class Link: Sendable {
 }
 
 extension Distribution {
-  /// Draws a nondeterministic sample, for use outside of programs.
+  /// Draws a nondeterministic random sample. Must not be used in code that is simulated or replayed.
   func sample() -> Nanoseconds {
     Choices(seed: .random(in: 0 ... .max)).choose(Purpose(0, "live"), Entities(0), 0, from: self)
   }

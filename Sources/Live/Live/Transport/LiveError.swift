@@ -16,7 +16,7 @@ public struct LiveError: Error, Codable, CustomStringConvertible {
     /// There is no leader, or it cannot be reached.
     case unavailable
     case overloaded
-    /// The session was closed. An earlier attempt of the same write may have been applied.
+    /// The client session is no longer open. An earlier attempt of the failed write may have been applied.
     case sessionExpired = "session_expired"
     /// The cluster's state does not allow this command.
     case conflict
@@ -48,7 +48,7 @@ public struct LiveError: Error, Codable, CustomStringConvertible {
   public let code: Code
   /// A human-readable description of the error.
   public let message: String
-  /// The name of the leader, for `notLeader`.
+  /// The name of the current leader if `code` is `notLeader`.
   public let leader: String?
 
   public var description: String { message }
@@ -59,7 +59,8 @@ public struct LiveError: Error, Codable, CustomStringConvertible {
     self.leader = leader
   }
 
-  /// Converts any error thrown by a call. Errors from the transport libraries become `connectionLost`.
+  /// Creates a `LiveError` from any error thrown by an API call. Errors from the transport libraries get the code
+  /// `connectionLost`.
   init(_ error: any Error) {
     if let error = error as? LiveError {
       self = error

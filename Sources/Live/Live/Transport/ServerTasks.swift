@@ -28,7 +28,7 @@ final class ServerTasks: Sendable {
   }
 }
 
-/// Runs a listener, and throws if it stops for any reason.
+/// Runs a listener, which is expected to serve indefinitely. Throws if the listener stops for any reason.
 func listening(on address: some CustomStringConvertible, _ serve: () async throws -> Void) async throws {
   var reason = "the socket was closed"
   do { try await serve() } catch {

@@ -29,9 +29,9 @@ package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable 
   private var intact: [UInt8]?
   /// The hash of the record in `files/prepared`, set once that record is fully durable.
   private let prepared = Mutex<UInt64?>(nil)
-  /// The first storage error, which is permanent: after a failed `fsync`, the kernel may report later calls as
-  /// successful even though the data is lost (Rebello et al., "Can Applications Recover from fsync Failures?",
-  /// 2020).
+  /// The first storage error, which all later commits rethrow. Retrying would be unsafe: after a failed `fsync`,
+  /// the kernel may report later calls as successful even though the data is lost (Rebello et al., "Can
+  /// Applications Recover from fsync Failures?", 2020).
   private var failure: StorageError?
 
   /// Initializes a data directory for a new node. Does nothing if the directory is already initialized.
@@ -51,16 +51,17 @@ package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable 
     files = try Directory(creating: root["files"])
   }
 
-  /// Reads a small metadata file that belongs to the host rather than to the program.
+  /// Reads a small metadata file from the top level of the data directory. Returns nil if the file does not exist.
   package func text(_ name: String) throws -> String? {
     try root.read(name).map { String(decoding: $0, as: UTF8.self) }
   }
   package func store(_ text: String, as name: String) throws { try root.replace(name, with: Array(text.utf8)) }
 
-  /// Increments the start count and reads all files. Must be called once, before `commit`.
+  /// Recovers the program's files from disk and increments the stored count of process starts. Must be called once,
+  /// before `commit`.
   package func recover(segmentSize: Int = 16 << 20) throws -> Recovered<Record> {
     guard let starts = try text("starts").flatMap({ UInt64($0.dropLast()) }), starts < 4_000_000 else {
-      throw StorageError(root["starts"], "the file is missing or corrupt; expected the start count")
+      throw StorageError(root["starts"], "the file is missing or corrupt; expected the node's start count")
     }
     try store("\(starts + 1)\n", as: "starts")
     try files.discard("prepared")
@@ -114,7 +115,8 @@ package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable 
     }
   }
 
-  /// Writes a large record in advance, so that later replacing the file with it requires only a rename.
+  /// Writes a large record to a staging file, so that a later `replace` operation with that record requires only a
+  /// rename.
   package func prepare(_ record: Record, for file: FileID) {
     prepared.withLock { $0 = nil }
     do {
@@ -128,14 +130,15 @@ package final class DataDirectory<Record: EncodableRecord>: @unchecked Sendable 
 
   private func replace(_ file: FileID, with record: Record) throws(StorageError) {
     let target = "\(file.rawValue).record"
-    try files.freeingLater(target) { () throws(StorageError) in
+    try files.freeInBackground(target) { () throws(StorageError) in
       guard try !takePrepared(Self.name(of: record, in: file), as: target) else { return }
       try files.create(target + ".new", withParts: Self.frame(of: record))
       try files.rename(target + ".new", to: target)
     }
   }
 
-  /// Renames the prepared file to `target`. Returns false if it does not contain the record with this hash.
+  /// Renames the staging file written by `prepare` to `target`. Returns false without renaming if the staged
+  /// record's hash is not `name`.
   private func takePrepared(_ name: UInt64, as target: String) throws(StorageError) -> Bool {
     try prepared.withLock { prepared throws(StorageError) in
       guard prepared == name else { return false }

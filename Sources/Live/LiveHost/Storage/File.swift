@@ -13,7 +13,8 @@ package struct StorageError: Error, CustomStringConvertible {
   }
 }
 
-/// An open file or directory. Needed because Foundation supports neither `fdatasync` nor syncing directories.
+/// A file descriptor for an open file or directory. Used instead of Foundation, which supports neither `fdatasync`
+/// nor syncing directories.
 final class File: Sendable {
   /// The chunk size in bytes for writing and freeing large files. Chunking keeps log syncs from waiting behind long
   /// operations on the same disk.
@@ -43,7 +44,8 @@ final class File: Sendable {
 
   func sync() throws(StorageError) { try StorageError.check(fdatasync(descriptor), path, "sync") }
 
-  /// Truncates the file and syncs immediately, so that old records cannot reappear after new ones.
+  /// Truncates the file and syncs it immediately, so that a crash cannot bring back the removed records behind
+  /// newly written ones.
   func truncate(to size: Int) throws(StorageError) {
     try StorageError.check(ftruncate(descriptor, size), path, "truncate")
     try sync()
@@ -61,7 +63,8 @@ final class File: Sendable {
     }
   }
 
-  /// Throttles background I/O in favor of the log by sleeping twice as long as the last chunk took.
+  /// Sleeps for twice the time elapsed since `start`, so that background I/O leaves disk bandwidth for the
+  /// write-ahead log.
   static func pause(afterWorkSince start: Instant) {
     Thread.sleep(forTimeInterval: 2 * (.monotonic - start).seconds)
   }
@@ -143,14 +146,16 @@ package struct Directory: Sendable {
     try sync()
   }
 
-  /// Unlinks a file, if it exists, without syncing. Only for files that are ignored if they reappear after a crash.
+  /// Unlinks a file, if it exists, without syncing the directory. Use this only for files that are ignored if they
+  /// reappear after a crash.
   func discard(_ name: String) throws(StorageError) {
     if unlink(self[name]) != 0, errno != ENOENT { try StorageError.check(-1, self[name], "remove") }
   }
 
-  /// Calls `remove` to unlink a file, then frees its blocks in the background, because that is slow for large
-  /// files. Freeing truncates the file, so no process may read it again, even after a crash.
-  func freeingLater(_ name: String, after remove: () throws(StorageError) -> Void) throws(StorageError) {
+  /// Calls `remove` to unlink a file, then frees its blocks in the background, because freeing is slow for large
+  /// files. The blocks are freed by truncating the file, so its content must never be needed again, even after a
+  /// crash.
+  func freeInBackground(_ name: String, after remove: () throws(StorageError) -> Void) throws(StorageError) {
     let file = try? File(self[name], O_WRONLY | O_NOFOLLOW | O_NONBLOCK)
     try remove()
     if let file { Self.freeing.async { file.free() } }

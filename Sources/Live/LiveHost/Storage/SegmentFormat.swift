@@ -41,14 +41,15 @@ enum SegmentFormat {
     scrambled(Array(stored.dropLast()), position)
   }
 
-  /// XORs the bytes with a key derived from `position`. Applying it twice restores the input.
+  /// XORs the bytes with a key derived from `position`. Applying this function twice restores the input.
   private static func scrambled(_ bytes: consuming [UInt8], _ position: Int) -> [UInt8] {
     let key = avalanche(UInt64(position) &+ 1) | 1
     for index in bytes.indices { bytes[index] ^= UInt8(truncatingIfNeeded: key &>> UInt64(index % 8 * 8)) }
     return bytes
   }
 
-  /// Returns the byte range of each record's content up to the first unreadable record, and how the segment ends.
+  /// Scans a log segment up to its first unreadable record. Returns the byte range of each record's content, and
+  /// whether the end of the segment is complete, torn or damaged.
   static func read(_ bytes: [UInt8], from first: Int) -> (contents: [Range<Int>], tailState: TailState) {
     var contents: [Range<Int>] = []
     while case let offset = contents.last?.upperBound ?? 0, offset < bytes.count {
@@ -81,8 +82,9 @@ enum SegmentFormat {
     return (number(0), number(8), start..<start + Int(number(16) as UInt32), number(20))
   }
 
-  /// Classifies an unreadable record. A short file or a zeroed sector indicates a torn write, as in etcd
-  /// (`isTornEntry` in wal/decoder.go), unless a later record shows that this one had been synced.
+  /// Classifies an unreadable record as torn or damaged. A truncated file or a zeroed sector indicates a torn
+  /// write, as in etcd (`isTornEntry` in wal/decoder.go). A zeroed sector counts as damage if a later record shows
+  /// that the unreadable record had been synced.
   private static func tailState(of bytes: [UInt8], unreadable: Range<Int>, _ position: Int) -> TailState {
     guard unreadable.upperBound <= bytes.count else { return .torn }
     let rest = unreadable.lowerBound..<bytes.count

@@ -7,7 +7,7 @@ import FaultlinePrimitives
 final class SegmentedLog {
   private struct Segment {
     let first: Int
-    /// The offset of each readable record, and the offset after the last one.
+    /// The byte offset of each readable record in the segment file, followed by the end offset of the last record.
     var offsets = [0]
 
     var end: Int { first + offsets.count - 1 }
@@ -18,8 +18,9 @@ final class SegmentedLog {
   private let name: String
   private let segmentSize: Int
   private var segments: [Segment] = []
-  /// The last segment's file, if open. `unwritten` buffers the bytes to append to it.
+  /// The file of the last segment, or nil if it is not open.
   private var tail: File?
+  /// The encoded records that are waiting to be appended to the last segment.
   private var unwritten: [UInt8] = []
   private var durable = 0
   private(set) var first = 0
@@ -132,7 +133,7 @@ final class SegmentedLog {
   private func removeDiscarded() throws(StorageError) {
     while segments.count > 1, segments[1].first <= first {
       let file = fileName(segments.removeFirst().first)
-      try directory.freeingLater(file) { () throws(StorageError) in try directory.discard(file) }
+      try directory.freeInBackground(file) { () throws(StorageError) in try directory.discard(file) }
     }
   }
 

@@ -1,4 +1,4 @@
-"""The ready client for etcd 3.4 and later. It uses the JSON gateway, and so needs no library."""
+"""The built-in client for etcd 3.4 and later. It uses the JSON gateway, so it has no dependencies."""
 
 import base64
 import json
@@ -17,11 +17,11 @@ def decoded(text):
 
 
 class Refused(Exception):
-    """An error that the server has answered with."""
+    """An error response from the server."""
 
 
 class Channel:
-    """A connection for HTTP/1.1. Unlike `http.client`, it tells whether more of a stream has arrived."""
+    """An HTTP/1.1 connection. Unlike `http.client`, it can report whether more streamed data is available."""
 
     def __init__(self, address, token=None):
         self.socket, self.buffer = socket.create_connection(address), b""
@@ -31,7 +31,7 @@ class Channel:
         return bool(self.buffer or select.select([self.socket], [], [], seconds)[0])
 
     def take(self, count=None):
-        """Returns this many bytes, or else a line."""
+        """Reads `count` bytes, or one line if `count` is None."""
         while (b"\r\n" not in self.buffer) if count is None else len(self.buffer) < count:
             data = self.socket.recv(65536)
             if not data:
@@ -82,7 +82,7 @@ class EtcdClient(OptimisticClient):
         return self.channel.reply()
 
     def is_failure(self, error):
-        # A proposal that has timed out, or whose leader has changed, can still commit.
+        # A proposal can still commit after a timeout or a leader change.
         reasons = "no leader", "too many requests", "has been compacted", "future revision", "lease not found", "too many operations"
         return isinstance(error, Refused) and any(reason in str(error) for reason in reasons)
 
@@ -112,7 +112,7 @@ class EtcdClient(OptimisticClient):
             self.release()
             raise Conflict("the lock is taken")
         key = self.channel.reply()["key"]
-        # The wait has used up a part of the lease.
+        # Renew the lease, because part of its TTL elapsed while waiting for the lock.
         self.renew()
         for each in self.call("kv/range", key=key).get("kvs", []):
             return int(each["create_revision"])
@@ -145,7 +145,7 @@ class EtcdClient(OptimisticClient):
 
     def watch(self, start):
         latest = int(self.call("kv/range", key=encoded("w"))["header"]["revision"])
-        # One watch in four is resumed on a new stream, and the others go on with the open one.
+        # About one in four watch operations resumes on a new stream. The rest reuse the open stream.
         if not self.stream or self.next != start or latest % 4 == 0:
             self.open_watch(start)
         events = []

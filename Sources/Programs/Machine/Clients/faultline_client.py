@@ -1,11 +1,11 @@
-"""The frame of a client that reads Faultline's operations as JSON lines. docs/how-to/clients.md explains it.
+"""A framework for clients that read Faultline operations as JSON lines. See docs/how-to/clients.md.
 
-A subclass of `Client` has a few methods of a key-value store, whose keys and values are texts. The operations of the workloads are built
-on these, and a subclass can replace each of them.
+A subclass of `Client` implements a few key-value methods, with strings as keys and values. The workload operations
+are built on these methods, and a subclass can override any operation.
 """
 
 import contextlib
-import encodings.idna  # Each worker would otherwise load it for its first connection.
+import encodings.idna  # Preloaded so that forked workers do not each import it when they first connect.
 import json
 import os
 import signal
@@ -14,22 +14,22 @@ import zlib
 
 
 class Failed(Exception):
-    """The operation has had no effect, and never will."""
+    """The operation did not take effect and never will."""
 
 
 class Conflict(Failed):
-    """The server has refused the operation because of another client's. That is no outage."""
+    """The server rejected the operation because it conflicted with another one. This does not count as an outage."""
 
     def __str__(self):
         return "conflict: " + super().__str__()
 
 
 class Malformed(Exception):
-    """The server has reported success, but its response cannot be parsed. That is a violation."""
+    """The server reported success, but its response cannot be parsed. This counts as a violation."""
 
 
 class Client:
-    """One connection to the node `server`. `options` has those of the scenario."""
+    """A connection to the node `server`. `options` holds the client options from the scenario."""
 
     is_in_transaction = False
     # Whether the current operation belongs to the settle or the verify phase.
@@ -45,21 +45,22 @@ class Client:
         return int(self.options.get("port", usual))
 
     def is_failure(self, error):
-        """Whether an exception proves that the operation has had no effect. After any other one, the outcome is unknown."""
+        """Returns whether an exception proves that the operation had no effect. If not, the outcome is unknown."""
         return False
 
     def is_conflict(self, error):
-        """Whether an exception says that the server has aborted the operation because of another client's."""
+        """Returns whether an exception means that the server aborted the operation because of a conflict."""
         return False
 
     def rollback(self):
-        """Called after a conflict."""
+        """Rolls back the current transaction after a conflict."""
 
     def close(self):
-        """Called after an exception, before the client is replaced. A conflict is no reason for that."""
+        """Closes the connection before the client is replaced, as it is after any exception other than a conflict."""
 
-    # A subclass has `connect()`, `get(key)` and `put(key, text)`. Some workloads also need `delete(key)`, `cas(key, old, new)`, which
-    # returns whether the key had the old text, or `begin()` and `commit()`. An absent key has the text None.
+    # A subclass must implement `connect()`, `get(key)` and `put(key, text)`. Some workloads also need
+    # `delete(key)`, `begin()`, `commit()` or `cas(key, old, new)`, which returns whether the key had the value
+    # `old`. The value of a missing key is None.
 
     @contextlib.contextmanager
     def transaction(self):
@@ -72,14 +73,14 @@ class Client:
         except Exception as error:
             if is_parse_error(error):
                 raise
-            # Nothing has asked for a commit, and `serve` rolls back or gives up the connection.
+            # The transaction cannot commit: no commit was sent, and `serve` rolls back or closes the connection.
             raise (Conflict if self.is_conflict(error) else Failed)(describe(error)) from error
         finally:
             self.is_in_transaction = False
         self.commit()
 
     def update(self, key, change):
-        """Replaces the key's text by `change(text)` atomically, and returns the old text."""
+        """Atomically replaces the key's value with `change(value)` and returns the old value."""
         if self.is_in_transaction:
             old = self.get(key)
             self.put(key, change(old))
@@ -110,7 +111,7 @@ class Client:
                     self.put(key, str(value))
                 else:
                     self.append(key, value)
-            # The choice depends only on the transaction, so that it stays the same when others are left out.
+            # The decision depends only on this transaction, so removing other transactions does not change it.
             period = 0 if self.is_probing else int(self.options.get("rollback_every", 0))
             if period and zlib.crc32(request) % period == 0:
                 raise Conflict("the client has rolled back on purpose")
@@ -148,11 +149,11 @@ class Client:
             for log, offset in offsets.items():
                 self.put(f"offset-{log}", str(offset))
         except Exception as error:
-            # The offsets before the one that has failed are committed.
+            # The outcome is unknown, because earlier offsets may already be committed.
             raise OSError(describe(error)) from error
 
     def perform(self, workload, f, key=None, value=None, expected=None, traceparent=None, **_):
-        """Returns the result of an operation."""
+        """Performs a workload operation and returns its result."""
         self.traceparent = traceparent
         if workload in ("register", "lin-kv"):
             if f == "cas":
@@ -188,10 +189,10 @@ class Client:
 
 
 class OptimisticClient(Client):
-    """For stores whose transactions check at their commit that nothing has changed since it was read.
+    """A client for stores with optimistic concurrency control, which validate a transaction's reads at commit time.
 
-    A subclass has `read(key)`, which returns the text and its version, `write(key, text)`, and `write_if(versions, texts)`, which
-    returns whether all keys still had these versions.
+    A subclass must implement `read(key)`, `write(key, text)` and `write_if(versions, texts)`. `read` returns the
+    value and its version. `write_if` writes only if all keys still have `versions`, and returns whether it wrote.
     """
 
     def begin(self):
@@ -221,7 +222,7 @@ class OptimisticClient(Client):
                 return text == old
 
 
-# These exceptions are defects of the client. They end it, so that they are not taken for faults of the server.
+# Exceptions that indicate a client bug. They terminate the client so that they are not blamed on the server.
 MISTAKES = (AttributeError, ImportError, NameError, TypeError)
 
 
@@ -235,7 +236,7 @@ def number(text):
 
 
 def is_parse_error(error):
-    """Whether a parser has rejected data. Reading from a closed connection gives empty data, which does not count."""
+    """Returns whether an exception is a parse error. Empty input, as from a closed connection, does not count."""
     if isinstance(error, json.JSONDecodeError):
         return bool(error.doc)
     message = str(error)
@@ -257,9 +258,10 @@ def describe(error):
 
 
 def fork_worker():
-    """Returns in a child, with whether it is the first one. If the alarm kills it, its operation has timed out, and another one follows.
+    """Forks a worker process, and forks a replacement each time SIGALRM kills the worker on an operation timeout.
 
-    Faultline would kill the whole client instead. A fork is much faster than a start of Python with its libraries.
+    Returns only in a worker: True in the first one and False in replacements. Forking is much faster than having
+    Faultline kill the whole client and restart Python.
     """
     is_first = True
     while child := os.fork():
@@ -272,7 +274,7 @@ def fork_worker():
 
 
 def serve(kind):
-    """Answers the operations on standard input with clients of this class."""
+    """Reads operations from standard input, runs them on instances of the class `kind`, and prints the outcomes."""
     options = json.loads(os.environ["FAULTLINE_OPTIONS"])
     clients = {}
 
@@ -290,7 +292,7 @@ def serve(kind):
         with contextlib.suppress(Exception):
             clients.pop(server).close()
 
-    # Only the ready clients get this variable. Others may have threads, which a fork would lose.
+    # This variable is set only for built-in clients. Custom clients may use threads, which do not survive a fork.
     timeout = int(os.environ.get("FAULTLINE_TIMEOUT_NS", 0)) / 1e9
     if not timeout or fork_worker():
         with contextlib.suppress(Failed):
@@ -317,8 +319,8 @@ def serve(kind):
                 error = Conflict(describe(error))
             has_failed = isinstance(error, Failed) or client.is_failure(error)
             outcome = {"type": "fail" if has_failed else "info", "error": describe(error)}
-            # A built-in client parses only complete, successful responses. Another client may have parsed an error page, so
-            # it ends, and the run is inconclusive.
+            # A built-in client parses only complete, successful responses. A custom client may have parsed an error
+            # page, so it exits instead, which makes the run inconclusive.
             if timeout and isinstance(error, ValueError):
                 outcome["type"] = "malformed"
             elif is_parse_error(error) and not has_failed:

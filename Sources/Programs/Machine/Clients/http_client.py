@@ -1,8 +1,8 @@
-"""The ready client for a store that has a URL for each key, with GET, PUT and DELETE."""
+"""The built-in client for HTTP key-value stores that support GET, PUT and DELETE on one URL per key."""
 
 import sys
 
-# The client has no use for TLS, whose library takes a quarter of its start.
+# Skip importing `ssl`, which is unused and accounts for a quarter of the startup time.
 sys.modules["ssl"] = None
 
 import http.client
@@ -16,7 +16,7 @@ class HTTPClient(Client):
         self.connection.connect()
 
     def is_failure(self, error):
-        # The library connects again by itself if the server has closed the connection after an answer.
+        # `http.client` reconnects automatically if the server closed the connection after a response.
         return isinstance(error, ConnectionRefusedError)
 
     def request(self, method, key, body=None):
@@ -26,7 +26,7 @@ class HTTPClient(Client):
         text = response.read().decode(errors="replace").strip()
         if response.status == 404 and method != "PUT":
             return None
-        # A server or a proxy that answers with 408 or 5xx may have passed the request on, and some redirections follow a write.
+        # The outcome is unknown: a 408 or 5xx can follow a forwarded request, and a redirect can follow a write.
         if response.status in (301, 302, 303, 408) or response.status >= 500:
             raise OSError(f"{response.status} {text}")
         if response.status >= 300:

@@ -1,10 +1,10 @@
-"""The ready client for MongoDB. It asks the primary of the replica set, whichever node it is given."""
+"""The built-in client for MongoDB. It always sends requests to the primary of the replica set."""
 
 import pymongo
 
 from faultline_client import Client, serve
 
-# The server is not the primary (10107, 13435), or has aborted the transaction (251).
+# Error codes for definite failures: the server is not the primary (10107, 13435) or aborted the transaction (251).
 REFUSALS = 10107, 13435, 251
 
 

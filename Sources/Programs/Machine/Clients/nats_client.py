@@ -1,4 +1,7 @@
-"""The ready client for NATS JetStream. A key is the last message of its subject in one stream, and a list is all of its messages."""
+"""The built-in client for NATS JetStream.
+
+Each key is a subject in one stream. A register holds the subject's last message, and a list holds all its messages.
+"""
 
 import base64
 import itertools
@@ -13,7 +16,7 @@ ABSENT = "absent"
 
 
 class Refused(Exception):
-    """Nobody has received the request."""
+    """The request had no responders."""
 
 
 class NATSClient(Client):
@@ -56,7 +59,7 @@ class NATSClient(Client):
         return (message["seq"], base64.b64decode(message.get("data", "")).decode()) if message else (0, ABSENT)
 
     def confirm_leader(self):
-        """A deposed leader answers reads from its own state, but cannot commit a message."""
+        """Confirms leadership with a write, because a deposed leader still serves reads but cannot commit."""
         self.put("barrier", "0")
 
     def last(self, key):

@@ -1,4 +1,4 @@
-"""The ready client for Redis and Valkey. Its transactions use WATCH, MULTI and EXEC."""
+"""The built-in client for Redis and Valkey. Its transactions use WATCH, MULTI and EXEC."""
 
 import os
 import time
@@ -14,7 +14,7 @@ SWAP = "return (redis.call('get', KEYS[1]) or 'absent') == ARGV[1] and redis.cal
 
 class RedisClient(OptimisticClient):
     def connect(self):
-        # A bare connection, since the pool of redis-py sends a command again if its connection breaks.
+        # Bypass the redis-py connection pool, which resends a command if the connection breaks.
         account = {"username": self.options.get("user"), "password": self.options.get("password")}
         self.connection = redis.Connection(host=self.server, port=self.port(6379), decode_responses=True, **account)
         self.connection.connect()

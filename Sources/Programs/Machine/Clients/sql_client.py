@@ -1,4 +1,4 @@
-"""The ready client for PostgreSQL, MySQL and MariaDB. It keeps everything in one table, which it creates."""
+"""The built-in client for PostgreSQL, MySQL and MariaDB. It creates one table and stores all data in it."""
 
 import sys
 
@@ -67,7 +67,7 @@ class PostgresClient(SQLClient):
         self.execute(f"set session characteristics as transaction isolation level {self.isolation}")
 
     def is_conflict(self, error):
-        # A serialization failure, a deadlock, a unique violation and a lock timeout (manual, appendix A).
+        # Serialization failure, deadlock, unique violation and lock timeout (PostgreSQL manual, appendix A).
         return getattr(error, "pgcode", None) in ("40001", "40P01", "23505", "55P03")
 
     def is_failure(self, error):
@@ -92,11 +92,11 @@ class MySQLClient(SQLClient):
         self.execute(f"set session transaction isolation level {self.isolation}")
 
     def is_conflict(self, error):
-        # A changed record, a duplicate, a lock timeout and a deadlock.
+        # Record changed since last read, duplicate key, lock wait timeout and deadlock.
         return error.args[:1] in [(1020,), (1062,), (1205,), (1213,)]
 
     def is_failure(self, error):
-        # A node of Galera is not ready, or the server is read-only.
+        # The Galera node is not ready (1047), or the server is read-only (1290).
         return error.args[:1] in [(1047,), (1290,)]
 
 

@@ -1,4 +1,4 @@
-"""The ready client for ZooKeeper. Each key is a node below the root."""
+"""The built-in client for ZooKeeper. Each key is a znode under the root."""
 
 import contextlib
 
@@ -27,7 +27,7 @@ class ZooKeeperClient(OptimisticClient):
 
     def read(self, key):
         if self.options.get("reads") != "local":
-            # Only a write proves that the server has the current state. A `sync` does not, if its leader is deposed.
+            # Only a write proves that the server is up to date. A `sync` can succeed through a deposed leader.
             self.client.set("/", b"")
         try:
             data, status = self.client.get(f"/{key}")
@@ -41,7 +41,7 @@ class ZooKeeperClient(OptimisticClient):
         self.client.set(f"/{key}", text.encode())
 
     def delete(self, key):
-        # A node that is created again would begin with the version 0 again.
+        # Write a tombstone, because a deleted and recreated znode would restart at version 0.
         self.write(key, "absent")
 
     def write_if(self, versions, texts):

@@ -2,7 +2,7 @@ import FaultlineProcesses
 
 /// Collects the state of a host at each crash, for `faultline dump`.
 struct CrashDump {
-  /// The directory that receives the copies of the disk, or nil to make no copies.
+  /// The directory into which the host's disk is copied at each crash, or nil to make no copies.
   var directory: String?
   /// The stack traces of the processes that crashed since `directory` was set.
   var stacks = ""

@@ -11,7 +11,7 @@ struct ObservationCollector {
     let labels: [String]
   }
 
-  /// Indices into the report's series and properties.
+  /// The index of each metric series in the report. `properties` holds the index of each asserted property.
   private var series: [SeriesKey: Int] = [:]
   private var properties: [String: Int] = [:]
   private var violated: Set<String> = []
@@ -91,7 +91,7 @@ struct ObservationCollector {
     }
   }
 
-  /// At most one reason why the collected assertions or telemetry are incomplete.
+  /// The reason why the collected assertions or telemetry are incomplete, or an empty array if they are complete.
   var inconclusiveReasons: [String] {
     let silent = unresponsiveHosts.min { $0.key < $1.key }.map {
       "\($0.value) never responded to a scrape; check `metrics.port`"

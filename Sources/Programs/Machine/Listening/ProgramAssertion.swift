@@ -12,21 +12,22 @@ enum ProgramAssertion {
   /// An assertion that must be satisfied at least once. `holds` is false if it was only declared, or if its
   /// condition was false.
   case awaited(property: String, holds: Bool)
-  /// An assertion that does not have to be reached and was not violated.
+  /// The assertion was not violated, and the program is not required to reach it.
   case optional
-  /// An assertion that could not be parsed. The error message is phrased to follow the host name.
+  /// An assertion that could not be parsed. The associated value is the error message, without the host name that
+  /// is prepended later.
   case malformed(String)
 
   private static let kinds = ["always", "sometimes", "reachable", "unreachable"]
 
-  /// Whether the line is blank or an SDK message that carries no assertion or lifecycle event.
+  /// Whether the line is blank or is an Antithesis SDK message that carries no assertion or lifecycle event.
   static func isBookkeeping(_ line: String) -> Bool {
     let start = line.prefix(30)
     return line.allSatisfy(\.isWhitespace) || start.contains(#""antithesis_sdk""#)
       || start.contains(#""antithesis_guidance""#)
   }
 
-  /// Parses an SDK guidance message, which holds the operands of a comparison or the parts of a compound condition.
+  /// Parses an Antithesis SDK guidance message, which holds the operands of a comparison or compound condition.
   ///
   /// - Returns: a score that increases as the program approaches the target condition, or nil if the line is not a
   ///   guidance message.

@@ -2,7 +2,7 @@ import FaultlinePrimitives
 import FaultlineSockets
 import FaultlineWorld
 
-/// The samples of one scrape.
+/// The result of one scrape of a server's Prometheus metrics endpoint.
 struct Scrape {
   struct Sample {
     let name: String
@@ -13,7 +13,7 @@ struct Scrape {
 
   let job: String
   let interval: Nanoseconds
-  /// The duration of the scrape.
+  /// The time elapsed since the scrape started.
   let age: Nanoseconds
   /// The scraped samples, or empty if the scrape failed.
   let samples: [Sample]

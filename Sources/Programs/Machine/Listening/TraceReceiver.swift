@@ -8,8 +8,8 @@ import FaultlineWorld
 /// An OTLP/HTTP receiver that runs on the node, like a collector agent. Stores spans and discards metrics and logs.
 final class TraceReceiver: HostTask {
   private static let port: UInt16 = 4_318
-  /// The environment variables for OpenTelemetry SDKs. By default, the SDKs buffer spans for five seconds and would
-  /// lose them in a crash.
+  /// The environment variables that configure OpenTelemetry SDKs. They shorten the export delay, because by default
+  /// the SDKs buffer spans for five seconds and would lose them in a crash.
   static let environment = [
     "OTEL_EXPORTER_OTLP_ENDPOINT": "http://127.0.0.1:\(port)", "OTEL_EXPORTER_OTLP_PROTOCOL": "http/protobuf",
     "OTEL_BSP_SCHEDULE_DELAY": "200",

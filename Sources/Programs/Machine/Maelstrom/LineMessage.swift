@@ -34,7 +34,8 @@ package struct LineMessage: WireMessage {
   private let content: Content
   let route: Route
   package var kind: UInt8 { route.rawValue }
-  /// The offset added to `kind` in the wire format. It distinguishes lines from packets, whose first byte is lower.
+  /// The offset added to `kind` to form the first byte of an encoded message. Encoded packets start with a lower
+  /// byte, so the two can be told apart.
   static let firstByte: UInt8 = 128
   package static let kinds: [StaticString] = ["message", "request", "reply", "service"]
 
@@ -53,7 +54,8 @@ package struct LineMessage: WireMessage {
   var body: Value { content.body }
   var type: String { body["type"]?.text ?? "" }
 
-  /// The integers in the message that may be set elements or log messages, in no particular order.
+  /// The integers found in the message's JSON, in no particular order. Each may be a set element or a log message
+  /// that the sender is propagating.
   var values: [Int64] {
     func numbers(in json: Value) -> [Int64] {
       switch json {

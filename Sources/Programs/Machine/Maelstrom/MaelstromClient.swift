@@ -51,7 +51,7 @@ final class MaelstromClient: HostRole {
     let value: Value
     let requestedAt: Instant
     /// The operation and outcome of a monitoring read, or nil for a workload operation.
-    var watching: (operation: Operation, outcome: Outcome)?
+    var monitoringRead: (operation: Operation, outcome: Outcome)?
   }
 
   private struct PendingCall {
@@ -67,7 +67,7 @@ final class MaelstromClient: HostRole {
     let offsets: Value?
   }
 
-  /// The interval between monitoring reads of each node.
+  /// The interval between the reads that monitor the propagation of changes to each node.
   private static let readInterval = Nanoseconds.milliseconds(500)
   /// The error codes that guarantee that the request had no effect.
   private static let definiteErrors: Set<Int64> = [1, 10, 11, 12, 14, 20, 21, 22, 30]
@@ -78,9 +78,10 @@ final class MaelstromClient: HostRole {
   private var turn = 0
   /// The pending calls, sorted by deadline.
   private var calls: [PendingCall] = []
-  /// The time of the next monitoring reads, or nil before the first step.
-  private var watchAt: Instant?
-  /// The next log offsets to read, keyed by node index for monitoring reads and by nil for workload operations.
+  /// The time of the next round of reads that monitor propagation, or nil before the client's first step.
+  private var nextMonitoringReadAt: Instant?
+  /// The log offsets from which to continue reading. Reads that monitor propagation keep separate offsets for each
+  /// node, keyed by node index. Workload operations share the entry whose key is nil.
   private var memories: [Int?: ClientMemory] = [:]
   // The results of the most recently received message.
   private(set) var reading: ReplicaRead?
@@ -88,14 +89,14 @@ final class MaelstromClient: HostRole {
 
   init(number: Int, _ plan: MaelstromPlan) {
     self.plan = plan
-    servers = plan.servers(ofClient: number)
+    servers = plan.servers(attributedToClient: number)
   }
 
   func details(on host: MachineHost) -> [(name: StaticText, value: Detail)] {
     [("open calls", .number(UInt64(calls.count)))]
   }
 
-  var deadline: Instant { min(watchAt ?? .zero, calls.first?.deadline ?? .never) }
+  var deadline: Instant { min(nextMonitoringReadAt ?? .zero, calls.first?.deadline ?? .never) }
 
   func begin(_ operation: Operation, _ request: RequestID, _ probe: Probe?, on host: MachineHost) {
     turn += 1
@@ -107,11 +108,11 @@ final class MaelstromClient: HostRole {
     while let first = calls.first, first.deadline <= host.clock {
       end(calls.removeFirst(), .unknown("timeout"), on: host)
     }
-    guard watchAt ?? .zero <= host.clock else { return }
-    for read in watchAt == nil ? [] : plan.monitoringReads {
+    guard nextMonitoringReadAt ?? .zero <= host.clock else { return }
+    for read in nextMonitoringReadAt == nil ? [] : plan.monitoringReads {
       for server in servers { send(read, to: server, for: nil, on: host) }
     }
-    watchAt = plan.isReplicated ? host.clock + Self.readInterval : .never
+    nextMonitoringReadAt = plan.isReplicated ? host.clock + Self.readInterval : .never
   }
 
   private func send(
@@ -181,7 +182,7 @@ final class MaelstromClient: HostRole {
     if let id = call.id {
       host.effects.append(.reply(id, outcome))
     } else if outcome.kind == .ok {
-      reading?.watching = (call.operation, outcome)
+      reading?.monitoringRead = (call.operation, outcome)
     }
   }
 }

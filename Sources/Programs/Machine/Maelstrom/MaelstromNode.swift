@@ -6,7 +6,7 @@ import FaultlineTelemetry
 
 /// Runs a program that speaks Maelstrom's protocol on its standard input and output.
 final class MaelstromNode: HostRole {
-  /// The timeout for the program's response to a simulator request.
+  /// The timeout for the program's response to an `init` or `topology` request.
   private static let responseTimeout = Nanoseconds.seconds(10)
   /// The maximum number of messages that the program may write at one instant.
   private static let maxMessages = 100_000
@@ -17,8 +17,8 @@ final class MaelstromNode: HostRole {
   private let program: MaelstromSettings.Program
   private var process: (any HostedProcess)?
   private var isInitialized = false
-  /// The simulator request that is still waiting for the program's response.
-  private(set) var awaited: (type: String, number: Int64, until: Instant)?
+  /// The `init` or `topology` request that the program has not responded to yet.
+  private(set) var pendingRequest: (type: String, number: Int64, until: Instant)?
   /// Whether the program has sent a message to another node.
   private var hasContactedNodes = false
   /// The messages queued until the program is initialized.
@@ -39,7 +39,7 @@ final class MaelstromNode: HostRole {
       + (host.recentOutput.last.map { [("last output", .text($0))] } ?? [])
   }
 
-  var deadline: Instant { process == nil ? .zero : awaited?.until ?? .never }
+  var deadline: Instant { process == nil ? .zero : pendingRequest?.until ?? .never }
 
   func receive(_ line: LineMessage, from sender: Endpoint, on host: MachineHost, _ context: inout StepContext) {
     received += 1
@@ -61,14 +61,14 @@ final class MaelstromNode: HostRole {
       let type = (try? Value(json: lines[lines.count / 2]))?["body"]?["type"]?.text ?? ""
       throw ProcessFailure(
         violating: MessageBudget.invariant,
-        "wrote \(lines.count) messages, such as `\(type)`, at one moment of virtual time")
+        "wrote \(lines.count) messages, such as `\(type)`, at a single instant of virtual time")
     }
     for line in lines where !line.isEmpty { try pass(line, on: host) }
     let hasCrashed = try host.checkCrashes(of: process, errors, allowed: program.allowedCrashes)
     if let end = process.end { try host.exit(after: end, of: process, isAllowed: hasCrashed) }
-    guard let awaited, awaited.until <= host.clock else { return }
+    guard let pendingRequest, pendingRequest.until <= host.clock else { return }
     let seconds = Self.responseTimeout.count / 1_000_000_000
-    throw failure("process-answers", "did not respond to `\(awaited.type)` within \(seconds) s", on: host)
+    throw failure("process-answers", "did not respond to `\(pendingRequest.type)` within \(seconds) s", on: host)
   }
 
   private func failure(_ invariant: StaticString, _ what: String, on host: MachineHost) -> ProcessFailure {
@@ -88,20 +88,20 @@ final class MaelstromNode: HostRole {
 
   private func sendRequest(_ type: String, number: Int64, _ members: [String: Value], on host: MachineHost) {
     guard let process else { preconditionFailure("a program must start before it receives requests") }
-    awaited = (type, number, host.clock + Self.responseTimeout)
+    pendingRequest = (type, number, host.clock + Self.responseTimeout)
     let body = members.merging(["type": .text(type), "msg_id": .integer(number)]) { $1 }
     host.write(LineMessage(.request, from: Self.simulator, to: host.name, body).line, to: process)
   }
 
   private func handleResponse(_ body: Value, _ text: String, on host: MachineHost) throws {
-    guard let process, let request = awaited, body["in_reply_to"]?.integer == request.number else { return }
+    guard let process, let request = pendingRequest, body["in_reply_to"]?.integer == request.number else { return }
     guard body["type"]?.text == "\(request.type)_ok" else {
       throw failure(
         "messages-are-valid",
         "responded to `\(request.type)` with '\(text)'; expected the type `\(request.type)_ok`",
         on: host)
     }
-    awaited = nil
+    pendingRequest = nil
     guard !isInitialized else { return }
     isInitialized = true
     if let topology = plan.topology {
@@ -123,7 +123,7 @@ final class MaelstromNode: HostRole {
     let text = String(decoding: line.prefix(200), as: UTF8.self)
     func invalid(_ what: String) -> ProcessFailure { failure("messages-are-valid", what, on: host) }
     guard let message = try? Value(json: line) else {
-      throw invalid("wrote a line to standard output that is not JSON: '\(text)'; expected only messages")
+      throw invalid("wrote a line to standard output that is not JSON: '\(text)'; log to standard error instead")
     }
     guard let receiver = message["dest"]?.text, let body = message["body"], body["type"]?.text != nil else {
       throw invalid("wrote a message without `dest`, or without a `type` in its `body`: '\(text)'")

@@ -10,13 +10,13 @@ struct MaelstromObserver: Sendable {
   private var budget: MessageBudget
   /// The number of node-to-node and node-to-service messages, in either direction.
   private var serverMessages = 0
-  /// The pending simulator request of each running node, and the time it was sent.
-  private var awaited: [(type: String, since: Instant)?]
+  /// The type and send time of each running node's pending `init` or `topology` request.
+  private var pendingRequest: [(type: String, since: Instant)?]
 
   init(_ plan: MaelstromPlan) {
     self.plan = plan
     budget = MessageBudget(nodes: plan.nodes)
-    awaited = Array(repeating: nil, count: plan.nodes)
+    pendingRequest = Array(repeating: nil, count: plan.nodes)
     replicas = ReplicatedValue(nodes: plan.nodes, isCounter: plan.isCounter)
   }
 
@@ -25,8 +25,8 @@ struct MaelstromObserver: Sendable {
     at now: Instant,
     _ report: inout ProcessReport
   ) {
-    if let node = host.role as? MaelstromNode, awaited[host.index]?.type != node.awaited?.type {
-      awaited[host.index] = node.awaited.map { ($0.type, now) }
+    if let node = host.role as? MaelstromNode, pendingRequest[host.index]?.type != node.pendingRequest?.type {
+      pendingRequest[host.index] = node.pendingRequest.map { ($0.type, now) }
     }
     var isReaction = false
     switch input {
@@ -65,7 +65,7 @@ struct MaelstromObserver: Sendable {
   private static func record(
     _ reading: MaelstromClient.ReplicaRead, of client: MachineHost, at now: Instant, in events: inout [HistoryEvent]
   ) {
-    guard let (operation, outcome) = reading.watching else { return }
+    guard let (operation, outcome) = reading.monitoringRead else { return }
     // Count down from the maximum to avoid the workload's operation numbers.
     let number = UInt64.max - UInt64(events.count)
     let begunAt = max(.zero, now - (client.clock - reading.requestedAt))
@@ -79,7 +79,8 @@ struct MaelstromObserver: Sendable {
     }
   }
 
-  /// Counts a message. Returns a description of the message storm if it exhausts the budget.
+  /// Counts a message against the budget that is used to detect message storms. Returns a description of the storm
+  /// if the budget is exhausted, and otherwise nil.
   private mutating func count(_ message: LineMessage, from process: Int, isReaction: Bool, at now: Instant)
     -> String?
   {
@@ -92,13 +93,13 @@ struct MaelstromObserver: Sendable {
       : budget.noteUnsolicitedMessage(ofType: message.type, at: now)
   }
 
-  mutating func observeCrash(of process: Int) { if process < plan.nodes { awaited[process] = nil } }
+  mutating func observeCrash(of process: Int) { if process < plan.nodes { pendingRequest[process] = nil } }
 
   func inconclusiveReasons(at end: Instant) -> [String] {
     // A node that just started is not expected to have responded yet.
     let gracePeriod = Nanoseconds.seconds(1)
     var inconclusiveReasons: [String] = []
-    for case (let node, let request?) in awaited.enumerated() where end - request.since >= gracePeriod {
+    for case (let node, let request?) in pendingRequest.enumerated() where end - request.since >= gracePeriod {
       inconclusiveReasons.append("\(plan.names[node]) had not responded to `\(request.type)` when the run ended")
     }
     guard plan.isReplicated, end - .zero > gracePeriod, !replicas.unread.isEmpty else { return inconclusiveReasons }

@@ -43,7 +43,7 @@ final class MaelstromPlan: Sendable {
 
   /// Returns the nodes to which a client sends requests. Each node has exactly one client, unless clients outnumber
   /// nodes.
-  func servers(ofClient client: Int) -> [Int] {
+  func servers(attributedToClient client: Int) -> [Int] {
     clients > nodes ? [client % nodes] : Array(stride(from: client, to: nodes, by: clients))
   }
 }

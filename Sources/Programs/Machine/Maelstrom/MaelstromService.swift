@@ -10,7 +10,7 @@ final class MaelstromService: HostRole {
   enum Kind: String, CaseIterable, Sendable {
     /// A linearizable store.
     case linearizable = "lin-kv"
-    /// A sequentially consistent store: a reader may see an old state, but never an older one than before.
+    /// A sequentially consistent store. Reads may be stale, but each node's reads are monotonic.
     case sequential = "seq-kv"
     /// An eventually consistent store with two replicas, in which the last write to a key wins.
     case eventual = "lww-kv"

@@ -53,15 +53,18 @@ extension MaelstromSettings: ProcessSettings {
     Section("An unmodified program in any language that speaks Maelstrom's protocol.", Program()) {
       Key(
         "command", \.command.arguments, .command,
-        "The program and its arguments: `[./node, --verbose]` or `[python3, node.py]`. Paths are relative to the scenario."
+        "The command that starts a node, such as `[./node, --verbose]` or `[python3, node.py]`. "
+          + "Paths are relative to the scenario file."
       ).required
       Key(
         "environment", \.command.environment, .texts,
-        "Additional environment variables: `{LOG_LEVEL: debug}`. Each process has `PATH`, `HOME`, `LANG` and `TZ`."
+        "Additional environment variables, such as `{LOG_LEVEL: debug}`. "
+          + "`PATH`, `HOME`, `LANG` and `TZ` are always set."
       ).otherwise("none")
       Key(
         "threads", \.command.shufflesThreads, .word(["in_order": false, "random": true]),
-        "Which thread of a process runs next: the one that has waited longest, or a random one, which finds races.")
+        "The thread scheduling policy: `in_order` runs the thread that has waited longest, "
+          + "and `random` picks a random thread to expose race conditions.")
       Key("allow_crashes", \.allowedCrashes, .patterns, ProcessCrash.allowCrashesHelp).otherwise("none")
         .written { !$0.allowedCrashes.isEmpty }
       Key(
@@ -74,11 +77,12 @@ extension MaelstromSettings: ProcessSettings {
       .written { !$0.mounts.isEmpty }.otherwise("none")
       Key(
         "time", \.isRealTime, .word(["virtual": false, "real": true]),
-        "With `real`, the processes run in real time, and the run is not reproducible. Real time is also used if the host does not allow `ptrace`."
+        "Whether processes run in `virtual` or `real` time. Real-time runs are not reproducible. "
+          + "Faultline falls back to real time if the host does not allow `ptrace`."
       )
     }
 
-  /// The per-node keys. A node can override the program, for example to form a mixed-version cluster.
+  /// The scenario keys that a single node can override, for example to form a mixed-version cluster.
   package static var nodeKeys: Section<MaelstromSettings> { keys([]) }
   package static var variantKeys: Section<MaelstromSettings> { keys([]) }
 
@@ -103,7 +107,7 @@ extension MaelstromSettings: ProcessSettings {
 
   private var programs: [Program] { nodes.indices.map { overrides[$0] ?? program } + variants }
 
-  package var obstacle: String? {
+  package var unmetRequirement: String? {
     MachineImage(name: "", hosts: [], mounts: programs.flatMap(\.mounts).map { .init($0, at: $0) }).missingMount
       .map { "\($0) does not exist and cannot be mounted" }
   }
@@ -184,7 +188,7 @@ extension MaelstromSettings: ProcessSettings {
 
   package func check(_ trigger: FaultTrigger, _ field: Field) throws(ScenarioError) {
     if isRealTime {
-      throw field.keyError("a process that runs in real time cannot be halted by a trigger; remove it")
+      throw field.keyError("a process that runs in real time cannot be halted by a trigger; remove the trigger")
     }
     try trigger.check(field, commands: trigger.nodes.map { (overrides[$0.index] ?? program).command.arguments })
   }

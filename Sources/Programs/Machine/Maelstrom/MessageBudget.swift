@@ -2,18 +2,22 @@ import FaultlinePrimitives
 
 /// Detects a message storm, in which nodes respond to each other with ever more messages and the run never ends.
 ///
-/// Each message that a node sends in reaction to another node or a service costs one unit. Elapsed time, client
-/// requests and unsolicited messages refill the budget by enough for an acknowledged flood over all links.
+/// Each message that a node sends in reaction to another node or a service uses one unit of a budget. The budget is
+/// refilled as time passes, and by client requests and unsolicited messages. Each refill is large enough to send
+/// and acknowledge a message on every link.
 struct MessageBudget: Sendable {
   static let invariant: StaticString = "no-message-storm"
 
-  /// The initial budget. Elapsed time refills this many units per second, up to the initial budget.
+  /// The initial budget, in messages. It is also the refill rate per second, and the level at which refilling
+  /// stops.
   private static let base: Int64 = 20_000
-  /// The maximum balance, which bounds the real time needed to detect a storm after a long quiet period.
+  /// The maximum message budget that can accumulate. Without this cap, a long quiet period would build up so much
+  /// budget that detecting a later message storm would take too much real time.
   private static let maxBalance: Int64 = 200_000
 
-  /// The maximum number of unsolicited messages per window, which detects timer-driven storms. The window is longer
-  /// than an instant, because virtual time passes while a program writes.
+  /// The maximum number of unsolicited messages in one time window. This limit detects message storms driven by
+  /// timers. Messages are counted over a window rather than at a single instant, because virtual time advances
+  /// while a program writes them.
   private static let maxPerWindow = 50_000
   private static let window = Nanoseconds.milliseconds(100)
 
@@ -21,14 +25,16 @@ struct MessageBudget: Sendable {
   private var unsolicited = (count: 0, since: Instant.zero)
   private var balance = Self.base
   private var refilledAt = Instant.zero
-  /// The number of reactions per message type since the balance was last at or above the initial budget.
+  /// The number of messages sent in response to other messages since the remaining budget fell below `base`, keyed
+  /// by message type.
   private var reactions: [String: Int] = [:]
 
   init(nodes: Int) { self.nodes = Int64(nodes) }
 
   mutating func noteRequest() { add(4 * nodes * nodes) }
 
-  /// Counts an unsolicited message. Returns a description of the storm if the window's limit is reached.
+  /// Counts a message that a node sent on its own initiative, rather than in response to another message. If the
+  /// count in the current time window reaches `maxPerWindow`, returns a description of the message storm.
   mutating func noteUnsolicitedMessage(ofType type: String, at now: Instant) -> String? {
     add(4)
     if now - unsolicited.since >= Self.window { unsolicited = (0, now) }
@@ -41,7 +47,8 @@ struct MessageBudget: Sendable {
 
   private mutating func add(_ units: Int64) { balance = min(Self.maxBalance, balance + units) }
 
-  /// Counts a message sent in reaction to another. Returns a description of the storm if it exhausts the budget.
+  /// Counts a message that a node sent in reaction to another message. If this exhausts the message budget, returns
+  /// a description of the message storm; otherwise returns nil.
   mutating func noteReaction(ofType type: String, at now: Instant) -> String? {
     let earned = (now - refilledAt).count / (1_000_000_000 / Self.base)
     if earned > 0 {

@@ -5,12 +5,13 @@ import FaultlineScenarios
 /// The client-visible state of a set, counter or log collection that every node replicates. Replicas may differ
 /// temporarily, but must converge once updates stop.
 struct ReplicatedValue: Sendable {
-  /// Bounds on the time at which a change reached a node. A read shows only that it arrived since the previous
-  /// read, while the node's incoming messages give the exact time.
+  /// Bounds on the time at which a change reached a node. A read shows only that the change arrived at some time
+  /// after the previous read, whereas the node's incoming messages reveal the exact time.
   private struct Arrival: Sendable {
-    /// The send time of the last read that did not return the change.
+    /// The time at which the client sent the last read whose response did not yet include the change.
     var missedAt = Instant.zero
-    /// The arrival time of the first message that contained the value after `missedAt`.
+    /// The first time after `missedAt` at which the node received a message containing the value, or nil if it
+    /// received none.
     var receivedAt: Instant?
   }
 
@@ -18,14 +19,14 @@ struct ReplicatedValue: Sendable {
     let value: Int64
     let begunAt: Instant
     var end: (kind: OutcomeKind, at: Instant)?
-    /// The time since which each node's reads have returned the change, or nil if they do not.
+    /// For each node, the time at which the change became visible to reads, or nil if it is not visible.
     var knownAt: [Instant?]
-    /// The bounds on the change's arrival time at each node.
+    /// For each node, the earliest and latest time at which the change may have arrived.
     var arrivals: [Arrival]
-    /// The time at which the request reached a node, or nil if it has not.
-    var takenAt: Instant?
+    /// The time at which the client's request first reached a node, or nil if it has not arrived.
+    var firstReceivedAt: Instant?
 
-    /// The change's propagation record, which starts when the client receives the response.
+    /// A record of how the change propagated to the nodes, measured from when the client received the response.
     var spread: Spread {
       var spread = Spread(number: UInt64(value), begunAt: end?.at ?? begunAt, nodes: knownAt.count)
       spread.isAcknowledged = end?.kind == .ok
@@ -35,15 +36,16 @@ struct ReplicatedValue: Sendable {
   }
 
   /// The ID of a counter's single `Spread`, which tracks whether each node has the final value.
-  static let sumNumber = UInt64.max
+  static let counterSpreadID = UInt64.max
 
   private let isCounter: Bool
   private var changes: [Change] = []
   /// Indices into `changes`, keyed by request ID and by set element or log message.
   private var changeIndices: (byRequest: [UInt64: Int], byValue: [Int64: Int]) = ([:], [:])
-  /// The send time of each node's latest completed read. Responses can arrive out of order.
+  /// For each node, the time at which its latest completed read was sent. It is tracked because responses can
+  /// arrive out of order.
   private var lastRequestedAt: [Instant]
-  /// The counter value last read from each node, and the time since which it is unchanged.
+  /// The counter value last read from each node, and the time at which that value was first read.
   private var sums: [(value: Int64, since: Instant, missedAt: Instant)?]
 
   init(nodes: Int, isCounter: Bool) {
@@ -72,7 +74,7 @@ struct ReplicatedValue: Sendable {
       return
     }
     changes[index].arrivals[node].receivedAt = now
-    if changes[index].takenAt == nil { changes[index].takenAt = now }
+    if changes[index].firstReceivedAt == nil { changes[index].firstReceivedAt = now }
   }
 
   /// The nodes that never responded to a read of the whole value.
@@ -111,23 +113,23 @@ struct ReplicatedValue: Sendable {
     }
   }
 
-  /// Records that a node returned a log message.
+  /// Records that a node returned the message `value` in response to a log poll.
   private mutating func recordRead(_ value: Int64, on node: Int, at now: Instant) {
     if let index = changeIndices.byValue[value], changes[index].knownAt[node] == nil {
       changes[index].knownAt[node] = now
     }
   }
 
-  /// The range of valid final sums, given that unacknowledged changes may be missing.
+  /// The range of valid final counter values, given that unacknowledged changes may not have taken effect.
   private var possibleSums: ClosedRange<Int64> {
     let certain = changes.filter { $0.end?.kind == .ok }.reduce(0) { $0 + $1.value }
     let uncertain = changes.filter { $0.end?.kind ?? .info == .info }.map(\.value)
     return uncertain.reduce(certain) { $0 + min($1, 0) }...uncertain.reduce(certain) { $0 + max($1, 0) }
   }
 
-  /// Measures the time from each change's arrival at its first node to its arrival at the last live node. If no
-  /// message reveals an arrival, the first read that returned the change is used, and the result includes the
-  /// uncertainty.
+  /// Measures how long each change takes to spread from the first node to all live nodes. If the messages do not
+  /// show when a change reached a node, uses the time of the first read that returned the change, and reports the
+  /// resulting uncertainty.
   func spreadTime(to live: [Int], until end: Instant) -> Figures {
     let byReads = Figures.spreadTime(spreads, live, until: end)
     var times: [(minimum: Nanoseconds, maximum: Nanoseconds)] = []
@@ -136,7 +138,7 @@ struct ReplicatedValue: Sendable {
       times.append((min(maximum, max(.zero, missed - spread.begunAt)), maximum))
     }
     for change in changes where !isCounter && !live.isEmpty && live.allSatisfy({ change.knownAt[$0] != nil }) {
-      let start = change.takenAt ?? change.begunAt
+      let start = change.firstReceivedAt ?? change.begunAt
       let earliest = live.map { change.arrivals[$0].receivedAt ?? change.arrivals[$0].missedAt }.reduce(start, max)
       let latest = live.compactMap { change.arrivals[$0].receivedAt ?? change.knownAt[$0] }.reduce(earliest, max)
       times.append((earliest - start, latest - start))
@@ -152,7 +154,7 @@ struct ReplicatedValue: Sendable {
     guard isCounter, !changes.isEmpty else { return changes.map(\.spread) }
     let final = possibleSums
     let last = changes.map { $0.end?.at ?? $0.begunAt }.max()!
-    var spread = Spread(number: Self.sumNumber, begunAt: last, nodes: sums.count)
+    var spread = Spread(number: Self.counterSpreadID, begunAt: last, nodes: sums.count)
     spread.isAcknowledged = true
     spread.knownAt = sums.map { $0.flatMap { final.contains($0.value) ? max($0.since, last) : nil } }
     return [spread]

@@ -2,11 +2,11 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineWorkloads
 
-/// Ensures that old data is read after each restart. If clients overwrote every key first, data loss would go
-/// undetected.
+/// Ensures that previously written data is read back after each server restart. If clients overwrote every key
+/// first, data loss would go undetected.
 ///
-/// The witness is the key with the last acknowledged write, which is the most likely one to be lost. Until it has been read after
-/// the restart, clients read it instead of overwriting it.
+/// The witness is the key with the last acknowledged write, which is the write most likely to be lost. After a
+/// restart, writes to that key are replaced with reads until one read succeeds.
 struct LossWitness {
   private var lastWritten: Value?
   private var lastWrittenBeforeCrash: Value?
@@ -28,7 +28,8 @@ struct LossWitness {
     }
   }
 
-  /// Returns the read to send instead of `operation`, or nil if the operation can be sent unchanged.
+  /// Returns a read to send in place of `operation` if the operation would overwrite a key that has yet to be
+  /// checked for data loss. Returns nil if the operation can be sent unchanged.
   func replacement(for operation: Operation) -> Operation? {
     guard let key = unread?.key, operation.key == key, Self.overwrites(operation) else { return nil }
     var read = Operation(.get, key: key)

@@ -5,15 +5,17 @@ import FaultlineScenarios
 /// Determines whether a node has recovered, based on its process, readiness and health check.
 struct NodeRecoveryCheck {
   private static let minStableTime = Nanoseconds.seconds(10)
-  /// The number of exits without a fault that counts as a crash loop if the node is still unstable at the deadline.
+  /// The number of crashes that indicates a crash loop on an unstable node. Only crashes that occur after all
+  /// faults have healed are counted.
   private static let crashLoopThreshold = 2
 
   let host: MachineHost
-  /// The exits of this node after which it was restarted.
+  /// The process exits on this node that were followed by a restart.
   let exits: [ProcessExit]
   let scenario: Scenario
   let context: SettleContext
-  /// Returns the behavior without faults. The first call costs a run, so only ambiguous cases use it.
+  /// Returns the system's behavior in a fault-free baseline run. The first call runs a full simulation, so call it
+  /// only in ambiguous cases.
   let baseline: () -> BaselineBehavior?
 
   /// Returns the reason why the node has not recovered, or nil if it has.
@@ -52,14 +54,15 @@ struct NodeRecoveryCheck {
     return "it did not listen on any port, although it does without faults"
   }
 
-  /// Whether an exit is a crash. Exit code 0 counts if the node runs longer than that without faults.
+  /// Returns whether a process exit counts as a crash. Even a successful exit counts as one if the same node keeps
+  /// running much longer in the fault-free baseline run.
   private func isCrash(_ exit: ProcessExit) -> Bool {
     guard exit.reason == .workDone, let baseline = baseline() else { return exit.reason == .failure }
     return exit.uptime < baseline.duration / 2 && !baseline.restartedJobs.contains(host.index)
   }
 
-  /// Returns a failure unless a crashed server is stable again, which requires it to run twice as long as before its
-  /// last exit.
+  /// Returns a crash loop failure, or nil if the server is stable. A server that crashed after the faults healed
+  /// must stay up for `minStableTime` and for twice its previous uptime.
   private func crashLoop(at now: Instant) -> SettleReport.Failure? {
     guard let last = exits.last, isCrash(last) else { return nil }
     let crashes = exits.count { $0.at > context.healedAt && isCrash($0) }

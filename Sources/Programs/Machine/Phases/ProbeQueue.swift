@@ -21,7 +21,7 @@ struct Route: Hashable {
 /// Sends probes one at a time, retrying each until it succeeds or the deadline passes.
 struct ProbeQueue {
   struct Entry {
-    /// The subject that is reported as not recovered if all attempts fail.
+    /// The server, key or operation kind that is reported as not recovered if all attempts fail.
     let subject: ServiceLedger.Subject
     /// The routes to try, in round-robin order.
     let routes: [Route]
@@ -31,14 +31,16 @@ struct ProbeQueue {
     let make: (_ attempt: Int) -> (number: UInt64, operation: Operation)?
   }
 
-  /// The minimum timeout for a final read. The read can be large, and a drain that times out makes the run
-  /// inconclusive.
+  /// The minimum timeout for a final read. The timeout is generous because the response can be large, and because
+  /// the run is inconclusive if draining a queue times out.
   private static let minReadTimeout = Nanoseconds.seconds(10)
-  /// The minimum number of attempts per route. A single failure may be due to a lost packet or a stale connection.
+  /// The minimum number of attempts per route. More than one is needed because a single failure may be due to a
+  /// lost packet or a stale connection.
   private static let minAttempts = 2
-  /// The number of failed entries after which a route's remaining entries are dropped.
+  /// The number of failed probes on a route after which its remaining probes are skipped.
   private static let maxFailuresPerRoute = 3
-  /// The maximum number of times per run that a no-op write is retried immediately with another write.
+  /// The maximum number of times per run that a probe is immediately retried with a different write because its
+  /// write changed nothing.
   private static let maxNoOps = 200
 
   private let hosts: [MachineHost]
@@ -64,7 +66,8 @@ struct ProbeQueue {
 
   mutating func append(_ more: [Entry]) { entries += more }
 
-  /// Handles the last probe's outcome and sends the next probe. Returns true once all entries are done.
+  /// Handles the outcome of the previous probe and sends the next one. Returns true once every entry in the queue
+  /// has been processed.
   mutating func advance(_ simulation: inout MachineSimulation, _ settling: RetrySchedule) -> Bool {
     let now = simulation.now
     if let (probe, sentAt) = inFlight {
@@ -79,14 +82,14 @@ struct ProbeQueue {
         continue
       }
       // Thousands of final reads can exceed the settle limit, so each gets its own deadline.
-      let own = schedule ?? (entry.checksRoute ? settling : settling.restarted(at: now))
-      schedule = own
+      let entrySchedule = schedule ?? (entry.checksRoute ? settling : settling.restarted(at: now))
+      schedule = entrySchedule
       let route = entry.routes[attempts % entry.routes.count]
       made.operation.server = route.server.map { hosts[$0].name }
       let minimum = entry.isFinalRead ? Self.minReadTimeout : .zero
       let probe = Probe(
         request: RequestID(made.number), operation: made.operation,
-        timeout: max(timeout, minimum, own.backoff(at: now)),
+        timeout: max(timeout, minimum, entrySchedule.backoff(at: now)),
         reconnects: reconnected.insert(route.client).inserted)
       inFlight = (probe, now)
       hosts[route.client].probe = probe
@@ -98,7 +101,7 @@ struct ProbeQueue {
 
   private mutating func take(_ outcome: Outcome, of probe: Probe, sentAt: Instant, now: Instant) {
     guard let entry = entries.first, let schedule else {
-      preconditionFailure("a probe must belong to the first entry")
+      preconditionFailure("a probe completed, but the probe queue has no active entry")
     }
     if ServiceLedger.isNoOp(probe.operation, outcome), noOps < Self.maxNoOps { return noOps += 1 }
     let awaitsLock =

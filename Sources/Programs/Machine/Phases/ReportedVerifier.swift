@@ -2,19 +2,23 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
 
-/// The verifier for clients that choose their own operations. It cannot send probes, so it keeps the clients
-/// running until every server, key and operation kind that they use has succeeded again.
+/// Verifies recovery when clients choose their own operations. Probes cannot be sent through such clients, so the
+/// verifier keeps them running until an operation has succeeded again for every server, key and operation kind that
+/// they use.
 final class ReportedVerifier: ServiceVerifier {
-  /// The number of successes elsewhere after which a server or key is considered no longer in use.
+  /// The threshold for deciding that the clients no longer use a server or key: this many operations must have
+  /// succeeded on other servers or keys in the meantime.
   private static let successesUntilUnused = 100
-  /// The number of operations before throttling starts. A client can retry thousands of times per second, so it
-  /// then runs in bursts with increasing pauses.
+  /// The number of operations allowed in the settle phase before clients are throttled. Throttling is needed
+  /// because clients can retry thousands of times per second. Throttled clients run in bursts, with increasing
+  /// pauses in between.
   private static let unthrottledOperations = 300
   private static let operationsInBurst = 30
 
   private let hosts: [MachineHost]
   private let clients: ArraySlice<MachineHost>
-  /// The subjects not yet known to have recovered, or nil before the first call to `settle`.
+  /// The servers, keys and operation kinds not yet known to have recovered, or nil before the first call to
+  /// `settle`.
   private var unproven: [ServiceLedger.Subject]?
   /// The operations that have been in flight since the settle phase began.
   private var inFlight: [RequestID] = []
@@ -80,8 +84,8 @@ final class ReportedVerifier: ServiceVerifier {
     !WaitAnalysis(hosts).halfOpenConnections(of: hosts[client]).isEmpty
   }
 
-  /// Returns the recovery failure for a subject, or nil if the clients stopped trying long before the deadline. In
-  /// that case the run lacks evidence but shows no violation.
+  /// Returns the failure to report for a `subject` that did not recover. Returns nil if the clients stopped sending
+  /// requests for it long before the deadline, because it may then have recovered unnoticed.
   private func failure(of subject: ServiceLedger.Subject, _ context: SettleContext) -> SettleReport.Failure? {
     let schedule = context.schedule
     guard let last = ledger[subject].failure, last.invokedAt - schedule.start >= schedule.limit / 2 else {

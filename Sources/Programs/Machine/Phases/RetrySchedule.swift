@@ -1,16 +1,18 @@
 import FaultlinePrimitives
 
-/// A time limit with exponential backoff, so that minutes of waiting for a dead system take only a few dozen attempts.
+/// A retry schedule with a time limit and exponential backoff, so that waiting minutes for an unresponsive system
+/// takes only a few dozen attempts.
 struct RetrySchedule {
   private static let minPause = Nanoseconds.milliseconds(50)
   private static let maxBackoff = Nanoseconds.seconds(30)
-  /// The number of attempts within the bound of `recovers`.
+  /// The number of retries to spread evenly over the time limit of the `recovers` expectation. It determines how
+  /// precisely the recovery time is measured.
   private static let measuringAttempts: Int64 = 40
 
   private(set) var start: Instant
   let limit: Nanoseconds
-  /// The time bound of the `recovers` expectation. Backoff starts only afterward, because it would distort the
-  /// measured recovery time.
+  /// The time limit of the `recovers` expectation. Retries back off only after this time has passed, because longer
+  /// pauses between attempts would inflate the measured recovery time.
   var measuredTime = Nanoseconds.zero
 
   func isOver(at now: Instant) -> Bool { now - start >= limit }
@@ -19,7 +21,8 @@ struct RetrySchedule {
     now - start <= measuredTime ? .zero : min((now - start) / 2, Self.maxBackoff)
   }
 
-  /// Returns the time of the next retry after a failure. One attempt starts exactly at the deadline.
+  /// Returns the time of the next retry after a failure. The delay is shortened if necessary so that an attempt
+  /// starts exactly at the deadline.
   func nextAttempt(after now: Instant) -> Instant {
     guard !isOver(at: now) else { return now + Self.minPause }
     let pause = max(Self.minPause, measuredTime / Self.measuringAttempts, backoff(at: now))

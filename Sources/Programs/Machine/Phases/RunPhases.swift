@@ -24,7 +24,7 @@ final class RunPhases {
     case settling(SettleContext), verifying(SettleContext)
     /// Waits until restarted nodes have run for a while, because a server can fail soon after it has recovered.
     case observing(SettleContext, until: Instant)
-    /// Checks the nodes again, because one may have crashed during verification.
+    /// The nodes are being checked a second time, because one of them may have crashed during verification.
     case confirming(SettleContext)
     case complete
   }
@@ -33,11 +33,12 @@ final class RunPhases {
   private static let minInterval = Nanoseconds.milliseconds(10)
   private static let maxInterval = Nanoseconds.milliseconds(250)
   private static let pollsInElapsedTime: Int64 = 100
-  /// The settle limit for real-time runs, in which the default limit would take minutes.
+  /// The time limit of the settle phase in real-time runs, where the default limit would take minutes.
   private static let realTimeLimit = Nanoseconds.seconds(10)
-  /// The time limit for retrying interrupted actions. A command that already took effect may fail on every retry.
+  /// The time limit for retrying interrupted actions. A limit is needed because a command that already took effect
+  /// may fail on every retry.
   private static let actionRetryTimeout = Nanoseconds.seconds(30)
-  /// How long a restarted node must run before the last check.
+  /// The minimum uptime of a restarted node before the final recovery check.
   private static let minUptime = Nanoseconds.seconds(5)
 
   private let scenario: Scenario
@@ -63,7 +64,7 @@ final class RunPhases {
   private var ledger: ServiceLedger { hosts[0].ledger }
   private var lifecycle: ClusterLifecycle { hosts[0].lifecycle }
 
-  /// Whether an operation completed since the last call to `advance`, which can then send the next one immediately.
+  /// Whether a client operation completed since the last call to `advance`. If so, the next probe can be sent.
   var hasNewCompletions: Bool { if case .faults = phase { false } else { ledger.completions != seenCompletions } }
 
   /// Advances the phases and extends the run if needed. Called between events, when the run reaches its current end
@@ -130,7 +131,8 @@ final class RunPhases {
     return false
   }
 
-  /// Whether all generated operations have completed. Each has a timeout, so this wait needs no deadline.
+  /// Whether all generated operations have completed. Callers can wait for this without a deadline, because each
+  /// operation has its own timeout.
   private func haveOperationsEnded(at now: Instant) -> Bool {
     guard let workload = scenario.workload, workload.isGenerated,
       let oldest = ledger.open.values.min(by: { ($0.invokedAt, $0.client) < ($1.invokedAt, $1.client) })

@@ -8,8 +8,8 @@ final class ServiceLedger {
   /// A class of operations that can fail independently of other classes.
   struct Kind: Hashable {
     let function: Function
-    /// Whether the operation is a transaction with a write. A system that rejects all writes still commits
-    /// read-only transactions.
+    /// Whether the operation is a transaction that includes a write. Such transactions are tracked separately,
+    /// because a system that rejects all writes can still commit read-only transactions.
     let isWritingTransaction: Bool
 
     init(_ operation: Operation) {
@@ -35,7 +35,7 @@ final class ServiceLedger {
       }
     }
 
-    /// A noun phrase that follows "no" in messages, such as `operation on n2`.
+    /// A description for failure messages, such as `operation on n2`. Messages prefix it with "no".
     var phrase: String {
       switch self {
       case .cluster: "operation"
@@ -52,13 +52,13 @@ final class ServiceLedger {
     let client: Int
     let invokedAt: Instant
     var outcome: Outcome?
-    /// The ledger's total success count when the attempt completed.
+    /// The total number of successful operations that had been recorded when this attempt completed.
     var successesBefore = 0
 
     var server: String? { outcome?.server ?? operation.server }
   }
 
-  /// The most recently invoked success and failure of a subject.
+  /// The most recently invoked successful operation and failed operation for one server, key or operation kind.
   struct SubjectStatus {
     var success: Attempt?
     var failure: Attempt?
@@ -72,10 +72,11 @@ final class ServiceLedger {
 
   private let workload: (any Workload)?
   private var statuses: [Subject: SubjectStatus] = [:]
-  /// All subjects, in order of first use.
+  /// All tracked servers, keys and operation kinds, in order of first use.
   private var subjects: [Subject] = []
-  /// The operation kinds that a server accepted while another server did too. Only these must work on that server
-  /// again, because a demoted primary is right to reject writes.
+  /// The (operation kind, server) pairs that must work again after the faults end. A kind is included only if
+  /// several servers accepted it during the same period. Other kinds may recover on a different server, because a
+  /// demoted primary may legitimately reject writes.
   private var sharedKinds: Set<Subject> = []
   private(set) var open: [RequestID: Attempt] = [:]
   private(set) var successes = 0
@@ -93,9 +94,11 @@ final class ServiceLedger {
 
   subscript(subject: Subject) -> SubjectStatus { statuses[subject] ?? SubjectStatus() }
 
-  /// Returns the subjects that have not succeeded since the heal or their last failure, whichever is later. Clients
-  /// do not revisit every key, so a key is included only if it failed after the heal, or if its operation kind is
-  /// unproven as a whole.
+  /// Returns the servers, keys and operation kinds that have not yet shown recovery. To show recovery, a subject
+  /// needs a successful operation after both `heal` and its own last failure.
+  ///
+  /// Clients do not revisit every key. A key is therefore included only if an operation on it failed after `heal`,
+  /// or if that kind of operation has not recovered on any key.
   func unproven(since heal: Instant) -> [Subject] {
     subjects.filter { subject in
       switch subject {
@@ -117,12 +120,14 @@ final class ServiceLedger {
     return Self.isLockTaken(operation, outcome)
   }
 
-  /// Whether the server reported that another client holds the lock. That shows a live server, but not a working lock.
+  /// Whether the server reported that another client holds the lock. Such a response proves that the server is up,
+  /// but not that the lock can be acquired.
   static func isLockTaken(_ operation: Operation, _ outcome: Outcome) -> Bool {
     operation.function == .acquire && outcome.kind == .fail && outcome.error?.hasPrefix("conflict") == true
   }
 
-  /// Whether a write had nothing to change, and so does not show that the system accepts writes.
+  /// Whether the operation is a write that had nothing to change. Such a write does not prove that the system
+  /// accepts writes.
   static func isNoOp(_ operation: Operation, _ outcome: Outcome) -> Bool {
     let isRefusedTransfer = operation.function == .transfer && outcome.value == .truth(false)
     return outcome.kind == .ok && (isRefusedTransfer || operation.function == .addAmount && operation.value == 0)
@@ -162,7 +167,8 @@ final class ServiceLedger {
     }
   }
 
-  /// Detects that successes alternate between `server` and another server, neither of which has failed so far.
+  /// Records in `sharedKinds` that `server` and another server both serve operations of this kind. This applies if
+  /// the previous success was on the other server, and such operations have succeeded and never failed on both.
   private func recordSharing(of kind: Kind, by server: String) {
     guard kind.function != .test, let previous = self[.kind(kind)].success?.server, previous != server else {
       return

@@ -24,8 +24,8 @@ struct WaitAnalysis {
     }
   }
 
-  /// One description per host with a half-open connection, such as `app has a connection to db:6379 that the peer
-  /// no longer has (python3 waits in recvfrom)`.
+  /// A description of each host that has a half-open connection, such as `app has a connection to db:6379 that the
+  /// peer no longer has (python3 waits in recvfrom)`.
   var halfOpen: [String] {
     hosts.compactMap { host in
       halfOpenConnections(of: host).first.map { peer in

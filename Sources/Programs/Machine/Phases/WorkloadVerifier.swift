@@ -8,22 +8,23 @@ import FaultlineWorkloads
 protocol ServiceVerifier: AnyObject {
   func settle(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool
   func verify(_ simulation: inout MachineSimulation, _ context: SettleContext) -> Bool
-  /// Makes the next calls of `verify` check once more that each server responds.
+  /// Queues a probe for each server, so that subsequent calls to `verify` check that it still responds.
   func probeServers()
 }
 
 /// The verifier for generated workloads. It probes each server, reads all data through each server, and then probes
-/// the operation kinds and keys that have not succeeded since the heal. Writes follow the final reads, because they
-/// could hide data loss, and are then read back.
+/// the operation kinds and keys that have not succeeded since the faults healed. Write probes could hide data loss,
+/// so they run after the final reads and are then read back.
 final class WorkloadVerifier: ServiceVerifier {
   private enum Stage { case new, probingServers, waitingToRead(until: Instant), reading, probingWrites, done }
 
-  /// The maximum number of generated operations to scan for one with a given function and key.
+  /// The maximum number of generated operations to examine when searching for an operation with a given function
+  /// and key.
   private static let searchLength: UInt64 = 20_000
-  /// The minimum operation count used to derive final reads. Some workloads produce their full set of reads only
-  /// after a few operations.
+  /// The minimum number of operations assumed when generating a workload's final reads. A minimum is needed because
+  /// some workloads produce their full set of final reads only after a few operations.
   private static let minOperations: UInt64 = 8
-  /// The maximum number of probes for keys that have not failed since the heal.
+  /// The maximum number of recovery probes to spend on keys that have had no failures since the faults healed.
   private static let maxUntriedKeys = 16
 
   private let scenario: Scenario
@@ -90,7 +91,8 @@ final class WorkloadVerifier: ServiceVerifier {
     }
   }
 
-  /// Returns the next unused workload operation that matches, which preserves the uniqueness of written values.
+  /// Returns the next unused workload operation that satisfies `matches`. Operations are never reused, so that
+  /// written values stay unique.
   private func generate(where matches: (Operation) -> Bool) -> (number: UInt64, operation: Operation)? {
     for number in ledger.nextNumber..<(ledger.nextNumber + Self.searchLength) {
       let operation = generator.request(number: number, choices: choices)
@@ -134,8 +136,8 @@ final class WorkloadVerifier: ServiceVerifier {
     return false
   }
 
-  /// The delay before the final reads. Some checkers allow earlier reads to be stale but require the first final
-  /// reads to be complete.
+  /// How long to wait for replication before the final reads start. The wait is needed because some checkers
+  /// tolerate stale reads during the workload, but require even the first final read to return all data.
   private var replicationPause: Nanoseconds {
     let isReplicated = scenario.cluster.nodes.count > 1
     return isReplicated && !reads.isEmpty && !(workload is Register)

@@ -89,7 +89,8 @@ enum BuiltInClient: String, CaseIterable, Sendable {
     }
   }
 
-  /// The command that starts the client. Clients without dependencies pass `-S`, which makes Python start faster.
+  /// The command that starts the client. Clients that need no third-party packages run with `python3 -S`, which
+  /// starts faster.
   var command: ServerCommand {
     .list(["python3"] + ([.etcd, .http, .nats].contains(self) ? ["-S"] : []) + ["client.py", rawValue])
   }

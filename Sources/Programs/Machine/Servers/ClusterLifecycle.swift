@@ -34,14 +34,14 @@ final class ClusterLifecycle {
   private(set) var template: TemplateRun?
   /// The `depends_on` conditions of each node that has not started yet.
   private var dependencies: [Int: [(node: Int, condition: ServerSettings.Program.Condition)]] = [:]
-  /// The jobs that completed at least once. They count as ready while they restart.
+  /// The nodes whose one-off job completed at least once. These nodes count as ready while they restart.
   private var settled: Set<Int> = []
   private var jobs: Set<Int> = []
 
   /// Creates the lifecycle of a cluster that is ready immediately.
   init() {}
 
-  /// Creates the startup stages from the settings. The hosts own this object, so it does not retain them.
+  /// Creates the startup stages from the settings. This object does not retain `hosts`, because they own it.
   init(_ settings: ServerSettings, hosts: [MachineHost], template: TemplateRun?) {
     self.hosts = hosts.map(Unmanaged.passUnretained)
     guard settings.hasStartUp || template != nil else { return }
@@ -84,7 +84,7 @@ final class ClusterLifecycle {
     }
   }
 
-  /// Whether another node waits for `node` to finish.
+  /// Returns whether `node` is a one-time job, meaning that another node waits for it to finish.
   func isJob(_ node: Int) -> Bool { jobs.contains(node) }
 
   /// The reasons why the run is inconclusive, one sentence each.
@@ -93,7 +93,8 @@ final class ClusterLifecycle {
     return template?.inconclusiveReasons ?? (isOver ? ["all nodes had finished before the end of the run"] : [])
   }
 
-  /// Marks a job as completed and advances startup immediately, because the job's exit ends the host's step.
+  /// Marks a one-off job as completed and continues the cluster's startup. This must happen immediately, because
+  /// the host's simulation step ends when the job exits.
   func settle(_ job: MachineHost) {
     settled.insert(job.index)
     advanceStartup(job)
@@ -113,8 +114,8 @@ final class ClusterLifecycle {
     present(in: stage).allSatisfy { host($0).service == .ready || settled.contains($0) }
   }
 
-  /// Advances startup after each step of a host. The resulting events reach the simulation through that host's
-  /// observer.
+  /// Advances the cluster's startup after the host `current` has taken a step. Any resulting events are reported to
+  /// the simulation through that host's observer.
   func advanceStartup(_ current: MachineHost) {
     if !serving.contains(current.index), current.service == .ready { serving.insert(current.index) }
     guard !isReady, failure == nil else { return }
@@ -122,18 +123,21 @@ final class ClusterLifecycle {
     for node in dependencies.keys.sorted() where awaited(by: node) == nil {
       guard stages.first(where: { $0.nodes.contains(node) })?.state != .waiting else { continue }
       dependencies[node] = nil
-      current.observer.news.append(.wakes(node))
+      current.observer.notifications.append(.wakes(node))
     }
     guard let whole = stages.last, whole.state == .done else { return }
-    if !exchange(&isInitialized, with: true) { current.observer.news += present(in: whole).map { .wakes($0) } }
+    if !exchange(&isInitialized, with: true) {
+      current.observer.notifications += present(in: whole).map { .wakes($0) }
+    }
     guard isServing(whole), template?.prepare() ?? true else { return }
     isReady = true
     // Entry points and templates take the place of `setup`, and do not expect a power loss right afterward.
     for node in whole.nodes.map(host) where node.image?.container != nil || template != nil { node.disk?.syncAll() }
     current.note("the cluster is ready")
-    current.observer.news += hosts.indices.dropFirst(whole.nodes.count).map { .wakes($0) } + [.clusterIsReady]
+    current.observer.notifications +=
+      hosts.indices.dropFirst(whole.nodes.count).map { .wakes($0) } + [.clusterIsReady]
     // Wake the hosts so that they start scraping metrics and recording crash points.
-    current.observer.news += present(in: whole).map { .wakes($0) }
+    current.observer.notifications += present(in: whole).map { .wakes($0) }
     for index in whole.nodes { host(index).observer.awaitsCluster = false }
   }
 
@@ -155,7 +159,7 @@ final class ClusterLifecycle {
     switch stage.state {
     case .waiting where stage.after.allSatisfy { stages[$0].state == .done }:
       stages[index].state = .starting
-      observer.news += nodes.filter { dependencies[$0] == nil }.map { .wakes($0) }
+      observer.notifications += nodes.filter { dependencies[$0] == nil }.map { .wakes($0) }
     case .starting where isServing(stage):
       stages[index].state = .done
       guard let command = stage.job, let first = nodes.first else { break }
@@ -165,7 +169,7 @@ final class ClusterLifecycle {
         failure = error.map { "the cluster did not become ready: on \(host.name), the init command \($0)" }
       }
       host(first).tasks.append(task)
-      observer.news.append(.wakes(first))
+      observer.notifications.append(.wakes(first))
     default: return false
     }
     return true

@@ -78,7 +78,7 @@ final class CommandClient: HostRole {
       call.errors += errors.filter { !host.takeAssertion(in: $0) }
       if let end = call.process.end {
         if end.limit != nil || end.isMissingProgram {
-          throw host.failure(after: end, of: call.process, subject: "ran a command that ").ofClient
+          throw host.failure(after: end, of: call.process, subject: "ran a command that ").attributedToClient
         }
         let outcome = try call.command.outcome(
           of: call.operation, end, call.output, call.errors, readsLists: readsLists)

@@ -18,20 +18,21 @@ struct ContainerSettings: Hashable, Sendable {
   static var keys: [Key<Self>] {
     Key(
       "image", \Self.source, .image,
-      "A container image: a reference, or the path of an OCI directory, a `docker save` archive or a root directory."
+      "The container image to run: an image reference, or the path to an OCI layout, "
+        + "a `docker save` archive or a root file system."
     ).page("how-to/images.md")
     Key(
       "entrypoint", \Self.entrypoint, .list("a program and its arguments"),
-      "The program and arguments that precede `command`."
+      "The container's entry point, which receives `command` as its arguments."
     )
     .otherwise("from the image")
-    Key("user", \Self.user, .text, "The user that runs all commands in the image: `postgres` or `999:999`.")
+    Key("user", \Self.user, .text, "The user that the container runs as, such as `postgres` or `999:999`.")
       .otherwise("from the image")
-    Key("workdir", \Self.directory, .text, "The working directory of all commands in the image.").otherwise(
+    Key("workdir", \Self.directory, .text, "The working directory inside the container.").otherwise(
       "from the image")
     Key(
       "volumes", \Self.volumes, .volumes,
-      "Additional volumes to mount: `[/var/lib/app, \"logs:/logs\", \"./app.conf:/etc/app.conf:ro\"]`."
+      "Additional volumes to mount, such as `[/var/lib/app, \"logs:/logs\", \"./app.conf:/etc/app.conf:ro\"]`."
     ).written { !$0.volumes.isEmpty }.otherwise("none").page("how-to/images.md#files")
     Key("tmpfs", \Self.temporary, .list("absolute paths"), "Container directories that are kept in memory.")
       .written { !$0.temporary.isEmpty }.otherwise("none")
@@ -42,8 +43,9 @@ struct ContainerSettings: Hashable, Sendable {
   func command(_ given: ServerCommand?) -> ServerCommand? {
     guard let image else { return given }
     let first = entrypoint ?? image.entrypoint.map(\.escapingPlaceholders)
-    let words = first + (given?.words ?? (entrypoint == nil ? image.command.map(\.escapingPlaceholders) : []))
-    return words.isEmpty ? nil : .list(words)
+    let arguments =
+      first + (given?.arguments ?? (entrypoint == nil ? image.command.map(\.escapingPlaceholders) : []))
+    return arguments.isEmpty ? nil : .list(arguments)
   }
 
   mutating func makePortable(in base: String) {
@@ -53,8 +55,8 @@ struct ContainerSettings: Hashable, Sendable {
 }
 
 extension String {
-  /// Makes an absolute path relative, with a leading dot so that it cannot be mistaken for a name. Returns other
-  /// strings unchanged.
+  /// Converts an absolute path to a path relative to `base`, with a leading dot so that it cannot be mistaken for
+  /// an image or volume name. Returns other strings unchanged.
   func relative(to base: String) -> String {
     guard hasPrefix("/"), case let path = relativePath(self, from: base) else { return self }
     return path.hasPrefix(".") ? path : "./" + path

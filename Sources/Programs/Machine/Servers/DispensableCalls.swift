@@ -1,11 +1,12 @@
 import FaultlineProcesses
 
-/// Tracks the rejected system calls that a server is known not to need.
+/// Tracks the system calls that the simulator rejected but that a server is known to work without.
 ///
-/// Many servers try `io_uring_setup` at each start. If a recovery fails soon after that, the call is not the cause.
+/// For example, many servers try `io_uring_setup` each time they start. If such a server fails to recover soon
+/// afterward, the rejected call must not be blamed.
 struct DispensableCalls {
-  /// System calls that only probe for an optional feature. Others, such as `unshare`, have several uses, and a
-  /// later one may be essential.
+  /// System calls that programs make only to probe for an optional feature. Calls such as `unshare` are not listed
+  /// because they have several uses: a program that tolerates one failure may still depend on a later call.
   private static let probes: Set = ["io_uring_setup"]
 
   private var settings: ServerSettings.Program?
@@ -13,7 +14,8 @@ struct DispensableCalls {
   private var atEarlierStarts: Set<String> = []
   private var atThisStart: Set<String> = []
 
-  /// Records a server start. Changed settings reset the known calls, because another variant may need them.
+  /// Records a server start. If the settings changed, clears the recorded system calls, because the new variant may
+  /// need them.
   mutating func start(_ next: ServerSettings.Program) {
     atEarlierStarts = next == settings ? atEarlierStarts.union(atThisStart) : []
     atThisStart = []

@@ -18,7 +18,8 @@ final class LineClient: HostRole {
   private struct PendingCall {
     let request: RequestID
     let operation: Operation
-    /// The queueing deadline until the call is sent, and the response deadline afterward.
+    /// The call's current deadline. It limits the time in the queue until the call is sent, and then the wait for
+    /// the response.
     var deadline: Instant
     var argument: Value?
     var server = ""
@@ -44,8 +45,8 @@ final class LineClient: HostRole {
   /// Returns the client's default server, which it uses unless an operation specifies another.
   private func server(on host: MachineHost) -> String { settings.server(choice: UInt64(settings.number), on: host) }
 
-  /// The program's start time, shortly before its first operation so that connecting delays no operation. Removing
-  /// operations then does not change the timing of the others.
+  /// The client program's start time, shortly before the workload starts. Connecting in advance ensures that
+  /// removing the first operation does not change the timing of later operations.
   private var startAt: Instant { plan.start - min(.milliseconds(100), plan.start - .zero) }
 
   var deadline: Instant {
@@ -84,8 +85,8 @@ final class LineClient: HostRole {
     if settings.client.builtIn == nil, current?.probe == nil { host.ledger.report.replacedClients += 1 }
   }
 
-  /// Launches the client program. `first` is the server of the first operation, or nil for the client's default
-  /// server.
+  /// Launches the client program. `first` is the server to which the first operation is sent, or nil to use the
+  /// client's default server.
   private func start(for first: String? = nil, on host: MachineHost) throws {
     var program = settings.program
     var command = settings.client.command ?? .list([])
@@ -149,7 +150,7 @@ final class LineClient: HostRole {
     }
     guard let end = process.end else { return }
     let failure = host.failure(after: end, of: process)
-    guard let builtIn = settings.client.builtIn else { throw failure.ofClient }
+    guard let builtIn = settings.client.builtIn else { throw failure.attributedToClient }
     throw ProcessFailure(
       brokenClient: "\(failure.detail). The client `\(builtIn.rawValue)` needs \(builtIn.requirement)")
   }

@@ -3,31 +3,33 @@ import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineWorkloads
 
-/// The command for one function, and the patterns that map its output to an outcome.
+/// The command that performs one kind of client operation, and the patterns that map its output to an outcome.
 struct OperationCommand: Hashable, Sendable {
-  /// The functions that support a command, each with a description. A command may use the placeholders that its
-  /// description mentions.
+  /// The operations that a command can implement, with their descriptions. A command may use the placeholders that
+  /// its description mentions.
   static let purposes: [(function: Function, description: String)] = [
     (.get, "prints the value of `${key}`"),
     (.put, "sets `${key}` to `${value}`"),
     (.delete, "removes `${key}`"),
-    (.cas, "sets `${key}` to `${value}` if it is `${expected}`. It also needs `mismatch`"),
+    (.cas, "sets `${key}` to `${value}` if its current value is `${expected}`. Requires a `mismatch` pattern"),
     (.append, "appends `${value}` to the list `${key}`"),
     (.add, "adds `${value}` to the set `${key}`"),
-    (.generate, "prints a new identifier"),
-    (.test, "runs tests and must exit with 0"),
+    (.generate, "generates and prints a unique ID"),
+    (.test, "runs the tests. It must exit with code 0"),
   ]
   static let functions = purposes.map(\.function)
 
   var command = ServerCommand.text("")
   var ok: TextPattern?
   var fail: TextPattern?
-  /// The output pattern for a `get` of an absent key or a `cas` mismatch.
+  /// The pattern for command output that indicates that a `get` found no value or that a `cas` found a different
+  /// value than expected.
   var miss: TextPattern?
 
   var namesServer: Bool { command.line.contains("${server}") }
 
-  /// Extracts the failure message from a test runner's output, whose last line is usually only a count.
+  /// Extracts the failure message from a test runner's output. The last line alone is not enough, because it
+  /// usually contains only a count of tests.
   private static func reason(ofFailedTest output: [String]) -> String {
     let lines = output.map { $0.split(whereSeparator: \.isWhitespace).joined(separator: " ") }.filter {
       !$0.isEmpty
@@ -71,9 +73,9 @@ struct OperationCommand: Hashable, Sendable {
   }
 
   private static func integers(in response: String, readsLists: Bool) throws -> Value {
-    let words = response.split { $0.isWhitespace || $0 == "," }
-    let values = words.compactMap { Int64($0).map(Value.integer) }
-    guard values.count == words.count, readsLists || values.count <= 1 else {
+    let tokens = response.split { $0.isWhitespace || $0 == "," }
+    let values = tokens.compactMap { Int64($0).map(Value.integer) }
+    guard values.count == tokens.count, readsLists || values.count <= 1 else {
       throw ProcessFailure(
         violating: "output-is-valid",
         "ran `get`, which printed '\(response.prefix(200))'; expected \(readsLists ? "integers" : "an integer") or nothing. "

@@ -38,20 +38,20 @@ package struct PacketMessage: WireMessage {
 
   private static let maxSummaryLength = 1_900
 
-  private var words: [UInt64] {
+  private var headerWords: [UInt64] {
     let ends = [(packet.source, packet.timeToLive), (packet.destination, packet.typeOfService)]
     return ends.map { UInt64($1) << 48 | UInt64($0.ip) << 16 | UInt64($0.port) } + [packet.connection]
       + [packet.sequence, packet.acknowledged, packet.windowEnd].map { UInt64(bitPattern: $0) }
   }
 
   package func fold(into digest: inout Digest) {
-    for word in words { digest.fold(word) }
+    for word in headerWords { digest.fold(word) }
     digest.fold(bytes: packet.payload)
   }
 
   package func encode(into writer: inout WireWriter) {
     writer.write(kind)
-    for word in words { writer.write(word) }
+    for word in headerWords { writer.write(word) }
     writer.write(packet.payload)
   }
 

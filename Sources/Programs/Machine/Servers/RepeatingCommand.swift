@@ -13,7 +13,8 @@ final class RepeatingCommand {
     let isMissing: Bool
   }
 
-  /// The backoff rate: with `backsOff`, each failure increases the pause by 5%.
+  /// The divisor for the backoff increment. If `backsOff` is set, each failure lengthens the delay between attempts
+  /// by one twentieth (5%).
   private static let backoffDivisor: Int64 = 20
 
   private let command: ServerCommand
@@ -25,10 +26,10 @@ final class RepeatingCommand {
   private let timeout: Nanoseconds?
   private var process: (any HostedProcess)?
   private var output: [String] = []
-  /// The time at which the command next starts or, if it is running, is killed.
+  /// If the command is running, the time at which it will be killed. Otherwise, the time at which it next starts.
   private(set) var deadline: Instant
 
-  /// Creates a job that first runs at `start`. `values` defines additional placeholders.
+  /// Creates a repeating command that first runs at `start`. `values` defines additional placeholders.
   init(
     _ command: ServerCommand, _ values: [String: String] = [:], label: String? = nil,
     pause: Nanoseconds = .milliseconds(100), timeout: Nanoseconds? = nil, start: Instant = .zero
@@ -90,9 +91,9 @@ extension ProcessEnd {
   var isMissingProgram: Bool { self == .exited(126) || self == .exited(127) }
 }
 
-/// A task that runs an action's command or an `init` command.
+/// A task that runs an `init` command or the command of an operator action.
 final class CommandTask: HostTask {
-  /// The action's number, or nil for an `init` command.
+  /// The number that identifies the operator action, or nil for an `init` command.
   let action: UInt32?
   private let job: RepeatingCommand
   private let retries: Bool
@@ -132,7 +133,7 @@ extension MachineHost {
     case .run:
       let job = RepeatingCommand(step.command, values, label: "run", pause: .milliseconds(500))
       let task = CommandTask(job, action: order.number, retries: step.retries) {
-        $0.observer.news.append(.finished(order.number, failure: $1))
+        $0.observer.notifications.append(.finished(order.number, failure: $1))
       }
       return tasks.append(task)
     case .signal:
@@ -145,6 +146,6 @@ extension MachineHost {
       }
     case .stop, .start, .retire, .wait: preconditionFailure("the simulation must handle these steps itself")
     }
-    observer.news.append(.finished(order.number, failure: failure))
+    observer.notifications.append(.finished(order.number, failure: failure))
   }
 }

@@ -41,7 +41,7 @@ final class ReportingClient: HostRole {
     deadline = workload.start
   }
 
-  /// Kills the program in the next step of its host.
+  /// Requests that the client program be killed during the host's next step.
   func stop() {
     isStopped = true
     deadline = .zero
@@ -75,7 +75,7 @@ final class ReportingClient: HostRole {
       }
     }
     guard let end = process.end, end != .exited(0) else { return }
-    throw host.failure(after: end, of: process).ofClient
+    throw host.failure(after: end, of: process).attributedToClient
   }
 
   private func take(_ json: Value?, on host: MachineHost) throws(Unexpected) {
@@ -95,7 +95,7 @@ final class ReportingClient: HostRole {
       throw Unexpected(expected: "the type invoke, ok, fail or info")
     }
     guard let (request, function, _) = open.removeValue(forKey: thread) else {
-      throw Unexpected(expected: "a line of the type invoke before it")
+      throw Unexpected(expected: "a preceding line of type invoke")
     }
     let hasResult = kind == .ok && (function == .get || function == .listTransaction)
     guard !hasResult || json["value"] != nil else {
@@ -107,7 +107,8 @@ final class ReportingClient: HostRole {
     host.effects.append(.reply(request, host.secrets.masked(outcome)))
   }
 
-  /// Normalizes an empty list to null, because it is equivalent to an absent key.
+  /// Converts an empty list to null, because a key with an empty list is equivalent to an absent key. Other values
+  /// are returned unchanged.
   private static func value(_ json: Value) -> Value { json == .list([]) ? .null : json }
 
   private static func operation(_ json: Value) throws(Unexpected) -> Operation {

@@ -64,7 +64,7 @@ extension OperatorStep: AdministratorCommand {
 extension OperatorStep {
   fileprivate static func stopKeys() -> [Key<Self>] {
     [
-      Key("signal", \.signal, .word, "The signal that asks the server to stop, without `SIG`."),
+      Key("signal", \.signal, .word, "The signal used to stop the server, without the `SIG` prefix."),
       Key(
         "within", \.time, .positiveDuration, "The grace period after which a server that has not stopped is killed."
       ),
@@ -73,22 +73,25 @@ extension OperatorStep {
 
   fileprivate static func variantKey(_ context: FaultContext) -> Key<Self> {
     Key(
-      "variant", \.variant, .variant(context), "The variant in `cluster.variants` that the node runs from now on."
+      "variant", \.variant, .variant(context), "The variant in `cluster.variants` that the node switches to."
     )
     .otherwise("unchanged")
   }
 
-  /// Returns the scenario keys of a step. `isAlone` is false for an entry in `steps`, where `nodes` is optional.
+  /// Returns the scenario keys that configure an action of the given kind. `isAlone` is false if the action is an
+  /// entry in a `steps` list, in which case its `nodes` key is optional.
   fileprivate static func section(_ kind: Kind, _ context: FaultContext, isAlone: Bool) -> Section<Self> {
     let placeholders = Placeholders(nodes: context.hosts.nodes, extraNames: ["node", "node.ip"])
     let selector = Format<Selector>.selector(context, hasOtherSide: !isAlone).ofNodes(context, unless: kind == .run)
     let nodes = Key<Self>(
-      "nodes", \.hosts, selector, kind == .run ? "The nodes or clients that run the command." : "The target nodes.")
+      "nodes", \.hosts, selector,
+      kind == .run ? "The nodes or clients that run the command." : "The nodes that the action applies to.")
     let (explanation, keys): (String, [Key<Self>]) =
       switch kind {
       case .run:
         (
-          "Runs a command on nodes or clients, with their environment. The action fails unless it exits with 0.",
+          "Runs a command in the environment of the selected nodes or clients. "
+            + "The action fails if the exit code is nonzero.",
           [
             Key("command", \.command, placeholders.command, "The command to run.").required,
             Key("retry", \.retries, .flag, "Whether to retry the command every 500ms until it succeeds."),
@@ -96,9 +99,10 @@ extension OperatorStep {
         )
       case .signal:
         (
-          "Sends a signal to servers. After `TERM`, `INT`, `QUIT` or `KILL` they may exit, and then restart immediately.",
+          "Sends a signal to servers. A server that exits in response to `TERM`, `INT`, `QUIT` or `KILL` "
+            + "is restarted immediately.",
           [
-            Key("name", \.signal, .word, "The signal, such as `HUP` or `USR1`.").required,
+            Key("name", \.signal, .word, "The signal to send, such as `HUP` or `USR1`.").required,
             Key("process", \.process, .text, "The entry in the node's `processes` that receives the signal.")
               .otherwise("the server"),
           ]
@@ -107,12 +111,12 @@ extension OperatorStep {
         ("Stops servers gracefully and restarts them when the fault ends. Their machines stay up.", stopKeys())
       case .start:
         ("Starts `absent` or retired nodes. The action ends when they are ready.", [variantKey(context)])
-      case .retire, .wait: ("Shuts nodes down permanently. Clients and selectors skip them.", [])
+      case .retire, .wait: ("Shuts nodes down permanently. Clients and later faults no longer target them.", [])
       case .files:
         (
-          "Durably replaces files in `/data`.",
+          "Creates or replaces files in the nodes' `/data` directory and syncs them to disk.",
           [
-            Key("write", \.files, placeholders.files, "The file names and contents: `{server.conf: text}`.")
+            Key("write", \.files, placeholders.files, "The files to write, such as `{server.conf: text}`.")
               .required
           ]
         )
@@ -120,7 +124,8 @@ extension OperatorStep {
     return Section(explanation, Self(kind: kind)) { [isAlone ? nodes.required : nodes] + keys }
   }
 
-  /// Returns the format of a step: a map, or just a node selector if no other key is required.
+  /// Returns the scenario file format for one step of an action. A step is written as a map, which can be shortened
+  /// to a node selector if the step has no other required key.
   fileprivate static func format(_ kind: Kind, _ context: FaultContext, isAlone: Bool) -> Format<Self> {
     guard kind != .wait else {
       let duration = Format<Nanoseconds>.positiveDuration
@@ -161,7 +166,7 @@ extension OperatorStep {
         }
         let stops = steps.filter { $0.kind == .stop }
         guard stops.allSatisfy({ $0.signal == stops[0].signal && $0.time == stops[0].time }) else {
-          throw field.error("the steps stop servers in different ways; expected one `signal` and one `within`")
+          throw field.error("the steps stop servers in different ways; use the same `signal` and `within` in each")
         }
         return steps
       },
@@ -180,7 +185,7 @@ extension Format<Selector> {
   fileprivate func ofNodes(_ context: FaultContext, unless allowsClients: Bool = false) -> Format {
     checked { selector, field throws(ScenarioError) in
       guard !allowsClients, context.hosts.hasClients(selector) else { return }
-      throw field.mismatch(expected: "nodes: a client has no server")
+      throw field.mismatch(expected: "nodes, because clients do not run a server")
     }
   }
 }
@@ -193,7 +198,7 @@ protocol ServerAction: Action {}
 extension ServerAction {
   static func check(_ field: Field, _ context: FaultContext) throws(ScenarioError) {
     guard context.hosts.program.name != ServerSettings.name else { return }
-    throw field.keyError("this action is for the program 'server'; remove it")
+    throw field.keyError("this action requires the program 'server'; remove the action")
   }
 }
 
@@ -255,7 +260,7 @@ private struct Upgrade: ServerAction {
 
   static func keys(_ context: FaultContext) -> [Key<Self>] {
     settings("Restarts servers one at a time, waiting for each to become ready.") {
-      Key("nodes", \.hosts, .selector(context).ofNodes(context), "The target nodes.").required
+      Key("nodes", \.hosts, .selector(context).ofNodes(context), "The nodes that the action applies to.").required
       OperatorStep.variantKey(context).within(\Self.start)
       OperatorStep.stopKeys().map { $0.within(\Self.stop) }
     }.map { $0.page("how-to/clusters.md#actions") }
@@ -277,11 +282,12 @@ private struct Steps: ServerAction {
   var lasts: Bool { false }
 
   static func keys(_ context: FaultContext) -> [Key<Self>] {
-    settings("Runs a sequence of actions on one node at a time. Each starts when the previous one ends.") {
-      Key("nodes", \.hosts, .selector(context).ofNodes(context), "The target nodes.").required
+    settings("Runs a sequence of actions on one node at a time. Each action waits for the previous one.") {
+      Key("nodes", \.hosts, .selector(context).ofNodes(context), "The nodes that the action applies to.").required
       Key(
         "do", \.list, OperatorStep.list(context),
-        "The steps: `run`, `signal`, `stop`, `start`, `retire`, `files` and `wait`. A step without `nodes` applies to the current node."
+        "The steps to run in order: `run`, `signal`, `stop`, `start`, `retire`, `files` or `wait`. "
+          + "A step without `nodes` applies to the current node."
       ).required
     }.map { $0.page("how-to/clusters.md#actions") }
   }

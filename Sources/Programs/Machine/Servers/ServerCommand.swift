@@ -10,38 +10,38 @@ enum ServerCommand: Hashable, Sendable {
   case list([String])
 
   /// The program and its arguments. A command line without shell syntax runs without a shell.
-  var words: [String] {
+  var arguments: [String] {
     switch self {
-    case .list(let words): return words
+    case .list(let arguments): return arguments
     case .text(let text):
-      let words = text.split(whereSeparator: \.isWhitespace).map(String.init)
+      let arguments = text.split(whereSeparator: \.isWhitespace).map(String.init)
       let isPlain = text.replacingPlaceholders { _ in "" }.allSatisfy {
         $0.isLetter || $0.isNumber || " \n-_./:,=@%+".contains($0)
       }
       let isProgram =
-        words.first.map { !$0.contains("=") && !["exec", "exit", "cd", ".", ":"].contains($0) } ?? false
-      return isPlain && isProgram && !text.dropLast().contains("\n") ? words : ["/bin/sh", "-c", text]
+        arguments.first.map { !$0.contains("=") && !["exec", "exit", "cd", ".", ":"].contains($0) } ?? false
+      return isPlain && isProgram && !text.dropLast().contains("\n") ? arguments : ["/bin/sh", "-c", text]
     }
   }
 
   func mapStrings(_ change: (String) -> String) -> ServerCommand {
     switch self {
     case .text(let text): .text(change(text))
-    case .list(let words): .list(words.map(change))
+    case .list(let arguments): .list(arguments.map(change))
     }
   }
 
   /// The command on one line, for the log.
   var line: String {
-    let words = if case .text(let text) = self { [text] } else { words }
-    return words.flatMap { $0.split(whereSeparator: \.isNewline) }.joined(separator: " ")
+    let arguments = if case .text(let text) = self { [text] } else { arguments }
+    return arguments.flatMap { $0.split(whereSeparator: \.isNewline) }.joined(separator: " ")
   }
 }
 
 /// A placeholder for a list of nodes: `${peers|%name=http://%ip:2380|,}`.
 struct NodeList {
-  /// The group names available in addition to role names: all nodes, the nodes with the host's role, and those
-  /// nodes excluding the host.
+  /// The node groups available in addition to role names: `nodes` (all nodes), `peers` (the nodes with the host's
+  /// role) and `others` (the peers excluding the host).
   static let builtInGroups = ["nodes", "peers", "others"]
 
   let group: String
@@ -50,8 +50,8 @@ struct NodeList {
 }
 
 extension String {
-  /// Replaces each node list placeholder for which `value` returns a string. Braces in the list's format must be
-  /// balanced.
+  /// Replaces each placeholder for a list of nodes with the string that `value` returns, or leaves it unchanged if
+  /// `value` returns nil. Any braces inside the placeholder must be balanced.
   func replacingLists(_ value: (NodeList) -> String?) -> String {
     guard let start = firstRange(of: "${") else { return self }
     let rest = self[start.upperBound...]
@@ -126,7 +126,7 @@ struct Placeholders: Sendable {
     }
   }
 
-  /// The format of a map from file names in the working directory to file contents.
+  /// The scenario format for files to create in the working directory: a map from file name to content.
   var files: Format<[String: String]> {
     texts.checked { files, field throws(ScenarioError) in
       guard let name = files.keys.sorted().first(where: { $0.contains("/") || $0.allSatisfy { $0 == "." } }) else {
@@ -149,7 +149,7 @@ struct Placeholders: Sendable {
   var commands: Format<[String: ServerCommand]> {
     Format(
       read: { field throws(ScenarioError) in
-        guard let entries = field.entries else { throw field.mismatch(expected: "a map of names and commands") }
+        guard let entries = field.entries else { throw field.mismatch(expected: "a map from names to commands") }
         var commands: [String: ServerCommand] = [:]
         for (name, value) in entries { commands[name] = try command.read(value) }
         return commands
@@ -164,17 +164,17 @@ struct Placeholders: Sendable {
   var command: Format<ServerCommand> {
     Format(
       read: { field throws(ScenarioError) in
-        let expected = "a command line, or a list of a program and its arguments"
-        let words = try field.oneOrMore(expected).map { word throws(ScenarioError) in try word.text(expected) }
-        guard !words[0].allSatisfy(\.isWhitespace) else { throw field.mismatch(expected: expected) }
-        for word in words { try check(word, field) }
-        if case .list = field.value.content { return .list(words) } else { return .text(words[0]) }
+        let expected = "a command line, or a list containing a program and its arguments"
+        let arguments = try field.oneOrMore(expected).map { word throws(ScenarioError) in try word.text(expected) }
+        guard !arguments[0].allSatisfy(\.isWhitespace) else { throw field.mismatch(expected: expected) }
+        for word in arguments { try check(word, field) }
+        if case .list = field.value.content { return .list(arguments) } else { return .text(arguments[0]) }
       },
       write: {
         if case .text(let text) = $0 {
           CanonicalYAML.quoted(text)
         } else {
-          CanonicalYAML.list($0.words.map(CanonicalYAML.quoted))
+          CanonicalYAML.list($0.arguments.map(CanonicalYAML.quoted))
         }
       },
       schema: ["type": ["string", "array"], "items": ["type": ["string", "number", "boolean"]]])

@@ -15,26 +15,28 @@ extension ServerSettings {
       Program.variantKeys(nodes).keys.map { $0.within(\.program) }
       Key(
         "init", \.initialization, Placeholders(nodes: nodes).command,
-        "A command that runs once on the first node, when all nodes are ready. A role's `init` runs when that role's nodes are ready."
+        "An initialization command that runs once on the first node when all nodes are ready. "
+          + "A role's `init` runs when that role's nodes are ready."
       ).page("how-to/clusters.md#start")
       Key("ready_within", \.readyWithin, .positiveDuration, "The timeout for the cluster to become ready.")
         .written { $0.readyWithin != ServerSettings(nodes: []).readyWithin }
       Key("absent", \.absent, .nodes(nodes), "The nodes that stay out of the cluster until an action starts them.")
         .written { !$0.absent.isEmpty }.otherwise("none")
-      Key("directory", \.directory, .directory, "The directory that all hosts can read as `/scenario`.").otherwise(
+      Key("directory", \.directory, .directory, "The directory mounted at `/scenario` on all machines.").otherwise(
         "the directory of the scenario")
       Key(
         "mounts", \.mounts, .mounts,
-        "Additional host files and directories that all nodes and clients can read, besides `/usr`, `/opt` and `/etc`: `[/home/me/bin]`."
+        "Host files and directories that all nodes and clients can read in addition to `/usr`, `/opt` and `/etc`, "
+          + "such as `[/home/me/bin]`."
       ).written { !$0.mounts.isEmpty }.otherwise("none")
       Key(
         "allow_volumes", \.allowedVolumes, .list("paths", Format<String>.directory.read),
         "Host paths outside `directory` that may be used as volumes or read by a Compose project."
       )
       .written { !$0.allowedVolumes.isEmpty }.otherwise("none")
-      Key("templates", \.templateDirectory, .text, "The directory of test templates, as the nodes see it.")
+      Key("templates", \.templateDirectory, .text, "The path to the test template directory on the nodes.")
         .otherwise("from the images").page("how-to/existing-tests.md#test-templates")
-      Key("template", \.template, .text, "The name of the template that runs, or `none`.").otherwise(
+      Key("template", \.template, .text, "The test template to run, or `none` to disable templates.").otherwise(
         "chosen by the seed")
       Key(
         "notes", \.notes, .list("sentences"), "Warnings to print before a run, for example about Compose file keys."
@@ -46,7 +48,7 @@ extension ServerSettings {
     } check: { settings, fields throws(ScenarioError) in
       if settings.directory.isEmpty { settings.directory = absolutePath(".", in: fields.location.directory) }
       guard settings.absent.count == nodes.count, let absent = fields.optional("absent") else { return }
-      throw absent.error("all nodes are absent; expected at least one that is present")
+      throw absent.error("all nodes are marked as absent; at least one node must be present")
     }
   }
 
@@ -68,13 +70,14 @@ extension ServerSettings.Program {
     Section("The server settings of a node.", Self()) {
       variantKeys(nodes).keys
       Key(
-        "after", \.after, .names(Hosts.roles(of: nodes), "names of roles"), "The roles that start before this one.")
+        "after", \.after, .names(Hosts.roles(of: nodes), "names of roles"),
+        "The roles that must be ready before this role starts.")
       Key(
         "init", \.initialization, Placeholders(nodes: nodes).command,
-        "A command that runs once on the first node of the role, when all of its nodes are ready.")
+        "An initialization command that runs once on the role's first node when all of its nodes are ready.")
       Key(
         "depends_on", \.dependencies, .conditions(nodes),
-        "The nodes that must be `started`, `ready` or `finished` before this one starts.")
+        "The nodes that must be `started`, `ready` or `finished` before this node starts.")
       Key("hostname", \.hostname, .hostname, "The machine's hostname, if it differs from the node name.")
       Key(
         "aliases", \.aliases, .list("names", Format<String>.hostname.read),
@@ -99,15 +102,16 @@ extension ServerSettings.Program {
     return Section("The server settings of a node.", Self()) {
       Key(
         "command", \.command, placeholders.command,
-        "The command that runs the server in the foreground. `${name}`, `${ip}` and `${number}` stand for the node, and `${n1.ip}` for the address of n1."
+        "The command that runs the server in the foreground. `${name}`, `${ip}` and `${number}` expand to "
+          + "the node's name, IP address and number, and `${n1.ip}` expands to the address of n1."
       ).otherwise("required without `image`")
       ContainerSettings.keys.map { $0.within(\Self.container) }
       Key(
         "setup", \.setup, placeholders.command,
-        "A command that runs before the server if the node's disk is empty. Its writes are durable.")
+        "A command that initializes an empty disk before the server starts. Its writes are synced to disk.")
       Key(
         "reuse_setup", \.reusesSetup, .flag,
-        "Whether all seeds share the files of the first `setup`, which then runs only once, with a separate seed."
+        "Whether to run `setup` only once, with a separate seed, and reuse the resulting files for all seeds."
       ).written { $0.reusesSetup }
       Key(
         "start_spread", \.startSpread, .duration(.zero ... .seconds(3_600)),
@@ -115,7 +119,7 @@ extension ServerSettings.Program {
       ).written { $0.startSpread != .zero }
       Key(
         "processes", \.processes, placeholders.commands,
-        "Additional processes that start and stop with the server, by name: `{exporter: redis_exporter}`."
+        "Additional processes that start and stop with the server, such as `{exporter: redis_exporter}`."
       ).written { !$0.processes.isEmpty }.otherwise("none")
       Key("ready", \.readiness, readiness.format, readiness.explanation).listing(readiness).otherwise("none")
         .page("how-to/clusters.md#start")
@@ -123,7 +127,8 @@ extension ServerSettings.Program {
         .page("how-to/compose.md#health-checks")
       Key(
         "files", \.files, placeholders.files,
-        "Files that are created in `/data` before `setup`, with their contents: `{server.conf: \"id ${number}\"}`. A variant's files are written when a node starts that variant."
+        "Files to create in `/data` before `setup` runs, such as `{server.conf: \"id ${number}\"}`. "
+          + "A variant's files are written when a node switches to that variant."
       ).otherwise("none")
       Key(
         "environment", \.environment, placeholders.texts,
@@ -132,10 +137,13 @@ extension ServerSettings.Program {
       .otherwise("none")
       Key(
         "threads", \.shufflesThreads, .word(["in_order": false, "random": true]),
-        "Which thread runs next: the one that has waited longest, or a random one, which finds races.")
+        "The thread scheduling policy: `in_order` runs the thread that has waited longest, "
+          + "and `random` picks a random thread to expose race conditions.")
       Key(
         "on_exit", \.onExit, .word,
-        "Whether a server that exits on its own violates `safety` or is restarted. With `finish` and `retry`, exit code 0 means that its work is complete; any other code is a violation (`finish`) or causes a restart (`retry`). An exit within ten seconds of a disk error is always allowed."
+        "What happens when a server exits on its own: `violation` fails the `safety` check, and `restart` restarts "
+          + "the server. `finish` and `retry` treat exit code 0 as completion; any other code is a violation "
+          + "(`finish`) or causes a restart (`retry`). An exit within 10 seconds of a disk error is always allowed."
       )
       Key("allow_crashes", \.allowedCrashes, .patterns, ProcessCrash.allowCrashesHelp).otherwise("none")
         .written { !$0.allowedCrashes.isEmpty }
@@ -158,9 +166,9 @@ extension MachineLimits {
   static let keys = Section(
     "Resource limits for all processes of a machine combined. A run that exceeds them is inconclusive.", Self()
   ) {
-    Key("memory", \.memory, .size(1 << 20...1 << 44), "The memory limit, excluding mapped files.")
+    Key("memory", \.memory, .size(1 << 20...1 << 44), "The memory limit per machine, excluding mapped files.")
     Key(
-      "threads", \.threads, .integer(1...1_000_000), "The maximum number of threads. Each process has at least one."
+      "threads", \.threads, .integer(1...1_000_000), "The maximum number of threads per machine."
     )
   }
 }
@@ -170,20 +178,22 @@ extension ServerSettings.Program.Leadership {
     Section("How faults identify the `leader`: from server output, or by running a command.", Self()) {
       Key(
         "from", \.from, placeholders.pattern,
-        "A regular expression for the line that a server writes when it becomes the leader, or for the output of `command`."
+        "A regular expression for the line that a server logs when it becomes the leader. "
+          + "If `command` is set, the expression is matched against that command's output instead."
       ).otherwise("required without `command`")
       Key(
         "until", \.until, placeholders.pattern,
         "A regular expression for the line that a server writes when it loses leadership.")
       Key(
-        "command", \.command, placeholders.command, "A command that runs on each node, and succeeds on the leader.")
-      Key("every", \.interval, .positiveDuration, "The pause between two runs of `command`.").written {
+        "command", \.command, placeholders.command,
+        "A command that detects the leader. It runs on each node and must succeed only on the leader.")
+      Key("every", \.interval, .positiveDuration, "The interval between leader checks with `command`.").written {
         $0.command != nil
       }
     } check: { leader, fields throws(ScenarioError) in
       if leader.command == nil { _ = try fields.required("from") }
       guard let other = fields.optional(leader.command == nil ? "every" : "until") else { return }
-      throw other.keyError("`every` requires `command`, and `until` cannot be used with `command`; remove it")
+      throw other.keyError("`every` requires `command`, and `until` cannot be used with `command`; remove this key")
     }
   }
 }
@@ -194,17 +204,18 @@ extension ServerSettings.Program.Readiness {
       "A server's readiness conditions. The workload, faults and `duration` start when all servers are ready.",
       Self()
     ) {
-      Key("port", \.port, .integer(1...65_535), "A port on which the server must listen.")
-      Key("line", \.line, placeholders.pattern, "A regular expression for a line that the server must write.")
+      Key("port", \.port, .integer(1...65_535), "The port that the server must listen on to be considered ready.")
+      Key("line", \.line, placeholders.pattern, "A regular expression for the log line that signals readiness.")
       Key(
-        "command", \.command, placeholders.command, "A command that runs on the node every 100ms until it succeeds."
+        "command", \.command, placeholders.command,
+        "A readiness check command, run on the node every 100ms until it succeeds."
       )
       Key(
         "after_init", \.afterInit, placeholders.command,
-        "Like `command`, but starts only after all `init` commands have run.")
+        "A readiness check command that starts only after all `init` commands have finished.")
       Key(
         "any_port_timeout", \.settlingTime, .positiveDuration,
-        "The server must either listen on any TCP port or run for this long.")
+        "How long to wait for the server to listen on any TCP port before considering it ready anyway.")
     } check: { readiness, fields throws(ScenarioError) in
       if readiness == Self() { _ = try fields.exactlyOne(of: ["port", "line", "command", "after_init"]) }
     }
@@ -214,10 +225,10 @@ extension ServerSettings.Program.Readiness {
 extension ServerSettings.Program.Health {
   fileprivate static func keys(_ placeholders: Placeholders) -> Section<Self> {
     Section(
-      "A health check that the server must pass to be ready and, with `recovers`, again after each fault.", Self()
+      "A health check that determines readiness. With `recovers`, it must also pass after each fault.", Self()
     ) {
-      Key("command", \.command, placeholders.command, "A command that runs on the node.").required
-      Key("every", \.interval, .positiveDuration, "The pause between health checks.")
+      Key("command", \.command, placeholders.command, "The health check command, which runs on the node.").required
+      Key("every", \.interval, .positiveDuration, "The interval between health checks.")
       Key("timeout", \.timeout, .positiveDuration, "The timeout of one health check.")
     }
   }
@@ -227,9 +238,9 @@ extension ServerSettings.Program.Metrics {
   fileprivate static let keys = Section(
     "The endpoint that exposes the server's metrics in the Prometheus text format.", Self()
   ) {
-    Key("port", \.port, .integer(1...65_535), "The HTTP port.").required
-    Key("path", \.path, .text, "The HTTP path.")
-    Key("every", \.interval, .duration(.milliseconds(10) ... .seconds(86_400)), "The time between two scrapes.")
+    Key("port", \.port, .integer(1...65_535), "The port of the metrics endpoint.").required
+    Key("path", \.path, .text, "The URL path of the metrics endpoint.")
+    Key("every", \.interval, .duration(.milliseconds(10) ... .seconds(86_400)), "The metrics scrape interval.")
     Key("job", \.job, .text, "The `job` label of the scraped series.").otherwise("the name of the role")
   } check: { metrics, fields throws(ScenarioError) in
     guard !metrics.path.hasPrefix("/") || metrics.path.contains(where: \.isWhitespace) else { return }
@@ -244,12 +255,12 @@ extension ServerSettings.Client {
         "servers", \.servers,
         .names(nodes + Hosts.roles(of: nodes).filter { !nodes.contains($0) }, "names of nodes"),
         "The nodes or roles that clients send requests to."
-      ).otherwise("all, or those of the client's role")
-      Key("builtin", \.builtIn, .word, "A built-in client, such as `etcd`, `postgres` or `redis`.")
+      ).otherwise("all nodes, or the nodes of the client's role")
+      Key("builtin", \.builtIn, .word, "The built-in client to use, such as `etcd`, `postgres` or `redis`.")
         .page("how-to/clients.md")
       Key("image", \.image, .image, "The container image of the clients.").otherwise(
         "the server image, or none with `builtin`")
-      Key("options", \.options, .texts, "The options of a long-running client: `{isolation: read committed}`.")
+      Key("options", \.options, .texts, "The client program's options, such as `{isolation: read committed}`.")
         .otherwise(
           "none"
         )
@@ -262,14 +273,15 @@ extension ServerSettings.Client {
       }
       Key(
         "command", \.command, Placeholders(nodes: nodes).command,
-        "A program that runs on each client. It reads operations and writes their outcomes, or with the workload `own` writes its history."
+        "A long-running client program that reads operations and writes their outcomes as JSON lines. "
+          + "With the workload `own`, it chooses its operations and writes their history."
       ).page("how-to/clients.md")
     } check: { client, fields throws(ScenarioError) in
       if client.builtIn != nil,
         let other = (["command"] + OperationCommand.functions.map { "\($0.name)" }).compactMap(fields.optional)
           .first
       {
-        throw other.keyError("a built-in client needs no command; remove one of the two")
+        throw other.keyError("a built-in client needs no command; remove either this key or `builtin`")
       }
       guard let builtIn = client.builtIn, let options = fields.optional("options") else { return }
       for name in client.options.keys.sorted() {
@@ -290,22 +302,22 @@ extension OperationCommand {
       Key(
         "command", \.command,
         Placeholders(nodes: nodes, extraNames: ["server"] + arguments + ["traceparent"]).command,
-        "The command to run."
+        "The command that performs the operation."
       ).required
       Key(
         "ok", \.ok, .pattern,
         "A regular expression that standard output must match on success, in addition to exit code 0. Its first group captures the value that was read."
       )
       Key(
-        "fail", \.fail, .pattern, "A regular expression for output that proves that the operation had no effect.")
+        "fail", \.fail, .pattern, "A regular expression. If the output matches it, the operation had no effect.")
       if kind == .get {
         Key<Self>(
           "absent", \.miss, .pattern,
-          "A regular expression for output indicating that the key has no value. Empty output means the same.")
+          "A regular expression for output indicating that the key is absent. Empty output also counts as absent.")
       }
       if kind == .cas {
         Key<Self>(
-          "mismatch", \.miss, .pattern, "A regular expression for output indicating that the key had another value."
+          "mismatch", \.miss, .pattern, "A regular expression for output indicating that the comparison failed."
         ).required
       }
     }

@@ -4,7 +4,8 @@ import FaultlinePrimitives
 import FaultlineProcesses
 import FaultlineWorld
 
-/// Sets up the disk of a node if it is empty, and then runs the server, until an action stops it.
+/// The role of a server host. Initializes the disk if it is empty, then runs the server until an operator action
+/// stops it.
 final class ServerNode: HostRole {
   private enum Phase: Equatable {
     case new, settingUp, running
@@ -20,7 +21,8 @@ final class ServerNode: HostRole {
 
   private let settings: ServerSettings.Program
   private var phase = Phase.new
-  /// The running processes: either the setup command, or the server followed by the named additional processes.
+  /// The running processes. During setup, this is only the setup command. Afterward, it is the server followed by
+  /// any additional processes, which have names.
   private var processes: [(name: String?, process: any HostedProcess)] = []
   /// The cached result that replaces the setup command, and the time at which the command would have finished.
   private var cachedSetup: (setup: CachedSetup, end: Instant)?
@@ -72,12 +74,12 @@ final class ServerNode: HostRole {
   /// Returns the reason why the server is not ready, or nil if it is.
   func notReadyReason(on host: MachineHost) -> String? {
     guard service(on: host) == .starting else { return nil }
-    if phase == .new { return "`start_spread` still delayed the start" }
+    if phase == .new { return "`start_spread` was still delaying the server's start" }
     guard phase == .running else { return "the setup command was still running" }
     if let awaitedPort { return "nothing listened on port \(awaitedPort)" }
     if awaitedLine != nil { return "no line matched \(quoted(settings.readiness?.line ?? ""))" }
     if settlesAt != nil { return "nothing listened on any port" }
-    return lastFailure.map { "the check \($0)" } ?? "the check had not ended"
+    return lastFailure.map { "the check \($0)" } ?? "the readiness check had not finished"
   }
 
   /// Returns the reason why the server has not recovered from the faults, or nil if it has.
@@ -122,8 +124,8 @@ final class ServerNode: HostRole {
     deadline = processes.isEmpty || killsAt <= host.clock ? .never : killsAt
     guard deadline == .never else { return }
     if !processes.isEmpty {
-      host.observer.news.append(.killed)
-      host.note("the server has not stopped in time, and is killed")
+      host.observer.notifications.append(.killed)
+      host.note("the server did not stop in time and was killed")
     }
     processes = []
     phase = .stopped
@@ -175,8 +177,8 @@ final class ServerNode: HostRole {
       subject: phase == .settingUp ? "could not be set up: the command " : subject)
   }
 
-  /// Whether an exit was caused by a termination signal. Some servers exit with an arbitrary nonzero code when
-  /// signaled, which is accepted only shortly after the signal.
+  /// Whether the server exited in response to a termination signal. Some servers respond by exiting with an
+  /// arbitrary nonzero code. Such an exit counts only if it happens shortly after the signal.
   private func wasRequested(_ end: ProcessEnd, of name: String?, at now: Instant) -> Bool {
     guard let (signal, time) = terminationRequests[name], end.limit == nil else { return false }
     return now - time <= Self.terminationGracePeriod
@@ -198,8 +200,8 @@ final class ServerNode: HostRole {
     return first + Nanoseconds(Int64(host.seed % UInt64(settings.startSpread.count + 1)))
   }
 
-  /// Writes the scenario files that are missing or come from another variant. The server's changes to the other
-  /// files are preserved.
+  /// Writes the files that the scenario defines to the host's disk. A file is skipped if the same content was
+  /// written before, so that any changes made by the server are preserved.
   private func writeFiles(on host: MachineHost) throws {
     for (name, text) in settings.files.sorted(by: { $0.key < $1.key }) where host.writtenFiles[name] != text {
       try host.disk?.create(name, host.expand(text))
@@ -224,10 +226,10 @@ final class ServerNode: HostRole {
     guard settings.reusesSetup, !host.hasEverBeenSetUp, let image = host.image, image.volumePaths.isEmpty,
       host.lifecycle.template == nil
     else { return nil }
-    let order = CachedSetup.SetupKey(
+    let setupKey = CachedSetup.SetupKey(
       settings.expand(setup, on: host), files: settings.files.mapValues { host.expand($0) }, image: image,
       ip: host.network.stack.ip, limits: host.limits, wall: host.wall)
-    return CachedSetup.of(order)
+    return CachedSetup.of(setupKey)
   }
 
   private func pollCachedSetup(on host: MachineHost) throws {

@@ -85,8 +85,8 @@ extension ServerSettings {
       return environment.merging(defaults) { own, _ in own }.merging(forced) { $1 }
     }
 
-    /// The settings for this server's clients, which use its image without its volumes. A built-in client does not
-    /// inherit the image, because few images include Python.
+    /// The program settings for this server's clients. Clients use the server's container image but not its
+    /// volumes. Built-in clients do not use the image, because they need Python, which few images include.
     var clientProgram: Program {
       var program = self
       program.isClient = true
@@ -104,8 +104,8 @@ extension ServerSettings {
       return program
     }
 
-    /// Creates the tasks that collect metrics and traces. A client inherits its servers' settings but has no
-    /// metrics to scrape.
+    /// Creates the tasks that collect a host's metrics and traces. Metrics are not scraped from a client, even
+    /// though it inherits the settings of its servers.
     func listeners(isClient: Bool) -> [any HostTask] {
       var tasks: [any HostTask] = []
       if let metrics, !isClient { tasks.append(Scraper(metrics)) }
@@ -129,7 +129,9 @@ extension ServerSettings {
       -> ProcessCommand
     {
       var expanded = ProcessCommand(
-        command.mapStrings(host.expandLists).words.map { host.expand(host.secrets.revealed(in: $0), extraValues) },
+        command.mapStrings(host.expandLists).arguments.map {
+          host.expand(host.secrets.revealed(in: $0), extraValues)
+        },
         environment: effectiveEnvironment.mapValues { host.expand(host.secrets.revealed(in: $0)) },
         shufflesThreads: shufflesThreads)
       if host.lifecycle.template != nil {
@@ -164,10 +166,10 @@ struct ClientSetup: Sendable {
   var program: ServerSettings.Program
   /// The indices of the nodes that the client sends requests to.
   let servers: [Int]
-  /// The zero-based index of this client among those with the same settings.
+  /// The zero-based index of this client among the clients that share its settings.
   var number = 0
   /// Whether the client selects the server for each operation. Servers cannot be assigned in advance if nodes can
-  /// join or leave, or if clients differ.
+  /// join or leave, or if there are several client configurations.
   var choosesServers = false
   /// Whether the client propagates trace context, which it does if any server exports traces.
   var passesContext = false

@@ -31,25 +31,24 @@ extension ServerSettings {
       return MachineImage(
         name: name, hosts: hosts, mounts: scenario + mounts.map { .init($0, at: $0) }, privileges: privileges)
     }
-    var order = ContainerFiles.LayoutOptions(try ContainerImage.at(source))
-    _ = try order.image.account(program.container.user ?? order.image.user)
-    order.volumes = program.container.volumes
+    var options = ContainerFiles.LayoutOptions(try ContainerImage.at(source))
+    _ = try options.image.account(program.container.user ?? options.image.user)
+    options.volumes = program.container.volumes
     for path in mounts {
       var volume = Volume(path)
       volume.source = resolvedPath(path) ?? path
       volume.isReadOnly = true
-      order.volumes.append(volume)
+      options.volumes.append(volume)
     }
-    order.shared = sharedVolumes
-    order.temporary = program.container.temporary
-    order.workingDirectory = program.container.directory ?? order.image.directory
+    options.shared = sharedVolumes
+    options.temporary = program.container.temporary
+    options.workingDirectory = program.container.directory ?? options.image.directory
     var machine = MachineImage(name: name, hosts: hosts, mounts: scenario, privileges: privileges)
-    machine.container = try ContainerFiles.of(order)
+    machine.container = try ContainerFiles.of(options)
     return machine
   }
 
-  /// Checks that access is allowed to every host path that a machine uses, whether it comes from a key or a
-  /// default.
+  /// Checks that access is allowed to every host path that a machine uses, including default paths.
   private func checkPrivileges(of program: Program) throws {
     guard let privileges else { return }
     var paths = [directory] + mounts
@@ -59,7 +58,8 @@ extension ServerSettings {
     throw ProcessError(description: privileges.denial(of: denied))
   }
 
-  /// Returns the `/scenario` mount, or no mounts for a Compose service, which sees only its volumes as in Docker.
+  /// Returns the `/scenario` mount for a program. Returns an empty list for a Compose service, which sees only its
+  /// own volumes, as it would in Docker.
   private func scenarioMounts(for program: Program) -> [MachineImage.Mount] {
     let hasImage = program.container.source != nil
     if privileges != nil, hasImage, !program.isClient { return [] }
@@ -72,7 +72,7 @@ extension ServerSettings {
     for container in allPrograms.map(\.container) {
       guard container.source != nil || container == ContainerSettings() else {
         throw cluster.error(
-          "`entrypoint`, `user`, `workdir`, `volumes` and `tmpfs` apply only to an image; expected `image` too")
+          "`entrypoint`, `user`, `workdir`, `volumes` and `tmpfs` apply only to an image; set `image` too")
       }
       for volume in container.volumes where volume.isHostPath && !allowed.contains(where: volume.source.isWithin) {
         throw cluster.error(
@@ -90,14 +90,14 @@ extension ServerSettings {
         let image = files.image
       else { continue }
       var notes = files.unprotected.filter { !mounts.contains($0) }.map {
-        "programs can write in their copy of \($0), although it is read-only"
+        "programs can write to their copy of \($0), although the volume is declared read-only"
       }
       for volume in program.container.volumes where !volume.isReadOnly && !volume.source.isEmpty {
         let users = nodes.indices.count {
           self.program(of: $0).container.volumes.contains { $0.source == volume.source }
         }
         guard users > 1, !files.shares(volume.source) else { continue }
-        notes.append("other nodes do not see changes of \(volume.target), because each has a copy")
+        notes.append("other nodes do not see changes to \(volume.target), because each node has its own copy")
       }
       if program.health == nil, !image.healthTest.isEmpty {
         let test = CanonicalYAML.list(image.healthTest.map(CanonicalYAML.quoted))
@@ -117,10 +117,10 @@ extension ServerSettings {
 
   /// The reason why the servers cannot run on this host, or nil if they can. Loads the images into the cache as a
   /// side effect.
-  package var obstacle: String? {
+  package var unmetRequirement: String? {
     if let reason = VirtualMachine.isolationUnavailableReason {
       return
-        "servers cannot run here, because \(reason); docs/how-to/servers.md says how to allow this in a container"
+        "servers cannot run here, because \(reason); docs/how-to/servers.md lists the required container options"
     }
     if allPrograms.contains(where: { $0.container.source != nil }),
       let reason = VirtualMachine.overlayUnavailableReason
@@ -131,7 +131,7 @@ extension ServerSettings {
       return "\(path) does not exist and cannot be mounted"
     }
     // Check only client scripts given as literal arguments, because a server might create its script at run time.
-    let scripts = clients.compactMap { $0.client.command?.words.dropFirst().first }.filter {
+    let scripts = clients.compactMap { $0.client.command?.arguments.dropFirst().first }.filter {
       $0.hasPrefix("/scenario/")
     }
     for path in scripts.map({ directory + $0.dropFirst("/scenario".count) }) {
@@ -145,7 +145,7 @@ extension ServerSettings {
       return "\(error)"
     }
     if let node = nodes.indices.first(where: { program(of: $0).commands().isEmpty }) {
-      return "the image of \(nodes[node]) has no command; expected one in the scenario"
+      return "the image of \(nodes[node]) has no command; expected `command` in the scenario"
     }
     return missingProgram
   }
@@ -164,8 +164,8 @@ extension ServerSettings {
     }
     for (command, program) in commands {
       let path = secrets.revealed(in: program.effectiveEnvironment["PATH"] ?? "")
-      let words = command?.mapStrings { $0.replacingLists { _ in "list" } }.words
-      guard let name = words?[0], !name.contains("${"), let image = try? machine(for: program),
+      let arguments = command?.mapStrings { $0.replacingLists { _ in "list" } }.arguments
+      guard let name = arguments?[0], !name.contains("${"), let image = try? machine(for: program),
         image.program(name, searching: path) == nil
       else {
         continue

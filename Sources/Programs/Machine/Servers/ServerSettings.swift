@@ -87,7 +87,8 @@ extension ServerSettings: ProcessSettings {
   package var runsCommands: Bool { true }
   package var isRealTime: Bool { false }
   package var realTimeReason: String? { nil }
-  /// The maximum number of servers, and of clients. Each runs real processes.
+  /// The limit on the number of servers and, separately, of clients. It is low because each host runs real
+  /// processes.
   private static let maxHosts = 250
 
   package mutating func read(_ field: Field, ofNode node: NodeID) throws(ScenarioError) {
@@ -101,7 +102,7 @@ extension ServerSettings: ProcessSettings {
     }
     guard !earlier.contains(nodes[node.index]) else {
       throw (field.inner("depends_on") ?? field).error(
-        "\(nodes[node.index]) would wait for itself; expected no cycle")
+        "\(nodes[node.index]) would wait for itself; expected no dependency cycle")
     }
     if let address = settings.address, overrides.values.count(where: { $0.address == address }) > 1 {
       throw (field.inner("address") ?? field).mismatch(expected: "an address that no other node has")
@@ -112,7 +113,7 @@ extension ServerSettings: ProcessSettings {
     while let next = awaited.popLast() {
       guard next != role else {
         throw (field.inner("after") ?? field).error(
-          "the role \(quoted(role)) would wait for itself; expected no cycle")
+          "the role \(quoted(role)) would wait for itself; expected no dependency cycle")
       }
       awaited += Set(members(of: next).flatMap { overrides[$0]?.after ?? [] }).sorted()
     }
@@ -170,7 +171,7 @@ extension ServerSettings: ProcessSettings {
   {
     if cluster.inner(Self.section) == nil, overrides.isEmpty {
       throw ScenarioError(
-        at: cluster.value.location, "cluster has no key 'server'; expected one such as {command: redis-server}")
+        at: cluster.value.location, "cluster has no key 'server'; add one, such as {command: redis-server}")
     }
     if let node = nodes.indices.first(where: {
       program(of: $0).command == nil && program(of: $0).container.source == nil
@@ -183,7 +184,7 @@ extension ServerSettings: ProcessSettings {
     _ = try field.inner("clients")?.integer(in: 1...UInt64(Self.maxHosts))
     guard plan.clients >= clients.count else {
       throw (field.inner("clients") ?? field).error(
-        "there are \(clients.count) kinds of clients; expected at least as many `clients`")
+        "there are \(clients.count) kinds of clients; set `clients` to at least \(clients.count)")
     }
     for setup in clients { try Self.check(setup.client, plan, field) }
   }
@@ -192,12 +193,13 @@ extension ServerSettings: ProcessSettings {
     guard plan.isGenerated else {
       guard client.command == nil else { return }
       throw (field.inner("type") ?? field).error(
-        "the clients have no program; expected cluster.server.client.command")
+        "the clients have no program; set cluster.server.client.command")
     }
     if let builtIn = client.builtIn, !builtIn.canRun(plan.operations.base) {
       let others = AnyWorkload.all.filter { $0.isGenerated && builtIn.canRun($0) }.map { $0.name }
       throw (field.inner("mix") ?? field.inner("type") ?? field).error(
-        "the built-in client '\(builtIn.rawValue)' does not support these operations; expected those of \(alternatives(others))"
+        "the built-in client '\(builtIn.rawValue)' does not support these operations; "
+          + "use the workload \(alternatives(others))"
       )
     }
     guard !client.isLongRunning else { return }
@@ -206,7 +208,7 @@ extension ServerSettings: ProcessSettings {
       + (plan.finalReads == nil ? [] : plan.operations.base.finalReads.map(\.function))
     guard needed.allSatisfy(OperationCommand.functions.contains) else {
       throw (field.inner("type") ?? field).error(
-        "this workload needs a long-running client; expected cluster.server.client.builtin or cluster.server.client.command"
+        "this workload needs a long-running client; set cluster.server.client.builtin or cluster.server.client.command"
       )
     }
     guard let name = needed.first(where: { client.operations[$0] == nil })?.name else { return }
@@ -216,7 +218,7 @@ extension ServerSettings: ProcessSettings {
   }
 
   package func check(_ trigger: FaultTrigger, _ field: Field) throws(ScenarioError) {
-    try trigger.check(field, commands: trigger.nodes.compactMap { program(of: $0.index).command?.words })
+    try trigger.check(field, commands: trigger.nodes.compactMap { program(of: $0.index).command?.arguments })
   }
 
   // MARK: Run planning
@@ -256,7 +258,7 @@ extension ServerSettings: ProcessSettings {
       guard index >= nodes.count else { return ServerNode(variant?.programs[index] ?? program(of: index)) }
       // Clients start when the cluster is ready.
       guard let workload = scenario.delayed(by: (hosts[index].firstStart ?? .zero) - .zero).workload else {
-        preconditionFailure("only a workload has clients")
+        preconditionFailure("a scenario with clients must have a workload")
       }
       var setup = clients[(index - nodes.count) % clients.count]
       setup.number = (index - nodes.count) / clients.count

@@ -12,7 +12,8 @@ final class TemplateRun {
 
   private enum Phase: Equatable {
     case waiting, preparing
-    /// Drivers run until `heal_at`. The time is nil until the cluster is ready.
+    /// The test template's driver commands are running, and continue until `heal_at`. The associated value is that
+    /// end time, or nil if the cluster is not ready yet.
     case driving(until: Instant?)
     /// Faults have stopped, and the run waits for running commands to exit.
     case draining
@@ -24,7 +25,7 @@ final class TemplateRun {
   private static let drainTimeout = Nanoseconds.seconds(600)
   private static let pollingInterval = Nanoseconds.milliseconds(100)
 
-  /// The commands of all templates, each of which must succeed in at least one run.
+  /// The commands of all templates. Each command must succeed in at least one run.
   private let declared: [Command]
   private let choices: Choices
   private let length: Nanoseconds
@@ -76,7 +77,7 @@ final class TemplateRun {
     return commands.contains { $0.node == host.index } ? [SchedulerTask(self)] : []
   }
 
-  /// Handles the SDK lifecycle messages `antithesis_setup` and `stop_faults`.
+  /// Handles the Antithesis SDK lifecycle messages `antithesis_setup` and `stop_faults`.
   func take(_ line: String, on host: MachineHost) {
     guard line.contains("antithesis_setup") || line.hasPrefix(#"{"stop_faults""#), let json = Value(line: line)
     else { return }
@@ -85,7 +86,7 @@ final class TemplateRun {
       host.hasAnnouncedSetup = true
     }
     guard let seconds = json["stop_faults"]?.text.flatMap(Double.init), seconds >= 0 else { return }
-    host.observer.news.append(.stopsFaults(for: Nanoseconds(Int64(min(seconds, 1e6) * 1e9))))
+    host.observer.notifications.append(.stopsFaults(for: Nanoseconds(Int64(min(seconds, 1e6) * 1e9))))
   }
 
   /// Advances the template's preparation once the nodes are ready. Returns whether the template is ready too.
@@ -96,7 +97,7 @@ final class TemplateRun {
     return true
   }
 
-  /// Stops starting drivers at the end of the planned duration. Running commands continue.
+  /// Stops launching driver commands at the end of the planned duration. Running commands continue.
   func stopDrivers() {
     if case .driving = phase, command(.singleton, .eventually, .finally) == nil { phase = .over }
   }
@@ -148,7 +149,7 @@ final class TemplateRun {
       guard command(.singleton, .eventually, .finally) != nil else { return }
       phase = .draining
       drainDeadline = host.clock + Self.drainTimeout
-      host.observer.news.append(.stopsFaults(for: .seconds(1_000_000)))
+      host.observer.notifications.append(.stopsFaults(for: .seconds(1_000_000)))
     }
     if phase == .draining {
       if command(.eventually) != nil { killCommands(on: host) }
@@ -161,7 +162,7 @@ final class TemplateRun {
       phase = .over
     }
     if phase == .draining || phase == .ending, host.clock < drainDeadline {
-      host.observer.news.append(.needsTime(.seconds(1)))
+      host.observer.notifications.append(.needsTime(.seconds(1)))
     }
   }
 

@@ -2,7 +2,8 @@ import FaultlineLanguage
 import FaultlineProcesses
 import FaultlineSystem
 
-/// An Antithesis-style test template: the commands in the template directory of a given name, across all nodes.
+/// An Antithesis-style test template. It consists of the commands that all nodes provide in template directories
+/// with the same name.
 struct TestTemplate {
   /// The kind of a test command. The raw value is its file name prefix.
   enum Kind: String, CaseIterable {

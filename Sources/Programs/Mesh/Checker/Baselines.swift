@@ -4,12 +4,13 @@ import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineWorld
 
-/// The client requests of two baseline runs with the same seed as the evaluated run. Remediation is disabled in
-/// both.
+/// The client requests of the two baseline runs against which a run is compared. Both baselines use that run's seed
+/// and have remediation disabled.
 package struct Baselines {
-  /// The baseline with faults, which isolates the effect of the control loop; nil if not needed.
+  /// The requests of a run with the same faults but no remediation; nil if that baseline is not needed.
   var withoutRemedies: [ClientRequest]?
-  /// The baseline without faults, which shows the requests that fail regardless; empty if not needed.
+  /// The requests of a fault-free run, which show the background failure rate; empty if that baseline is not
+  /// needed.
   var withoutFaults: [ClientRequest] = []
 
   package init() {}

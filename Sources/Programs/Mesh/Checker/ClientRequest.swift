@@ -53,21 +53,28 @@ extension [ClientRequest] {
 package struct Utility: Hashable, Sendable {
   /// The score multipliers for a degraded response and for a slow response.
   var degraded = Ratio(1, 2), slow = Ratio(1, 2)
-  /// The latency above which a response counts as slow; nil for half of the request timeout.
+  /// The latency above which a response counts as slow. If nil, half of the request timeout is used.
   var slowAfter: Nanoseconds?
-  /// The cost of doubling the number of nodes in service, as a fraction of the maximum total score.
+  /// The utility penalty for doubling the number of nodes in service, as a fraction of the maximum total score.
   var spare = Ratio(1, 5)
-  /// The cost of one disruptive remediation, in requests.
+  /// The utility penalty for each disruptive remediation, as an equivalent number of failed requests.
   var remedy: UInt64 = 10
 
-  static let keys = Section("The weights of `utility`.", Utility()) {
-    Key("degraded", \.degraded, .percentage, "The value of a degraded response, which skipped a dependency.")
-    Key("slow", \.slow, .percentage, "The value of a slow response.")
-    Key("slow_after", \.slowAfter, .positiveDuration, "The latency above which a response is slow.")
-      .otherwise("half of `timeout`")
-    Key("spare", \.spare, .percentage, "The cost of doubling the node count with spares for the whole run.")
+  static let keys = Section("The scores and penalties that define the `utility` measure.", Utility()) {
     Key(
-      "remedy", \.remedy, .integer(0...1_000_000_000), "The cost of a restart, failover or quarantine, in requests."
+      "degraded", \.degraded, .percentage,
+      "The utility score of a response that skipped a failed dependency, relative to a normal response.")
+    Key(
+      "slow", \.slow, .percentage,
+      "The utility score of a response that took longer than `slow_after`, relative to a normal response.")
+    Key("slow_after", \.slowAfter, .positiveDuration, "The latency above which a response is scored as slow.")
+      .otherwise("half of `timeout`")
+    Key(
+      "spare", \.spare, .percentage,
+      "The utility penalty for using spare nodes. Applies in full if they double the node count for the whole run.")
+    Key(
+      "remedy", \.remedy, .integer(0...1_000_000_000),
+      "The utility penalty for each restart, failover or quarantine, as an equivalent number of failed requests."
     )
   }
 
@@ -79,12 +86,12 @@ package struct Utility: Hashable, Sendable {
   func value(of requests: [ClientRequest], timeout: Nanoseconds, spares: Double = 0, remedies: Int = 0) -> Double? {
     guard let last = requests.last else { return nil }
     let slowAfter = slowAfter ?? timeout / 2
-    let worth = requests.reduce(0.0) { sum, request in
+    let totalScore = requests.reduce(0.0) { sum, request in
       let whole = request.outcome == .served ? 1 : request.outcome == .degraded ? degraded.double : 0
       return sum + whole * (request.time > slowAfter ? slow.double : 1)
     }
     // A request issued while no node is up gets a number but does not appear in the history.
-    let share = (worth - Double(remedies) * Double(remedy)) / Double(last.number + 1)
+    let share = (totalScore - Double(remedies) * Double(remedy)) / Double(last.number + 1)
     return 100 * max(share - spares * spare.double, 0)
   }
 }

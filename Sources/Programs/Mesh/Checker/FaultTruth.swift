@@ -53,8 +53,9 @@ struct FaultTruth {
     }
   }
 
-  /// Whether a partition makes `subject` appear dead to `node`, regardless of which side is smaller. If some nodes
-  /// can still reach both sides, gossip spreads each side's view to every node.
+  /// Returns whether this partition can make `node` consider `subject` dead, regardless of which side is smaller.
+  /// This can happen even if both are on the same side, because a node that still reaches both sides spreads each
+  /// side's view through gossip.
   private func separates(_ node: NodeID, _ subject: NodeID) -> Bool {
     if let groups = action.groups {
       guard let side = groups.first(where: { $0.contains(subject) }) else { return false }

@@ -9,8 +9,8 @@ extension HealingStudy {
 
   /// Determines when the requests affected by a fault returned to the success rate of the fault-free baseline.
   ///
-  /// If the fault was healed before the next one started, failures during later faults and within `bound` after
-  /// them are not attributed to it. Failures that continue beyond that point are.
+  /// If service was restored before the next fault started, this fault is not blamed for requests that fail during
+  /// later faults or up to `bound` after them. It is blamed only if requests keep failing beyond that point.
   func evaluate(_ injection: inout HealingReport.Injection, within bound: Nanoseconds, among faults: [FaultTruth]) {
     func service(from start: Instant, until end: Instant) -> HealingReport.Injection {
       var part = HealingReport.Injection(kind: injection.kind, hosts: injection.hosts, from: start, until: end)
@@ -79,8 +79,9 @@ extension HealingStudy {
     return (failed + 2 * failed.squareRoot()) / Double(max(requests.count, 1))
   }
 
-  /// The number of requests that fail only with remediation (`harm`) and only without it (`benefit`); nil if there
-  /// is no baseline without remediation.
+  /// The effect of remediation on client requests, or nil if there is no baseline run to compare with. `harm`
+  /// counts the requests that fail only with remediation, and `benefit` counts the requests that fail only without
+  /// it.
   var changes: (harm: Int, benefit: Int)? {
     guard let baseline = baselines.withoutRemedies else { return nil }
     func failures(of requests: [ClientRequest], butNotOf others: [ClientRequest]) -> Int {
@@ -89,10 +90,11 @@ extension HealingStudy {
     return (failures(of: requests, butNotOf: baseline), failures(of: baseline, butNotOf: requests))
   }
 
-  /// A description of how remediation made the service worse; nil if it did not.
+  /// A description of how remediation made the service worse, or nil if it did not.
   ///
-  /// Once two runs diverge, random packet loss fails different requests in each. The net harm must therefore exceed
-  /// three standard deviations (McNemar's test) and 0.5 % of the requests that the faults affect.
+  /// Once the two compared runs diverge, random packet loss causes different requests to fail in each. To count as
+  /// harm, the net increase in failures must therefore exceed both three standard deviations (McNemar's test) and
+  /// 0.5 % of the requests affected by the faults.
   var harm: String? {
     guard let (harm, benefit) = changes, Double(harm - benefit) > 3 * Double(harm + benefit).squareRoot() else {
       return nil
@@ -106,7 +108,7 @@ extension HealingStudy {
 
   /// Returns the client-side measures, such as response time, utility, harm and benefit.
   ///
-  /// - Parameter spareTime: the time for which spares were in service, summed over all of them.
+  /// - Parameter spareTime: the total time that spare nodes spent in service.
   func serviceFigures(spareTime: Nanoseconds, lasting duration: Nanoseconds) -> [Figures] {
     let others = mesh.topology.nodes - (mesh.healing?.spares.count ?? 0)
     let disruptive = Remedy.allCases.filter(\.isDisruptive).map(\.word)

@@ -23,10 +23,12 @@ package struct HealingStudy {
   let requests: [ClientRequest]
   let baselines: Baselines
 
-  /// The grace period after a fault ends during which it still explains diagnoses, because measurements lag behind.
+  /// How long after a fault ends a diagnosis can still be attributed to it. A grace period is needed because
+  /// measurements lag behind the actual state.
   package static let gracePeriod = Nanoseconds.seconds(30)
-  /// The window for thrashing and stuck incidents. Repeating a remediation within this window counts as thrashing.
-  /// An incident counts as stuck if it is still open this long after both its diagnosis and the end of its cause.
+  /// The time window for detecting thrashing and stuck incidents. Repeating a remediation within this window counts
+  /// as thrashing. An incident counts as stuck if it stays open this long after it was diagnosed or after its cause
+  /// ended, whichever is later.
   package static let incidentWindow = Nanoseconds.seconds(60)
 
   /// Evaluates a finished run.

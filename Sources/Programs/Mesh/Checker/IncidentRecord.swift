@@ -86,12 +86,12 @@ struct IncidentRecord {
       func figure(_ value: Int64) -> String {
         series.metric == .latency ? HumanFormat.duration(value) : HumanFormat.percent(Double(value) / 10_000)
       }
-      let whose = series.subject == subject ? "" : " of \(names[series.subject.index])"
+      let subjectSuffix = series.subject == subject ? "" : " of \(names[series.subject.index])"
       let value = observation.value
       let limit = observation.limit
       let side = value > limit ? "above" : value < limit ? "below" : "at"
       let name = series.metric.cause == nil ? "\(series.metric)" : "failed calls"
-      return "\(name)\(whose) \(figure(value)), \(side) \(figure(limit))"
+      return "\(name)\(subjectSuffix) \(figure(value)), \(side) \(figure(limit))"
     }.joined(separator: "; ")
   }
 }

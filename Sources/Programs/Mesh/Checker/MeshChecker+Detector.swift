@@ -10,19 +10,19 @@ struct DetectorView: Sendable {
     var isAnswered = false
   }
 
-  /// The incarnation of the node itself.
+  /// The node's own SWIM incarnation number.
   var incarnation: UInt32 = 0
   /// The probe of the current period; nil if there was no route to the target.
   var probe: Probe?
   /// When the node began to suspect each member. Never iterated: the order would not be deterministic.
   var suspectedAt: [NodeID: Instant] = [:]
-  /// When the last hello of each neighbor arrived, if the φ accrual detector is used.
+  /// The arrival time of each neighbor's last hello message. Tracked only if the φ accrual detector is enabled.
   var helloAt: [NodeID: Instant] = [:]
 }
 
 /// The parts of a step's input that are relevant to the failure detector.
 struct DetectorInput: Sendable {
-  /// The claims that the node received in this step.
+  /// The membership updates that the node received in this step.
   var receivedClaims: [Membership.Update] = []
   /// Whether a protocol period ended in this step.
   var isPeriod = false
@@ -55,15 +55,15 @@ extension MeshChecker {
     if case .message(.hello, let sender) = input { detectors[process].helloAt[sender.host] = now }
   }
 
-  /// Whether `member` is a neighbor that sent no hello for a full round, allowing for a local clock that runs twice
-  /// as fast.
+  /// Returns whether `member` is a neighbor from which no hello message arrived for at least half a hello interval.
+  /// Half an interval is enough because the node's clock may run up to twice as fast as virtual time.
   private func isSilent(_ member: NodeID, _ settings: MeshSettings, _ process: Int, _ now: Instant) -> Bool {
     settings.topology.contains(link: NodeID(UInt32(process)), member)
       && now - (detectors[process].helloAt[member] ?? .zero) >= (settings.hello ?? .zero) / 2
   }
 
-  /// Checks the node's incarnation and its handling of received claims. Must be called after the node's membership
-  /// view is compared with its previous view.
+  /// Checks the node's incarnation and its handling of received membership updates. Must be called after the node's
+  /// membership view is compared with its previous view.
   mutating func checkDetector(
     _ effects: borrowing Effects<Mesh>, _ program: borrowing Mesh, _ process: Int, _ now: Instant
   ) {
@@ -124,7 +124,7 @@ extension MeshChecker {
     }
   }
 
-  /// Checks that a node that received a claim now holds that claim or a stronger one.
+  /// Checks that the node applied a received membership update, unless it has an update that supersedes it.
   private mutating func checkReceivedClaim(
     _ claim: Membership.Update, _ current: Membership.Update, _ process: Int, _ now: Instant
   ) {
@@ -132,8 +132,8 @@ extension MeshChecker {
     record(
       MeshInvariant.laterClaimsWin, process, now,
       """
-      n\(process + 1) still considers \(claim.node.name) \(current.status) in incarnation \(current.incarnation) after it \
-      received the stronger claim that it is \(claim.status) in incarnation \(claim.incarnation).
+      n\(process + 1) still considers \(claim.node.name) \(current.status) in incarnation \(current.incarnation) \
+      after receiving a superseding update (\(claim.status) in incarnation \(claim.incarnation)).
       """)
   }
 
@@ -149,7 +149,7 @@ extension MeshChecker {
         MeshInvariant.laterClaimsWin, process, now,
         """
         n\(process + 1) replaced the claim that \(update.node.name) is \(former.status) in incarnation \
-        \(former.incarnation) with the weaker one that it is \(update.status) in incarnation \(update.incarnation).
+        \(former.incarnation) with a stale claim (\(update.status) in incarnation \(update.incarnation)).
         """)
       return
     }
@@ -157,8 +157,8 @@ extension MeshChecker {
     detectors[process].suspectedAt[update.node] = update.status == .suspect ? now : nil
   }
 
-  /// Checks a change that no other node has reported. It must result from a failed probe, or from a suspicion that
-  /// lasted long enough.
+  /// Checks a membership change that the node made without receiving an update. The change must result from a
+  /// failed probe or an expired suspicion timeout.
   private mutating func checkOwn(
     _ update: Membership.Update, after former: Membership.Update, _ program: borrowing Mesh, _ process: Int,
     _ now: Instant
@@ -194,8 +194,8 @@ extension MeshChecker {
       record(
         MeshInvariant.deathNeedsSuspicion, process, now,
         """
-        n\(process + 1) declared \(name) dead on its own before it had suspected it for the whole suspicion timeout \
-        of \(HumanFormat.duration(length.count)).
+        n\(process + 1) declared \(name) dead before the \(HumanFormat.duration(length.count)) suspicion timeout \
+        expired, although no other node had reported the death.
         """)
     case .suspect: break
     }

@@ -24,10 +24,11 @@ package struct HealingEvent: Hashable, Sendable {
   }
 
   package let at: Instant
-  /// The monitored node, and the node that runs its loop. They differ if a supervisor runs the loop.
+  /// The monitored node, followed by the node that runs the control loop for it. The two differ if a supervisor
+  /// runs the loop.
   package let node: NodeID
   package let host: NodeID
-  /// The incident's number in this loop, which is unique until the host restarts.
+  /// The incident's ID, which is unique within its control loop until `host` restarts.
   package let incident: Incident.ID
   package let kind: Kind
 
@@ -53,14 +54,15 @@ struct HealingView: Sendable {
   var isOn = false
   var nodes: ContiguousArray<NodeView>
   var events: [HealingEvent] = []
-  /// The registry that was first seen in each version. Never iterated: the order would not be deterministic.
+  /// The first registry observed with each version number. Must not be iterated, because the order is
+  /// nondeterministic.
   var registries: [UInt64: Registry] = [:]
   /// Maps the digest of a version vector to the digest of the shared experience at that version. Never iterated:
   /// the order would not be deterministic.
   var sharedExperience: [Digest: Digest] = [:]
   var messages: UInt64 = 0
   var bytes: UInt64 = 0
-  /// The successive latest versions of the registry, each with the time at which a node first had it.
+  /// The history of registry versions, each with the time at which it first appeared on any node.
   var history: [(from: Instant, registry: Registry)] = []
 
   init(nodes: Int) { self.nodes = ContiguousArray(repeating: NodeView(), count: nodes) }
@@ -103,7 +105,8 @@ extension MeshChecker {
   package var healingMessages: UInt64 { healing.messages }
   package var healingBytes: UInt64 { healing.bytes }
 
-  /// Returns the number of `live` nodes that lack an experience update that another live node has.
+  /// Returns the number of nodes in `live` whose `SharedExperience` is missing an update known to another live
+  /// node.
   package func lessonsMissing(_ live: [Int]) -> Int {
     var all = VersionVector()
     for node in live { all.merge(healing.nodes[node].known) }

@@ -44,8 +44,8 @@ extension MeshChecker: ProgramChecker {
     return study.report(falsePositives, adding: study.serviceFigures(spareTime: spareTime, lasting: end - .zero))
   }
 
-  /// Whether the nodes are required to learn a member's state. A live member outside the healed core is exempt,
-  /// because it may be unreachable.
+  /// Returns whether all nodes must learn a member's state. A live member outside `core`, the set of nodes whose
+  /// faults were healed, is exempt because it may be unreachable.
   package static func mustPropagate(_ spread: Spread, to nodes: [Int], core: [Int]?) -> Bool {
     core.map { !spread.describesLiveNode || $0.contains(Int(spread.number) - 1) } ?? true
   }

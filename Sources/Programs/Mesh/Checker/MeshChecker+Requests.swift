@@ -6,11 +6,11 @@ import FaultlinePrimitives
 struct RequestsView: Sendable {
   // Never iterated: the order would not be deterministic. A request that arrives twice may be accepted by two nodes,
   // one after the other.
-  /// The nodes that received a request while they owned its key.
+  /// Maps each request ID to the nodes that received the request while they owned its key.
   var taken: [UInt64: [NodeID]] = [:]
-  /// The nodes that have served a request.
+  /// Maps each request ID to the nodes that served the request.
   var served: [UInt64: [NodeID]] = [:]
-  /// The external policy, which receives the failed request count if feedback is enabled.
+  /// The external healing policy, if any. When feedback is enabled, it is told how many requests failed.
   var learner: ExternalPolicy?
 
   static func add(_ node: NodeID, to nodes: inout [NodeID]) {
@@ -19,7 +19,8 @@ struct RequestsView: Sendable {
 }
 
 extension MeshChecker {
-  /// Records that a node accepted a request, which it must do if it currently considers itself the key's owner.
+  /// Records that a node accepted a request. A node must accept a request if it currently considers itself the
+  /// owner of the request's key.
   mutating func take(_ input: Input<Mesh>, _ program: borrowing Mesh, _ process: Int) {
     let me = NodeID(UInt32(process))
     switch input {

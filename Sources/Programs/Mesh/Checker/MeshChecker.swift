@@ -17,7 +17,7 @@ public struct MeshChecker: Checker {
   public typealias Watched = Mesh
 
   let nodes: Int
-  /// The ground truth for each member, and which nodes have learned it.
+  /// The actual liveness state of each member, and which nodes know that state.
   private var truths: ContiguousArray<Truth>
   private var views: ContiguousArray<View>
   var requests = RequestsView()
@@ -36,8 +36,8 @@ public struct MeshChecker: Checker {
     var incarnation: UInt32 = 0
     /// Whether any node has noticed that the member is down.
     var isDetected = false
-    /// Tracks which nodes know the member's current state. nil until some node has an incorrect view, which saves
-    /// memory because most nodes of a large mesh never fail.
+    /// Tracks which nodes know the member's current state. To save memory, this stays nil until some node has an
+    /// incorrect view of the member; most members of a large mesh never fail.
     var spread: Spread?
   }
 
@@ -58,8 +58,9 @@ public struct MeshChecker: Checker {
   @inlinable
   public var isViolated: Bool { !violations.isEmpty }
 
-  /// The propagation of each member's current state: when the state began and when each node learned of it. Covers
-  /// only members of which some node ever had an incorrect view. Nodes need not learn earlier states.
+  /// For each member, the time at which it entered its current state and the time at which each node learned of
+  /// that state. A member is omitted if every node's view of it was always correct. Earlier states are not tracked,
+  /// because nodes need not learn of them.
   package var spreads: [Spread] { truths.compactMap(\.spread) }
 
   public mutating func observe(
@@ -116,7 +117,8 @@ public struct MeshChecker: Checker {
     begin(of: process, now)
   }
 
-  /// Starts tracking the propagation of a member's new state. Some nodes' views may already match it.
+  /// Starts tracking how a member's new state propagates through the mesh. Nodes whose view already matches the new
+  /// state count as informed immediately.
   private mutating func begin(of member: Int, _ now: Instant) {
     var spread = Spread(number: UInt64(member) + 1, begunAt: now, nodes: nodes)
     spread.describesLiveNode = truths[member].isUp
@@ -176,7 +178,8 @@ public struct MeshChecker: Checker {
     for former in before[next...] { forget(former, program, process, now) }
   }
 
-  /// Checks a member whose record disappeared from the node's view, which resets it to alive in incarnation 0.
+  /// Checks the removal of a member's record from a node's view. A removal is treated as an update to the default
+  /// state, alive in incarnation 0.
   private mutating func forget(
     _ former: Membership.Update, _ program: borrowing Mesh, _ process: Int, _ now: Instant
   ) {

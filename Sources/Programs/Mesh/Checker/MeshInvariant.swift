@@ -2,34 +2,34 @@ import FaultlineTelemetry
 
 /// The invariants that `MeshChecker` checks.
 package enum MeshInvariant {
-  /// No node considers a member to be in a higher incarnation than it has ever had, because only the member itself
-  /// raises its incarnation.
+  /// The incarnation number that a node records for a member never exceeds the highest one that the member has
+  /// used, because only the member itself may increment it.
   package static let incarnationIsOwn: StaticText = "incarnation-is-own"
-  /// Until a node restarts, it does not consider a dead member alive again in the same incarnation (SWIM, section 4.2).
+  /// Once a node considers a member dead, it never considers the same incarnation of that member alive again,
+  /// unless the node itself restarts (SWIM, section 4.2).
   package static let deathIsFinal: StaticText = "death-is-final"
   /// A member's own incarnation never decreases until the member restarts.
   package static let incarnationGrows: StaticText = "incarnation-grows"
-  /// A member raises its incarnation only after it has received a claim about itself (SWIM, section 4.2).
+  /// A member increments its incarnation only after receiving a membership update about itself (SWIM, section 4.2).
   package static let incarnationNeedsClaim: StaticText = "incarnation-needs-claim"
-  /// A member that learns that others consider it suspect or dead takes a higher incarnation than that of the claim
-  /// (SWIM, section 4.2).
+  /// A member that is reported as suspect or dead refutes the report with a higher incarnation (SWIM, section 4.2).
   package static let refutationOutbids: StaticText = "refutation-outbids"
   /// A node replaces its record of a member if and only if it obtains a claim that overrides the record (SWIM,
   /// section 4.2).
   package static let laterClaimsWin: StaticText = "later-claims-win"
-  /// A node suspects a member only if its own probe failed (with `phi`: if the member's hellos are missing), or if
-  /// it received the suspicion from another node (SWIM, section 3.1).
+  /// A node suspects a member only after a failed probe or after receiving the suspicion from another node (SWIM,
+  /// section 3.1). With the φ accrual detector, missing hello messages replace the failed probe.
   package static let suspicionNeedsFailedProbe: StaticText = "suspicion-needs-failed-probe"
-  /// Unless a node learns of a death from others, it declares a member dead only after it has suspected it for the
-  /// whole suspicion timeout (SWIM, section 4.2).
+  /// A node declares a member dead only after the suspicion timeout expires, unless another node reported the death
+  /// (SWIM, section 4.2).
   package static let deathNeedsSuspicion: StaticText = "death-needs-suspicion"
   /// A request is answered only after its key's owner has served it.
   package static let ownerServes: StaticText = "owner-serves"
-  /// Nodes send only to their neighbors.
+  /// Nodes send messages only to their direct neighbors in the topology.
   package static let linksAreKept: StaticText = "links-are-kept"
-  /// A version of the registry has the same content on all nodes.
+  /// All nodes that have the same version of the registry agree on its content.
   package static let registryAgrees: StaticText = "registry-agrees"
-  /// A node's registry never goes back to an earlier version until the node restarts.
+  /// A node's registry version never decreases, except when the node restarts.
   package static let registryMovesOn: StaticText = "registry-moves-on"
   /// Nodes that received the same experience updates have the same state: strong eventual consistency (Shapiro et
   /// al., 2011, section 2).

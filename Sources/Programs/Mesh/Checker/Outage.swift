@@ -6,7 +6,8 @@ import FaultlinePrimitives
 /// 1954), comparing the baseline failure rate with a rate 10 percentage points higher. The sum is capped at its
 /// threshold, so that the end of a long outage is still detected.
 struct Outage {
-  /// The probability of mistaking baseline failures for an outage, or an ongoing outage for a recovery.
+  /// The accepted probability of a statistical error: mistaking normal background failures for an outage, or an
+  /// ongoing outage for a recovery.
   private static let errorRate = 0.001
 
   /// The minimum size of an outage, as a fraction of all requests. Prevents a single queue buildup among thousands
@@ -15,7 +16,7 @@ struct Outage {
 
   /// The index of the last failed request in the outage.
   let last: Int
-  /// Whether the subsequent requests are sufficient evidence that the outage ended.
+  /// Whether the requests after the outage provide enough statistical evidence that it really ended.
   let isOver: Bool
 
   /// Finds the last outage in a sequence of requests. Returns nil if there is none.

@@ -12,8 +12,8 @@ struct AppliedSpread: Sendable {
   /// The propagation record of each batch. Its `number` is the index of the last entry in the batch.
   private(set) var spreads: [Spread] = []
   private var committed: (count: LogIndex, at: Instant) = (0, .zero)
-  /// For each server: the last entry that it has applied in this incarnation, when it did so, and the first spread that
-  /// it has not fully applied.
+  /// The progress of each server in its current incarnation: the last applied index, the time it was applied, and
+  /// the position in `spreads` of the first batch that is not fully applied.
   private var servers: ContiguousArray<(applied: LogIndex, at: Instant, next: Int)>
 
   init(servers: Int) { self.servers = ContiguousArray(repeating: (0, .zero, 0), count: servers) }
@@ -40,7 +40,8 @@ struct AppliedSpread: Sendable {
     servers[server] = (0, .zero, 0)
   }
 
-  /// Discards the committed entries after `count`, which were lost and are being replaced.
+  /// Discards all but the first `count` committed entries. Called when the cluster has lost the later entries and
+  /// is replacing them.
   mutating func truncate(keeping count: LogIndex) {
     spreads.removeAll { $0.number > count }
     committed.count = min(committed.count, count)
@@ -50,7 +51,7 @@ struct AppliedSpread: Sendable {
     }
   }
 
-  /// The spreads of all committed entries, including those after the last one in `spreads`.
+  /// The propagation records of all committed entries, including entries committed after the last batch started.
   var all: [Spread] {
     guard committed.count > spreads.last?.number ?? 0 else { return spreads }
     var last = Spread(number: committed.count, begunAt: committed.at, nodes: servers.count)

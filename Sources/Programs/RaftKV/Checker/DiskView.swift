@@ -38,7 +38,7 @@ struct DiskView: Sendable {
   private var writtenSnapshot = End()
   private var completed: WriteToken?
   private var lastIssued = WriteToken(0)
-  /// Syncs in flight, ascending by token.
+  /// The in-flight syncs, in ascending token order.
   private var pending = ContiguousArray<Pending>()
 
   mutating func replace(_ state: HardState) { written = state }
@@ -78,10 +78,11 @@ struct DiskView: Sendable {
 
   mutating func fail(_ token: WriteToken) { pending.removeAll { $0.token == token } }
 
-  /// The content that is durable by the time a message waiting for `token` is sent. Returns nil if that write
-  /// failed, because the message is then never sent.
+  /// Returns the disk content that will be durable when the write `token` completes, which is when messages that
+  /// depend on that write are sent. Returns nil if the write failed, because those messages are never sent.
   ///
-  /// - Parameter count: the number of entries in the log now, which a sync that is yet to be issued will cover.
+  /// - Parameter count: the current number of log entries. If the write has not been issued yet, it will cover all
+  ///   of them.
   func held(after token: WriteToken?, count: LogIndex) -> Content? {
     guard let token else { return durable }
     if let completed, token <= completed { return durable }
@@ -94,7 +95,7 @@ struct DiskView: Sendable {
     return completed.map { token <= $0 } ?? false
   }
 
-  /// Keeps only what is durable. Tokens start over after a restart.
+  /// Discards all non-durable state after a crash, and resets the write tokens.
   mutating func crash() {
     written = durable.state
     writtenSnapshot = durable.snapshot
@@ -103,7 +104,9 @@ struct DiskView: Sendable {
     pending.removeAll()
   }
 
-  /// - Parameter state: the newer copy of the state, which is durable only once the server has written both.
+  /// Resets the view to the content that was recovered from disk after a restart.
+  ///
+  /// - Parameter state: the newer copy of the hard state, which is durable only after both copies are written.
   mutating func recover(_ content: Content, written state: HardState) {
     durable = content
     written = state

@@ -11,8 +11,8 @@ struct Leaderships: Sendable {
   /// The observed leaderships, one per term, in ascending term order.
   private(set) var known = ContiguousArray<Leadership>()
 
-  /// Records a leadership. If the term already had another leader, or the same server in another incarnation,
-  /// returns that leadership.
+  /// Records the leader of a term. Returns the conflicting leadership if a different server or incarnation already
+  /// led that term.
   mutating func recordLeader(_ leadership: Leadership) -> Leadership? {
     var slot = known.count
     while slot > 0, known[slot - 1].term > leadership.term { slot -= 1 }
@@ -24,20 +24,21 @@ struct Leaderships: Sendable {
   }
 }
 
-/// Every entry that was ever in a log, stored as the hash of its `LogChain` by index and term.
+/// A record of every entry that ever appeared in a log. For each index and term, it stores the entry's `LogChain`
+/// hash.
 struct SeenEntries: Sendable {
   private struct EntryID: Hashable {
     let index: LogIndex
     let term: Term
   }
 
-  /// The first entry that was seen at each index. Most indices never have another one. This is not the log of one
-  /// server: each link may come from a different log.
+  /// The first entry observed at each log index, on any server. At most indices, no other entry is ever observed.
   private var first = LogChain()
   // Never iterated: the order would not be deterministic.
   private var others: [EntryID: UInt64] = [:]
 
-  /// Returns whether `link` equals the one that was seen first at this index and term; true if there was none.
+  /// Returns whether `link`, a log entry's record in the hash chain, matches the first one observed with the same
+  /// index and term. If none was observed before, records `link` and returns true.
   ///
   /// - Precondition: `index` is at most one above the highest index seen so far.
   mutating func matches(_ link: LogChain.Link, at index: LogIndex) -> Bool {
@@ -55,11 +56,11 @@ struct SeenEntries: Sendable {
 
 /// The log that all servers must apply, up to the last entry committed by any server.
 struct CommittedLog: Sendable {
-  /// The hash chain of the committed entries. Each link has the term in which the entry was first committed (always
-  /// by the leader), not the entry's own term.
+  /// The hash chain of the committed entries. Each element stores the term in which a leader first committed the
+  /// entry, which may be later than the term in which the entry was created.
   private(set) var chain = LogChain()
-  /// For each index at which a step ended, the store's fingerprint after that entry, with the lowest bit set; 0 for
-  /// other indices.
+  /// The store's fingerprint after applying each log entry, or 0 if none was observed at that index. The lowest bit
+  /// of each fingerprint is set to distinguish it from 0.
   private var fingerprints = ContiguousArray<UInt64>()
   /// The last index whose durability on a majority was checked.
   var checked: LogIndex = 0
@@ -91,7 +92,7 @@ struct CommittedLog: Sendable {
     return (index, chain.hash(at: index))
   }
 
-  /// Records the store's fingerprint after an entry. Returns false if another one was recorded there before.
+  /// Records the store's fingerprint at `index`. Returns false if a different fingerprint was already recorded.
   mutating func agrees(fingerprint: UInt64, at index: LogIndex) -> Bool {
     while fingerprints.count <= Int(index) { fingerprints.append(0) }
     let noted = fingerprint | 1

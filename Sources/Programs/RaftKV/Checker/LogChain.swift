@@ -24,10 +24,10 @@ struct LogChain: Sendable {
   /// - Precondition: `index <= count`.
   func hash(at index: LogIndex) -> UInt64 { index == 0 ? 0 : hashes[Int(index) - 1] }
 
-  /// Whether this log reaches `index` and has `hash` there.
+  /// Returns whether this log has an entry at `index` with the given chain hash.
   func contains(hash: UInt64, at index: LogIndex) -> Bool { count >= index && self.hash(at: index) == hash }
 
-  /// Appends an entry and returns the link for it.
+  /// Appends a log entry to the hash chain, and returns the new chain link.
   mutating func append(term: Term, fingerprint: UInt64) -> Link {
     let link = Link(term: term, hash: Self.hash(hashes.last ?? 0, fingerprint))
     append(link)
@@ -39,7 +39,7 @@ struct LogChain: Sendable {
     terms.append(link.term, at: count)
   }
 
-  /// The log's first `last` entries.
+  /// Returns a copy of the log that ends at index `last`.
   ///
   /// - Precondition: `last <= count`.
   func prefix(upTo last: LogIndex) -> LogChain {
@@ -80,7 +80,7 @@ struct LogChain: Sendable {
     return other.contains(hash: hash(at: last), at: last) ? last : other.firstDifference(from: self, upTo: last) - 1
   }
 
-  /// The last index whose term is below `term`, if all later entries have that term or a higher one.
+  /// Returns the index of the last entry whose term is below `term`, or 0 if there is none.
   func lastIndex(before term: Term) -> LogIndex {
     var last = count
     for run in terms.runs.reversed() {

@@ -8,29 +8,33 @@ struct FollowerView: Sendable {
   private(set) var incarnation: UInt64 = 0
   /// The last entry that the follower has acknowledged.
   private(set) var acknowledged: LogIndex = 0
-  /// The highest index that the follower can have: an entry from before this term, or one sent to it since.
+  /// The highest index that the follower can have: the leader's last index at its election, or the highest index
+  /// sent to the follower since then.
   private(set) var highestSent: LogIndex
-  /// The last entry that the last message to the follower covered; nil before the first message, and after the follower
-  /// has lost data.
+  /// The highest index covered by the most recent message to the follower. Nil before the first message and after
+  /// the follower loses data.
   private(set) var lastSentIndex: LogIndex?
 
   /// Whether `acknowledged` comes from an earlier incarnation of the follower.
   private var isInherited = false
-  /// The latest round and the commit index that the follower was sent.
+  /// The heartbeat round and commit index most recently sent to the follower.
   private var sent = (round: UInt64(0), commit: LogIndex(0))
   /// The prevLogIndex of the last message to the follower.
   private var lastPrevious: LogIndex = 0
-  /// The lowest prevLogIndex that the leader retried with since the last match. Taken from requests, because the
-  /// network may reorder rejections.
+  /// The lowest prevLogIndex in the leader's retries since the follower's log last matched. The value is taken from
+  /// the leader's requests rather than from the follower's rejections, because the network may reorder rejections.
   private var lowestRetry = LogIndex.max
-  /// Whether the follower rejected a request since it last made progress. `counted` is the value of `sent` at the
-  /// last counted reply, and `stallScore` is the weighted number of round trips without progress.
+  /// Whether the follower rejected a request since it last made progress.
   private var hasRejected = false
+  /// A copy of `sent`, taken the last time that a reply increased `stallScore`.
   private var counted = (round: UInt64(0), commit: LogIndex(0))
+  /// A score that counts round trips in which the follower made no progress. Rejections add more to it than other
+  /// replies.
   private var stallScore = 0
 
-  /// The stall score at which a follower is considered stuck. Rejections weigh more, because the leader can react
-  /// to them immediately, whereas a lagging follower may just be losing the same message repeatedly.
+  /// The score at which a follower is considered stuck. Each round trip without progress adds to the score. A
+  /// rejection adds more, because the leader can react to it immediately, whereas a follower that merely lags may
+  /// be losing the same message repeatedly.
   private static let maxStallScore = 200
   private static let weightOfRejection = 25
 
@@ -39,14 +43,16 @@ struct FollowerView: Sendable {
 
   init(highestSent: LogIndex) { self.highestSent = highestSent }
 
-  /// Resets stall detection, because the follower made progress or AppendEntries replies cannot show its progress.
+  /// Resets stall detection for the follower. Called when the follower makes progress, or when its progress cannot
+  /// be judged from AppendEntries replies.
   mutating func noteProgress() {
     stallScore = 0
     hasRejected = false
     lowestRetry = .max
   }
 
-  /// Records the incarnation of a reply. Returns false if the reply is from an earlier incarnation and is ignored.
+  /// Records which incarnation of the follower sent a reply. Returns false if the reply must be ignored because it
+  /// comes from an earlier incarnation.
   @discardableResult
   mutating func recordReply(fromIncarnation heard: UInt64, _ lost: DataLoss) -> Bool {
     guard heard >= incarnation else { return false }
@@ -84,8 +90,8 @@ struct FollowerView: Sendable {
     }
   }
 
-  /// Adds a round trip to the stall score. A reply counts only if its request was sent after the last counted reply
-  /// arrived, so that the leader had a chance to react.
+  /// Adds `weight` to the stall score for a round trip that made no progress. The reply is ignored if its request
+  /// was sent before the previously counted reply arrived, because the leader had no chance to react yet.
   private mutating func countRoundTrip(_ reply: AppendReply, weight: Int) {
     guard reply.round > counted.round else { return }
     stallScore += weight
@@ -257,8 +263,8 @@ extension RaftChecker {
     }
   }
 
-  /// Checks a rejected request of the candidate that already has this server's vote. The only valid reason is that the
-  /// server's log has grown since.
+  /// Checks that the server was allowed to reject a repeated vote request, given that it already voted for the same
+  /// candidate. The rejection is valid only if the server's log grew after it voted.
   private mutating func checkRejection(of request: RequestVote, _ sender: Endpoint, _ step: Step) {
     let log = views[step.process].log
     let last = (log.term(at: log.count), log.count)

@@ -59,8 +59,8 @@ extension RaftChecker {
     }
   }
 
-  /// Checks that a server that lost data recovered it before voting. Otherwise its vote could elect a leader that
-  /// lacks a committed entry.
+  /// Checks that a server does not vote until it has recovered any data that it lost. An earlier vote could elect a
+  /// leader that lacks a committed entry.
   private mutating func check(
     _ vote: VoteLedger.Vote, under requiredRepair: ServerView.RequiredRepair, _ step: Step
   ) {
@@ -107,7 +107,8 @@ extension RaftChecker {
 
   // MARK: Majorities
 
-  /// Whether the log of `process` up to `index` is durable on a majority of disks, or was before they were damaged.
+  /// Returns whether the log of `process` up to `index` is durable on a majority of disks. A disk still counts if
+  /// it stored the entries and was damaged later.
   func isDurableOnMajority(_ index: LogIndex, on process: Int) -> Bool {
     guard views[process].log.count >= index else { return false }
     let hash = views[process].log.hash(at: index)
@@ -191,9 +192,9 @@ extension RaftChecker {
     checkStart(from: state, program, step)
   }
 
-  /// Derives the log from the content of a disk, without using the code under test: the entries after `base`. Records
-  /// continue a snapshot if they begin right after it or contain its last entry. Other records are not used. If they
-  /// begin later, entries are missing (`hasHole`).
+  /// Reconstructs the log entries after `base` from a disk, independently of the code under test. Stored entries
+  /// are used only if they start right after the snapshot or include its last entry. `hasHole` is true if there is
+  /// a gap between the snapshot and the stored entries.
   private static func reconstructLog(_ disk: RecoveredRaft) -> (
     base: LogIndex, entries: ArraySlice<Entry>, hasHole: Bool
   ) {

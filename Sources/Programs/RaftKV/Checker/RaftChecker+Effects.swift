@@ -5,8 +5,8 @@ import FaultlineRaftHosting
 
 /// Examines the messages and writes of a step.
 extension RaftChecker {
-  /// The checks to run once all effects of the step are known, because a vote or an acknowledgment may wait for a
-  /// sync that the step issues later.
+  /// The checks that are deferred until all effects of a step are known. They cannot run earlier because a vote or
+  /// an acknowledgment may wait for a sync that is issued later in the same step.
   struct DeferredChecks {
     var promised = false
     var answered = false
@@ -79,8 +79,8 @@ extension RaftChecker {
       record(
         RaftInvariant.logMatching, step,
         """
-        \(step.name) has an entry \(index) of term \(entry.term) that differs from the first one with this index \
-        and term, either itself or in the entries before it.
+        \(step.name) has an entry \(index) of term \(entry.term), but its log up to that entry differs from \
+        another log that had an entry with the same index and term.
         """)
     }
   }

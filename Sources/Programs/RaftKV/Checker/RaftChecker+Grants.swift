@@ -1,8 +1,9 @@
 import FaultlinePrimitives
 import FaultlineRaft
 
-/// Checks granted votes. A healthy leader must not be replaced: it grants no votes itself, and a server that
-/// recently heard from it grants no pre-votes and, with leader stickiness, no votes.
+/// Checks that granted votes cannot depose a healthy leader. The leader itself must not grant votes. A server that
+/// recently heard from the leader must not grant pre-votes, and must not grant votes either if leader stickiness is
+/// enabled.
 extension RaftChecker {
   /// Checks that a new hard state does not change the stored vote within a term.
   mutating func checkStored(_ state: HardState, _ step: Step) {

@@ -1,7 +1,7 @@
 import FaultlinePrimitives
 import FaultlineRaft
 
-/// Leadership transfer (dissertation, 3.10).
+/// Checks leadership transfers (dissertation, 3.10).
 extension RaftChecker {
   /// Checks a TimeoutNow that the server sends. Call this before examining later effects of the step, because they may
   /// append to the log.

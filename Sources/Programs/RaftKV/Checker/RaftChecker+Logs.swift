@@ -1,4 +1,4 @@
-/// How the log of one server relates to that of another.
+/// The result of comparing two servers' logs.
 package enum LogRelation: UInt64, Sendable {
   case equal, behind, ahead
   /// Neither log is a prefix of the other.
@@ -6,7 +6,7 @@ package enum LogRelation: UInt64, Sendable {
 }
 
 extension RaftChecker {
-  /// How the log of `server` relates to that of `other`, both as last written. O(1).
+  /// Compares the most recently written logs of `server` and `other`, in constant time.
   package func relation(ofLogOf server: Int, to other: Int) -> LogRelation {
     let count = views[server].log.count
     let others = views[other].log.count
@@ -15,8 +15,8 @@ extension RaftChecker {
     return count == others ? .equal : count < others ? .behind : .ahead
   }
 
-  /// The server whose log is the most up to date: the one with the highest last term, then the longest log, then the
-  /// lowest number.
+  /// The server whose log is the most up to date. Logs are compared by the term of their last entry and then by
+  /// length. Ties go to the lowest-numbered server.
   package var mostUpToDate: Int {
     var best = 0
     for server in views.indices.dropFirst() {

@@ -2,7 +2,7 @@ import FaultlinePrimitives
 import FaultlineRaft
 
 extension RaftChecker {
-  /// Counts committed entries that are lost: those that are missing in the log that would win an election now.
+  /// Counts the committed entries that are missing from the most up-to-date log, and are therefore lost.
   ///
   /// - Parameter entries: the entries, each with a time at which it was known to be committed.
   package func countLost(_ entries: some Sequence<(index: LogIndex, at: Instant)>) -> Int {

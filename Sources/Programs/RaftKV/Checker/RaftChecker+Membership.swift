@@ -4,7 +4,7 @@ import FaultlineRaft
 /// A configuration entry observed in a server's log.
 struct SeenConfiguration: Sendable {
   let index: LogIndex
-  /// The hash of the log that ends with this configuration.
+  /// The hash of the log up to and including this configuration entry.
   let hash: UInt64
   let configuration: Configuration
 }
@@ -17,7 +17,7 @@ extension RaftChecker {
     lastSeen(in: views[process].log)?.configuration ?? initial
   }
 
-  /// The configuration that applies at a committed entry.
+  /// Returns the configuration that is active at `index` in the committed log.
   func committedConfiguration(at index: LogIndex) -> Configuration {
     lastSeen(in: committed.chain, upTo: index)?.configuration ?? initial
   }
@@ -38,10 +38,12 @@ extension RaftChecker {
     return found.map { configurations[$0] }
   }
 
-  /// Whether `predicate` is true for a majority of the voters in the configuration of `process` (both majorities if
-  /// it is joint). The configuration before this step also counts, because the server may have used it to decide.
+  /// Whether `predicate` is true for a majority of the voters in the configuration of `process`. A joint
+  /// configuration requires majorities of both the old and the new voters. A majority in the configuration from
+  /// before this step is also accepted, because the server may have based its decision on that one.
   ///
-  /// - Parameter predicate: must not capture the checker, which would then be copied for each committed entry.
+  /// - Parameter predicate: the condition to test. It must not capture the checker, or the checker would be copied
+  ///   for each committed entry.
   func isMajority(of process: Int, _ predicate: (ServerView) -> Bool) -> Bool {
     if configurations.isEmpty { return Self.agrees(initial, views, predicate) }
     return Self.agrees(configuration(of: process), views, predicate)
@@ -119,8 +121,8 @@ extension RaftChecker {
       """)
   }
 
-  /// Checks that the leader has committed an entry of its term and the previous configuration before it appends another
-  /// one.
+  /// Checks that a leader appends a configuration only after committing both the previous configuration and an
+  /// entry from its own term.
   private mutating func checkChange(_ serverStatus: RaftKV.ServerStatus, _ step: Step) {
     let log = views[step.process].log
     let commit = min(serverStatus.commit, log.count)

@@ -17,9 +17,9 @@ struct OpenRead: Sendable {
   }
 }
 
-/// Checks that reads that do not go through the log reflect everything that was committed when they arrived
-/// (dissertation, 6.4). Linearizability requires this for every key. The check does not depend on which keys clients
-/// read.
+/// Checks the reads that bypass the log. Such a read must reflect every entry that was committed before the read
+/// arrived (dissertation, 6.4). Linearizability requires this for every key, so the check ignores which key was
+/// actually read.
 extension RaftChecker {
   mutating func noteRead(_ request: KVRequest, from client: Endpoint, _ step: Step) {
     guard case .get(_, let mode) = request.operation else { return }

@@ -58,8 +58,8 @@ extension RaftChecker {
       """)
   }
 
-  /// Whether the log in memory ends with the same entry as the written one. If a snapshot covers the whole log, there
-  /// is no last entry in memory.
+  /// Returns whether the server's in-memory log ends with the same entry as the log that it wrote to disk. Also
+  /// returns true if a snapshot covers the whole log, because there is then no entry in memory to compare.
   private func lastEntriesMatch(_ process: Int, _ program: borrowing RaftKV) -> Bool {
     guard let last = program.lastEntry else { return views[process].log.count == 0 || program.snapshotCoversLog }
     return views[process].log.endsIn(fingerprint: last)

@@ -44,14 +44,15 @@ extension RaftChecker {
     }
   }
 
-  /// Marks the entries of the server's log that a durable snapshot covers as durable.
+  /// Records that the server's log entries are durable up to the end of `snapshot`, because the snapshot itself is
+  /// durable.
   mutating func cover(_ snapshot: DiskView.End, _ step: Step) {
     let log = views[step.process].log
     guard log.count >= snapshot.index, log.term(at: snapshot.index) == snapshot.term else { return }
     views[step.process].disk.adopt(snapshot.index)
   }
 
-  /// Checks that a snapshot covers the entries that the server discards: those up to and including `position`.
+  /// Checks that a durable snapshot covers the discarded log entries, up to and including `position`.
   mutating func discard(before position: LogIndex, _ step: Step) {
     let snapshot = views[step.process].disk.durable.snapshot
     guard snapshot.index >= position else {
@@ -72,8 +73,8 @@ extension RaftChecker {
     snapshots.installed += 1
   }
 
-  /// Reconstructs the log prefix that a snapshot covers, from the server's previous log if it matches the snapshot,
-  /// or otherwise from another log that does.
+  /// Reconstructs the log prefix that a snapshot covers. Takes the entries from the server's previous log if that
+  /// log contains the snapshot's last entry, and otherwise from another log that contains it.
   func beginning(
     of log: LogChain, upTo last: LogIndex, _ snapshot: DiskView.End, _ step: Step
   ) -> LogChain {
@@ -95,10 +96,11 @@ extension RaftChecker {
 
 /// Totals for the snapshots of all servers.
 package struct SnapshotCounts: Sendable {
-  /// The number of snapshots that were stored, both a server's own and those received from a leader.
+  /// The number of stored snapshots, whether created locally or received from a leader.
   package internal(set) var taken: UInt64 = 0
   package internal(set) var installed: UInt64 = 0
-  /// The size of the snapshots as stored, and how much compression has saved, both in bytes.
+  /// The total size of the stored snapshots, in bytes.
   package internal(set) var bytes: UInt64 = 0
+  /// The number of bytes saved by compressing the snapshots.
   package internal(set) var bytesSaved: UInt64 = 0
 }

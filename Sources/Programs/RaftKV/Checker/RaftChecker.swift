@@ -23,7 +23,7 @@ public struct RaftChecker: Checker {
   var leaderships = Leaderships()
   var seen = SeenEntries()
   var committed = CommittedLog()
-  /// The committed log as it was before each time the group lost committed entries and replaced them.
+  /// Earlier versions of the committed log. A version is saved each time the group loses committed entries.
   var formerLogs: [(until: Instant, log: LogChain)] = []
   public private(set) var violations: [Violation] = []
   @inlinable
@@ -38,10 +38,13 @@ public struct RaftChecker: Checker {
 
   /// The number of membership changes that were committed.
   package internal(set) var membershipChanges: UInt64 = 0
-  /// The number of leadership transfers: elections of a server that its leader had asked to take over.
+  /// The number of completed leadership transfers. A transfer completes when a server wins an election that the
+  /// previous leader asked it to start.
   package internal(set) var leadershipTransfers: UInt64 = 0
   var applied: AppliedSpread
 
+  /// Creates a checker for one Raft group.
+  ///
   /// - Parameters:
   ///   - servers: the number of servers, which are the processes `0..<servers`. Other processes are not checked.
   ///   - voters: the group's initial voters, or nil for all servers.
@@ -112,7 +115,8 @@ public struct RaftChecker: Checker {
   struct Step {
     let process: Int
     let at: Instant
-    /// The follower whose rejection the leader has received in this step.
+    /// The follower that sent the rejection that the leader is handling in this step, or nil if there is no
+    /// rejection.
     var rejectedBy: Int?
     /// The vote or pre-vote request that the server has received in this step.
     var request: RequestVote?
@@ -131,36 +135,40 @@ struct ServerView: Sendable {
   var log = LogChain()
   var disk = DiskView()
   var votes = VoteLedger()
-  /// Whether the server's disk lost data that was reported as durable. The next start reveals what remains.
+  /// Whether the server's disk lost data that was reported as durable. The checker learns which data survived when
+  /// the server next starts.
   var hasLostData = false
   /// The data that the server must recover after a disk loss before it may vote again.
   var requiredRepair: RequiredRepair?
-  /// The log that was durable before the loss, while a repair is required. Other servers may rely on it until they
-  /// learn of the loss.
+  /// The log that was durable before the server's disk lost data, kept until the server has recovered. Other
+  /// servers may rely on this log until they learn of the loss.
   var lost = LogChain()
-  /// When the server last accepted a request of a leader in this incarnation, and in which term.
+  /// When the server last accepted a leader's request in this incarnation.
   var heardAt: Instant?
   var heardIn: Term?
-  /// The term in which the server campaigns because its leader has asked it to take over.
+  /// The term for which the server is campaigning as the target of a leadership transfer; nil if it is not a
+  /// target.
   var succeedsIn: Term?
   /// The replication state of each follower. Empty unless the server is the leader.
   var followers: ContiguousArray<FollowerView> = []
   var reads: ContiguousArray<OpenRead> = []
-  /// Whether a difference between the log in memory and the written one was reported. It is reported once in each
-  /// incarnation.
+  /// Whether the checker already reported that the server's in-memory log differs from the log it wrote to disk.
+  /// This violation is reported only once per incarnation.
   var storedLogIsWrong = false
-  /// The configuration that applied before this step, if the step has changed it.
+  /// The server's previous configuration if this step changed it; otherwise nil.
   var former: Configuration?
 
   enum RequiredRepair: Sendable {
-    /// The server must recover the log that has this hash at this index. That log was durable on the server, and
-    /// was committed when the loss was detected.
+    /// The server must recover its log up to the given index, where the log must have the given hash. These entries
+    /// had been durable on the server, and were already committed when the data loss was detected.
     case entries(LogIndex, hash: UInt64)
-    /// The server cannot know what it acknowledged, so it can never recover.
+    /// The server lost so much data that it cannot know which entries it acknowledged, so it can never be
+    /// considered repaired.
     case everything
   }
 
-  /// Whether a log that has `hash` at `index` is durable on the server's disk, or was before the disk was damaged.
+  /// Returns whether the server durably stored the log prefix that ends at `index` and has the given hash. A prefix
+  /// that was later lost to disk damage also counts.
   func holds(_ hash: UInt64, at index: LogIndex) -> Bool {
     disk.durable.count >= index && log.contains(hash: hash, at: index) || lost.contains(hash: hash, at: index)
   }

@@ -1,9 +1,9 @@
 import FaultlineTelemetry
 
 /// The names of the invariants that `RaftChecker` checks. The first five come from the Raft paper (figure 3). The
-/// others support them when disks lose data and servers restart.
+/// others are needed for those five to hold when disks lose data and servers restart.
 package enum RaftInvariant {
-  /// At most one leader in each term.
+  /// At most one leader is elected in each term.
   package static let electionSafety: StaticText = "election-safety"
   /// A leader never overwrites or removes entries of its own log.
   package static let leaderAppendOnly: StaticText = "leader-append-only"
@@ -25,21 +25,22 @@ package enum RaftInvariant {
   package static let commitMonotonicity: StaticText = "commit-monotonicity"
   /// The term never decreases during an incarnation, and is never below the term that the server found on its disk.
   package static let termMonotonicity: StaticText = "term-monotonicity"
-  /// To commit, a leader counts only copies of entries of its own term (section 5.4.2).
+  /// A leader commits entries by counting replicas only if the entries are from its own term (section 5.4.2).
   package static let commitsOwnTerm: StaticText = "commits-own-term"
   /// An entry that a leader commits is durable on a majority.
   package static let committedIsDurable: StaticText = "committed-is-durable"
   /// All entries that a client response depends on are durable on a majority.
   package static let acknowledgedIsDurable: StaticText = "acknowledged-is-durable"
-  /// When a server starts, everything that was durable is on its disk, and the server continues from there.
+  /// A restarted server recovers all state that was durable before the restart.
   package static let recoveredState: StaticText = "recovered-state"
   /// The log in memory is equal to the log that was written.
   package static let storedLog: StaticText = "stored-log"
-  /// A server discards only log entries that a durable snapshot on its own disk covers (section 7).
+  /// A server discards log entries only if they are covered by a durable snapshot on its own disk (Raft paper,
+  /// section 7).
   package static let forgottenIsInASnapshot: StaticText = "forgotten-is-in-a-snapshot"
 
-  /// A leader has the votes of a majority of the voters in its configuration, and of both majorities in a joint one
-  /// (section 6).
+  /// A leader was elected by a majority of the voters in its configuration. A joint configuration requires
+  /// majorities of both the old and the new voters (Raft paper, section 6).
   package static let electedByMajority: StaticText = "elected-by-majority"
   /// A leader appends a configuration only after an entry of its term and the previous configuration are committed
   /// (section 6; Ongaro, raft-dev, 2015).
@@ -54,14 +55,15 @@ package enum RaftInvariant {
   package static let staleRequestsAreAnswered: StaticText = "stale-requests-are-answered"
   /// A server grants a repeated vote request from the candidate that it already voted for in that term (figure 2).
   package static let voteIsRepeated: StaticText = "vote-is-repeated"
-  /// After a rejection, a leader does not move to a higher index to find where the logs agree (section 5.3).
+  /// When a follower rejects an AppendEntries, the leader never retries at a higher index. Its search for the point
+  /// where the two logs agree only moves backward (section 5.3).
   package static let searchDescends: StaticText = "search-descends"
   /// A leader does not resend entries that a follower already acknowledged.
   package static let acknowledgedIsNotSentAgain: StaticText = "acknowledged-is-not-sent-again"
   /// A connected follower catches up under a stable leader: if the two keep exchanging messages, the follower gets the
   /// entries that it lacks.
   package static let followerCatchesUp: StaticText = "follower-catches-up"
-  /// A leader does not skip an entry of its own term that it never sent to the follower.
+  /// When a leader sends entries of its own term to a follower, it never skips one that it has not sent before.
   package static let nothingIsSkipped: StaticText = "nothing-is-skipped"
 
   /// A server that lost entries does not vote until it has recovered them.
@@ -71,8 +73,7 @@ package enum RaftInvariant {
   /// A server that has recently heard from a leader grants no pre-vote (dissertation, 9.6) and, with leader stickiness,
   /// no vote (4.2.3).
   package static let heardLeaderIsKept: StaticText = "heard-leader-is-kept"
-  /// A server sends no message in a version above its own. It rejects messages in such a version and does not act on
-  /// them.
+  /// A server never sends or acts on a message in a wire version that it does not support.
   package static let speaksWhatIsUnderstood: StaticText = "speaks-what-is-understood"
 
   /// A leader asks another server to take over only after that server has the leader's whole log (dissertation, 3.10).

@@ -13,7 +13,8 @@ struct VoteLedger: Sendable {
   private(set) var cast = ContiguousArray<Vote>()
   private(set) var waiting = ContiguousArray<(token: WriteToken, vote: Vote)>()
 
-  /// Records that the vote is sent. If another candidate already had the vote of this term, returns that candidate.
+  /// Records that a vote was sent. If the server already voted for a different candidate in the same term, returns
+  /// that candidate; otherwise returns nil.
   mutating func recordSent(_ vote: Vote) -> NodeID? {
     // Votes are in the order of their terms, except for defective servers.
     var slot = cast.count
@@ -26,7 +27,7 @@ struct VoteLedger: Sendable {
     return nil
   }
 
-  /// Whether the vote was sent, or waits for its write.
+  /// Returns whether the vote was already sent or will be sent once it is durable.
   func hasPromised(_ vote: Vote) -> Bool { hasCast(vote) || waiting.contains { $0.vote == vote } }
 
   func hasCast(_ vote: Vote) -> Bool { cast.last { $0.term <= vote.term } == vote }
@@ -37,7 +38,7 @@ struct VoteLedger: Sendable {
     waiting.append((token, vote))
   }
 
-  /// Removes and returns the deferred votes that the completed write releases, in order.
+  /// Removes and returns, in order, the votes that were waiting for the write `token` to complete.
   mutating func complete(_ token: WriteToken) -> [Vote] {
     guard !waiting.isEmpty else { return [] }
     let votes = waiting.filter { $0.token <= token }.map(\.vote)

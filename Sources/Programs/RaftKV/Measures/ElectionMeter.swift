@@ -3,14 +3,14 @@ import FaultlineRaft
 
 /// Measures elections: how long each took, how many terms it needed, and whether its first vote was split.
 ///
-/// An election begins when the leader is lost or when a server campaigns against it. It ends with the first leader that
-/// counts according to `RaftSettings.ElectionMeasure`.
+/// An election begins when the leader is lost or when a server campaigns against it. It ends when a new leader
+/// meets the criterion set by `RaftSettings.ElectionMeasure`.
 package struct ElectionMeter: Sendable {
   package struct Election: Hashable, Sendable {
     package let duration: Nanoseconds
-    /// The number of terms in which a server campaigned, that of the new leader included.
+    /// The number of terms in which a server campaigned, including the winning term.
     package let terms: UInt64
-    /// Whether two or more servers campaigned in the first of these terms, and none of them won.
+    /// Whether two or more servers campaigned in the election's first term, and none of them won that term.
     package let isSplit: Bool
 
     package init(duration: Nanoseconds, terms: UInt64, isSplit: Bool) {
@@ -20,7 +20,8 @@ package struct ElectionMeter: Sendable {
     }
   }
 
-  /// A newly elected leader that does not count until all servers have heard from it or it has proved stable.
+  /// A newly elected leader whose election is not considered complete until the leader has reached all servers or
+  /// has proved stable.
   private struct PendingLeader: Sendable {
     let process: Int
     let term: Term
@@ -40,10 +41,10 @@ package struct ElectionMeter: Sendable {
   private var lostAt: Instant? = .zero
   private var candidateSince: Instant?
   private var terms: UInt64 = 0
-  /// The first term of this election in which a server campaigned, and the latest term in which one did.
+  /// The first term in which a server campaigned during the current election; nil if none has campaigned yet.
   private var firstTerm: Term?
   private var lastTerm: Term = 0
-  /// The server that campaigned first, and whether another one campaigned in the same term.
+  /// The first server that campaigned in the current election.
   private var firstCandidate: Int?
   private var firstIsContested = false
   private var firstIsWon = false
@@ -57,7 +58,8 @@ package struct ElectionMeter: Sendable {
     stabilityThreshold = Nanoseconds(overflows ? .max : span)
   }
 
-  /// Whether `recordContact` must be called for messages from leaders.
+  /// Whether the meter is waiting for servers to hear from a newly elected leader. While this is true, the caller
+  /// must report each message from a leader with `recordContact`.
   package var awaitsContact: Bool { claim != nil && rule.until == .heard }
 
   /// Records that a server campaigns for `term`. `isPreVote` is true if it only requests pre-votes.
@@ -78,6 +80,8 @@ package struct ElectionMeter: Sendable {
     }
   }
 
+  /// Records that `process` won the election for `term`.
+  ///
   /// - Parameter others: the other members that are up.
   package mutating func win(_ term: Term, by process: Int, others: Set<Int>, at now: Instant) {
     leader = process
@@ -117,7 +121,7 @@ package struct ElectionMeter: Sendable {
     if let claim, claim.unreached.contains(process) { recordContact(claim.term, by: process, at: now) }
   }
 
-  /// Discards the current candidacies once no server is a candidate.
+  /// Discards the candidacies recorded so far. Called when no server is a candidate anymore.
   package mutating func forgetCandidacies() {
     // These candidacies led to the leader that does not count yet, so they remain part of its election.
     guard claim == nil else { return }
@@ -125,13 +129,15 @@ package struct ElectionMeter: Sendable {
     candidateSince = nil
   }
 
-  /// Discards failed candidacies against a serving leader that has just heard from a majority.
+  /// Forgets the candidacies that failed to unseat the current leader, so that they do not count toward the next
+  /// election. Called when the leader has just heard from a majority.
   package mutating func discardFailedCandidacies() {
     guard claim == nil, leader != nil else { return }
     begin(lostAt: nil)
   }
 
-  /// The elections that are decided at `now`. This includes the election of the current leader if it has become stable.
+  /// Returns the elections that have finished by `now`. This includes the election of the current leader if that
+  /// leader has become stable.
   package func elections(at now: Instant) -> [Election] {
     guard let claim, isStable(claim, at: now) else { return elections }
     return elections + [election(of: claim, at: claim.at)].compactMap { $0 }

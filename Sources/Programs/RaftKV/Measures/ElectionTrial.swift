@@ -3,8 +3,8 @@ import FaultlinePrimitives
 import FaultlineScenarios
 import FaultlineWorld
 
-/// A single election of a scenario. The run ends as soon as the election is decided, because published experiments
-/// consist of tens of thousands of elections.
+/// Runs a scenario to measure a single election. The run ends as soon as the election is decided. This saves time
+/// when reproducing published experiments, which consist of tens of thousands of elections.
 package struct ElectionTrial: Sendable {
   package struct Outcome: Hashable, Sendable {
     /// The measured election, or nil if no leader was elected within the scenario's duration.
@@ -14,8 +14,7 @@ package struct ElectionTrial: Sendable {
 
   private let scenario: Scenario
   private let raft: RaftSettings
-  /// The index of the election that counts. If the scenario begins with a leader, that leader's own election comes
-  /// first and the next one counts.
+  /// The index of the election to measure: 1 if the scenario first elects an initial leader, and 0 otherwise.
   private let number: Int
 
   /// Creates a trial. Returns nil if the scenario's program has no elections.

@@ -4,13 +4,15 @@ import FaultlineRaft
 /// Measures how long a group has no serving leader. A leader serves once it has committed an entry since its election.
 /// The time until the first leader serves does not count.
 package struct LeadershipMeter: Sendable {
-  /// The longest time that a connected leader takes to hear from a majority: two heartbeat intervals. After a
-  /// longer silence, the leader counts as lost from its last contact, not from when it noticed.
+  /// The maximum time that a connected leader needs to hear from a majority: two heartbeat intervals. If the
+  /// silence lasts longer, the loss of leadership is dated to the leader's last contact with a majority, rather
+  /// than to the moment when the leader noticed it.
   private let maxSilence: Nanoseconds
-  /// The latest elected leader, and the first entry that it must commit; nil once it has.
+  /// The newly elected leader and the index that it must commit to start serving. Nil once that index is committed.
   private var elected: (process: Int, first: LogIndex)?
   package private(set) var serving: Int?
-  /// When the serving leader last heard from a majority: `heard` on its own clock, and `heardAt` in simulated time.
+  /// The time at which the serving leader last heard from a majority. `heard` is measured on the leader's own
+  /// clock, and `heardAt` in simulated time.
   private var heard: Instant?
   private var heardAt = Instant.zero
   /// When the serving leader last received a response from any server.
@@ -18,7 +20,7 @@ package struct LeadershipMeter: Sendable {
   /// When the last serving leader was lost. Nil while a leader is serving, and before the first one.
   private var lostAt: Instant?
   private var closed = Nanoseconds.zero
-  /// The time from each loss of a serving leader until the next one served.
+  /// The duration of each failover, from the loss of a serving leader until the next leader began serving requests.
   package private(set) var failovers: [Nanoseconds] = []
 
   package init(heartbeat: Nanoseconds) {
@@ -82,6 +84,7 @@ package struct LeadershipMeter: Sendable {
     return now - heardAt > maxSilence ? now - heardAt : nil
   }
 
-  /// The total time without a serving leader since the first one served.
+  /// Returns the total time that the cluster had no serving leader, excluding the time before its first leader
+  /// began to serve.
   package func leaderlessTime(at now: Instant) -> Nanoseconds { closed + (absence(at: now) ?? .zero) }
 }

@@ -18,8 +18,10 @@ extension RaftSettings {
 }
 
 extension Scenario.Measure {
-  package static let leaderChanges = Scenario.Measure("leader_changes", .count, "How often a node became leader.")
-  package static let elections = Scenario.Measure("elections", .count, "How often a server became a candidate.")
+  package static let leaderChanges = Scenario.Measure(
+    "leader_changes", .count, "The number of times a node became leader.")
+  package static let elections = Scenario.Measure(
+    "elections", .count, "The number of times a server became a candidate.")
   package static let failoverTime = Scenario.Measure(
     "failover_time", .duration,
     "The time from the loss of a serving leader until the next one committed its first entry. A leader that has not heard from a majority for more than two heartbeats counts as lost from its last contact, not from when it noticed. The time before the first leader does not count."
@@ -28,30 +30,36 @@ extension Scenario.Measure {
     "leaderless_time", .duration, "The total time without a serving leader, up to the end of the run.")
   package static let lostWrites = Scenario.Measure(
     "lost_writes", .count, needsOperations: true,
-    "Acknowledged writes whose log entries are missing at the end. A run stops at the first violated invariant. With `on_violation: continue` it may lose more."
+    "The number of acknowledged writes that are missing from the log at the end of the run. A run "
+      + "normally stops at the first invariant violation, so the number may be higher with `on_violation: "
+      + "continue`."
   )
   package static let electionTime = Scenario.Measure(
     "election_time", .duration,
-    "The time from the first candidacy since the last leader until the next leader, unless `measures` defines it differently. The first election of a run counts too. Candidacies do not count while the leader still serves."
+    "The duration of each election, including the first of the run. By default, it is measured from the "
+      + "first candidacy until a leader is elected; `measures` can change this. Failed candidacies against "
+      + "a serving leader are ignored."
   )
   package static let electionTerms = Scenario.Measure(
     "election_terms", .count,
-    "Terms in which a server campaigned during an election, including the term of the new leader.")
+    "The number of terms in which a server campaigned during an election, including the term of the new leader.")
   package static let splitVote = Scenario.Measure(
     "split_vote", .count,
-    "For each election, 1 if two or more servers campaigned in its first term and none of them won it, and otherwise 0. The mean over many elections is a probability."
+    "Whether each election had a split vote: 1 if two or more servers campaigned in its first term and "
+      + "none won that term, and 0 otherwise. The mean is the split vote probability."
   )
   package static let membershipChanges = Scenario.Measure(
-    "membership_changes", .count, "Membership changes that were committed.")
+    "membership_changes", .count, "The number of committed membership changes.")
   package static let membershipChangesOpen = Scenario.Measure(
-    "membership_changes_open", .count, "Membership changes that were unfinished at the end.")
+    "membership_changes_open", .count, "The number of membership changes still in progress at the end of the run.")
   package static let leadershipTransfers = Scenario.Measure(
     "leadership_transfers", .count,
-    "Successful leadership transfers: elections of a server that the leader had asked to take over.")
+    "The number of leadership transfers in which the chosen successor was elected.")
   package static let snapshotsTaken = Scenario.Measure(
-    "snapshots_taken", .count, "Snapshots that servers stored, including those received from a leader.")
+    "snapshots_taken", .count,
+    "The number of snapshots that servers stored, whether created locally or received from a leader.")
   package static let snapshotsInstalled = Scenario.Measure(
-    "snapshots_installed", .count, "Snapshots that followers received from a leader and installed.")
+    "snapshots_installed", .count, "The number of snapshots that followers received from a leader and installed.")
   package static let snapshotBytes = Scenario.Measure(
     "snapshot_bytes", .count, "The total size of the stored snapshots, in bytes.")
   package static let snapshotBytesSaved = Scenario.Measure(
@@ -63,9 +71,9 @@ extension Scenario.Mark {
   package static let leaderDeposed = Scenario.Mark("leader_deposed", "A leader became a follower.")
   package static let leaderCrashed = Scenario.Mark("leader_crashed", "A leader crashed.")
   package static let splitVote = Scenario.Mark(
-    "split_vote", "Two or more servers campaigned in a term, and none won it before the next one began.")
+    "split_vote", "Two or more servers campaigned in a term, and none was elected before the next term began.")
   package static let logTruncated = Scenario.Mark(
-    "log_truncated", "A server removed entries that its leader does not have.")
+    "log_truncated", "A server removed log entries that its leader does not have.")
   package static let snapshotTaken = Scenario.Mark("snapshot_taken", "A server stored a snapshot.")
   package static let snapshotInstalled = Scenario.Mark(
     "snapshot_installed", "A follower installed the leader's snapshot.")
@@ -76,7 +84,7 @@ extension Scenario.Mark {
     "repair_finished", "A server recovered the data that its disk had lost.")
   package static let readDuringLeaderChange = Scenario.Mark(
     "read_during_leader_change", needsOperations: true,
-    "A `get` was in flight while another leader was elected, and succeeded.")
+    "A `get` that was in flight during a leader change succeeded.")
   package static let leaseExpired = Scenario.Mark(
     "lease_expired", needsOperations: true, "A leader without a lease received a lease read.")
   package static let sessionExpired = Scenario.Mark(

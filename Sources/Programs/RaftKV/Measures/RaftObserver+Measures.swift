@@ -42,7 +42,7 @@ extension RaftObserver: ProgramChecker {
     RaftStall(simulation, scenario).stall
   }
 
-  /// Committed entries are on the disks of a majority, so every live node must receive them.
+  /// Always returns true: committed entries are durable on a majority, so every live node must receive them.
   package static func mustPropagate(_ spread: Spread, to nodes: [Int], core: [Int]?) -> Bool { true }
 
   package func marks(_ programs: [RaftKV], _ history: [HistoryEvent]) -> [Scenario.Mark: UInt64] {
@@ -58,7 +58,7 @@ extension RaftObserver: ProgramChecker {
     ]
   }
 
-  /// The number of successful gets that were in flight at one of `moments`, which are ascending.
+  /// Counts the successful reads that were in flight at any of the given times, which must be in ascending order.
   private func reads(in history: [HistoryEvent], during moments: [Instant]) -> UInt64 {
     guard !moments.isEmpty else { return 0 }
     let get: StaticText = "get"

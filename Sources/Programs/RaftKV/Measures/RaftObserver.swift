@@ -6,9 +6,9 @@ import FaultlineTelemetry
 /// The checker of a `raft-kv` run. It also measures elections, because that requires observing the same steps.
 package struct RaftObserver: Checker {
   package private(set) var checker: RaftChecker
-  /// How often a server became leader.
+  /// The number of times a server became leader.
   package private(set) var leaderChanges: UInt64 = 0
-  /// How often a server became a candidate.
+  /// The number of times a server became a candidate.
   package private(set) var elections: UInt64 = 0
   package private(set) var meter: ElectionMeter
   package private(set) var leadership: LeadershipMeter
@@ -23,8 +23,9 @@ package struct RaftObserver: Checker {
   private let members: Set<Int>
   /// When the last step was observed.
   private var observedAt = Instant.zero
-  /// The last term with two candidates, and the last term in which a leader was elected.
+  /// The last term that had two or more candidates.
   private var contested: Term = 0
+  /// The last term in which a leader was elected.
   private var won: Term = 0
   /// The number of lease reads that found no valid lease, summed over all earlier incarnations.
   private var lapsedLeases: UInt64 = 0
@@ -34,10 +35,13 @@ package struct RaftObserver: Checker {
     var isUp = false
     var term: Term = 0
     var isImpaired = false
-    /// The number of lease reads without a valid lease, as of the server's last change of role, term or impairment.
+    /// The number of lease reads that the server received while it had no valid lease. Updated only when the
+    /// server's role, term or data loss status changes.
     var lapsedLeases: UInt64 = 0
   }
 
+  /// Creates an observer for one Raft group.
+  ///
   /// - Parameters:
   ///   - voters: the initial voters; all servers if nil.
   ///   - heartbeat: the heartbeat interval, which is the unit of the stability and silence thresholds.
@@ -168,9 +172,11 @@ package struct RaftObserver: Checker {
     if lastSeen.contains(where: { $0.role == .candidate && $0.term == term }) { contested = max(contested, term) }
   }
 
-  /// The elections that are decided so far.
+  /// The elections that have been decided so far.
   package var electionsMeasured: [ElectionMeter.Election] { meter.elections(at: observedAt) }
 
+  /// Returns the total number of lease reads that reached a leader without a valid lease.
+  ///
   /// - Parameter programs: the servers at the end of the run.
   package func lapsedLeases(_ programs: [RaftKV]) -> UInt64 {
     programs.reduce(lapsedLeases) { $0 + $1.lapsedLeases }

@@ -4,13 +4,13 @@ import FaultlineRaft
 import FaultlineScenarios
 import FaultlineWorld
 
-/// Explains what a stalled Raft cluster waits for, from the state of its nodes: which servers campaign and which reject
-/// them, or what a leader lacks.
+/// Explains why a Raft cluster is stalled. If there is a leader, reports what blocks its progress. If there is
+/// none, reports the candidates and why other servers reject them.
 struct RaftStall {
   private let simulation: Simulation<RaftKV, RaftObserver>
   private let obstacles: Obstacles<RaftKV, RaftObserver>
   private let nodes: Range<Int>
-  /// The nodes that must make progress. Other nodes matter only if they prevent it.
+  /// The nodes that must make progress. Other nodes are considered only if they block these nodes.
   private let requiredNodes: [Int]
 
   init(_ simulation: Simulation<RaftKV, RaftObserver>, _ scenario: Scenario) {
@@ -44,7 +44,7 @@ struct RaftStall {
 
   private func waits(_ leader: (node: Int, raft: Raft)) -> String {
     let who = "\(name(leader.node)) leads term \(leader.raft.term)"
-    if let obstacle = obstacles.obstacle(with: leader.node) { return "\(who) and \(obstacle)" }
+    if let problem = obstacles.problem(with: leader.node) { return "\(who) and \(problem)" }
     let commit = leader.raft.commit
     let last = leader.raft.log.lastIndex
     guard commit < last else {
@@ -59,10 +59,10 @@ struct RaftStall {
         ? " and on a majority of the previous voters" : " (a membership change is in progress)"
     let lagging = nodes.filter { $0 != leader.node }.compactMap { node -> String? in
       guard let match = leader.raft.match(of: NodeID(UInt32(node))), match < last else { return nil }
-      let obstacle =
-        obstacles.obstacle(with: node) ?? obstacles.obstacle(between: leader.node, and: node)
+      let problem =
+        obstacles.problem(with: node) ?? obstacles.problem(between: leader.node, and: node)
         ?? "has the log up to entry \(match)\(diskOf(node))"
-      return "\(name(node)) \(obstacle)"
+      return "\(name(node)) \(problem)"
     }
     let own = leader.raft.match(of: NodeID(UInt32(leader.node))) ?? last
     let disk = own < last ? ["its own disk has the log up to entry \(own)"] : []
@@ -71,12 +71,12 @@ struct RaftStall {
       + "nodes\(change): " + (disk + lagging.prefix(6)).joined(separator: ", ")
   }
 
-  /// Why client operations do not complete, although the leader has committed all its entries.
+  /// Explains why client operations do not complete even though the leader has committed all its entries.
   private func silence(_ leader: Int) -> String {
     let clients = nodes.upperBound..<simulation.plan.programs.count
     let cut = clients.compactMap { client -> String? in
-      let obstacle = obstacles.obstacle(with: client) ?? obstacles.obstacle(between: leader, and: client)
-      return obstacle.map { "\(name(client)) \($0)" }
+      let problem = obstacles.problem(with: client) ?? obstacles.problem(between: leader, and: client)
+      return problem.map { "\(name(client)) \($0)" }
     }
     return cut.isEmpty ? "client requests have not reached it" : cut.prefix(4).joined(separator: ", ")
   }
@@ -92,7 +92,7 @@ struct RaftStall {
     }.sorted { ($0.raft.term, $1.node) > ($1.raft.term, $0.node) }
     guard !candidates.isEmpty else {
       let each = requiredNodes.prefix(8).map { node in
-        "\(name(node)) \(obstacles.obstacle(with: node) ?? waiting(node))"
+        "\(name(node)) \(obstacles.problem(with: node) ?? waiting(node))"
       }
       return "there is no leader and no candidate: " + each.joined(separator: ", ")
     }
@@ -108,9 +108,9 @@ struct RaftStall {
     let what =
       raft.role == .candidate
       ? "is a candidate in term \(raft.term)" : "requests pre-votes for term \(raft.term + 1)"
-    let obstacle = obstacles.obstacle(with: candidate.node).map { ", which \($0)," } ?? ""
+    let problem = obstacles.problem(with: candidate.node).map { ", which \($0)," } ?? ""
     return
-      "\(name(candidate.node))\(obstacle) \(what), with a log up to entry \(raft.log.lastIndex) of term "
+      "\(name(candidate.node))\(problem) \(what), with a log up to entry \(raft.log.lastIndex) of term "
       + "\(raft.log.lastTerm)"
   }
 
@@ -120,23 +120,27 @@ struct RaftStall {
       ?? "has no known leader in term \(raft.term)"
   }
 
-  /// Describes how a node would respond to the candidate, or why it cannot respond.
+  /// Describes how `voter` would respond to a vote request from the candidate, or why it cannot respond.
   private func refusal(of voter: Int, to candidate: (node: Int, raft: Raft)) -> String {
     let who = name(voter)
-    if let obstacle = obstacles.obstacle(with: voter) ?? obstacles.obstacle(between: candidate.node, and: voter) {
-      return "\(who) \(obstacle)"
+    if let problem = obstacles.problem(with: voter) ?? obstacles.problem(between: candidate.node, and: voter) {
+      return "\(who) \(problem)"
     }
     guard let raft = raft(voter) else { return "\(who) is not a voter" }
-    let asked = candidate.raft
-    if !raft.log.isUpToDate(lastIndex: asked.log.lastIndex, term: asked.log.lastTerm) {
+    let candidateState = candidate.raft
+    if !raft.log.isUpToDate(lastIndex: candidateState.log.lastIndex, term: candidateState.log.lastTerm) {
       return
         "\(who) rejects it because its own log ends at entry \(raft.log.lastIndex) of term \(raft.log.lastTerm)"
     }
-    if raft.term > asked.term { return "\(who) rejects it because of its own higher term \(raft.term)" }
-    if raft.rules.leaderStickiness || asked.role == .preCandidate, let leader = raft.leader, leader.index != voter {
+    if raft.term > candidateState.term { return "\(who) rejects it because of its own higher term \(raft.term)" }
+    if raft.rules.leaderStickiness || candidateState.role == .preCandidate, let leader = raft.leader,
+      leader.index != voter
+    {
       return "\(who) rejects it as a follower of \(name(leader.index))"
     }
-    if asked.role == .candidate, raft.term == asked.term, let vote = raft.state.vote, vote.index != candidate.node {
+    if candidateState.role == .candidate, raft.term == candidateState.term, let vote = raft.state.vote,
+      vote.index != candidate.node
+    {
       return "\(who) has voted for \(vote.index == voter ? "itself" : name(vote.index))"
     }
     return "\(who) would vote for it\(diskOf(voter))"

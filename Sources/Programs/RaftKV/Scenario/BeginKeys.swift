@@ -7,7 +7,7 @@ import FaultlineWorld
 extension RaftSettings.Begin {
   static func keys(_ nodes: [String]) -> Section<RaftSettings.Begin> {
     Section("The servers' stored state at the start of the run.", RaftSettings.Begin()) {
-      Key("term", \.term, .integer(0...1_000_000_000), "The term of each server and of all entries.")
+      Key("term", \.term, .integer(0...1_000_000_000), "The initial term of every server and of its log entries.")
         .otherwise("`1` with entries, otherwise `0`")
       Key(
         "log", \.logs, .logs(nodes),
@@ -35,7 +35,7 @@ extension RaftSettings.Begin {
       let covered = voters.count { lengths[$0.index] <= lengths[leader.index] }
       guard covered >= Quorum.majority(of: voters.count) else {
         throw field.mismatch(
-          expected: "a node that can win the election, with a log at least as long as those of a majority")
+          expected: "a node that can win the election, with a log at least as long as the logs of a majority")
       }
     }
   }
@@ -46,7 +46,7 @@ extension Format<RaftSettings.Begin> {
 }
 
 extension Format<NodeID> {
-  /// The name of one node.
+  /// Returns the format for a value that names exactly one node.
   static func node(_ names: [String]) -> Format {
     Format(
       read: { field throws(ScenarioError) in
@@ -102,27 +102,30 @@ extension Format<RaftSettings.Begin.Logs> {
 // MARK: - Elections
 
 extension RaftSettings.ElectionMeasure {
-  static let keys = Section("When an election begins and ends.", RaftSettings.ElectionMeasure()) {
+  static let keys = Section("How the start and end of an election are measured.", RaftSettings.ElectionMeasure()) {
     Key(
       "from", \.from, .word,
-      "An election begins when the first server campaigns (`candidacy`), or when the leader is lost (`loss`).")
+      "The event that starts a measured election: the first `candidacy`, or the `loss` of the leader.")
     Key(
       "until", \.until, .word,
-      "An election ends when a leader is `elected`, when all live servers have `heard` from it, or when its leadership is `stable`."
+      "The event that ends a measured election: `elected` (a leader is elected), `heard` (all live "
+        + "servers have heard from the new leader) or `stable` (a leader is elected and later proves stable)."
     )
     Key(
       "heartbeats", \.heartbeats, .integer(0...1_000_000),
-      "With `stable`, a new leader must lead for more than this number of heartbeat intervals."
+      "The number of heartbeat intervals after which a new leader counts as stable. Requires `until: stable`."
     ).written { $0.until == .stable }
   } check: { measure, fields throws(ScenarioError) in
     guard measure.until != .stable, let heartbeats = fields.optional("heartbeats") else { return }
     throw ScenarioError(
-      at: heartbeats.keyLocation, "\(heartbeats.name) only applies to stable leadership; expected 'until: stable'")
+      at: heartbeats.keyLocation, "\(heartbeats.name) only applies to stable leadership; set 'until: stable'")
   }
 }
 
 extension RaftSettings {
-  package static let measureKeys: Section<RaftSettings>? = Section("The definitions of measures.", RaftSettings()) {
+  package static let measureKeys: Section<RaftSettings>? = Section(
+    "Settings that control how measures are computed.", RaftSettings()
+  ) {
     Key("election", \.election, ElectionMeasure.keys.format, ElectionMeasure.keys.explanation)
       .written { $0.election != ElectionMeasure() }
   }

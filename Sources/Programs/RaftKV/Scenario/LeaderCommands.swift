@@ -153,7 +153,9 @@ extension Format<[MembershipPart]> {
       schema: [
         "anyOf": [
           ["const": "abandon"],
-          ScenarioSchema.map("The changes, each with its servers.", kinds.map { ($0, selector.schema) }),
+          ScenarioSchema.map(
+            "The membership changes to make, and the servers that each applies to.",
+            kinds.map { ($0, selector.schema) }),
         ]
       ])
   }
@@ -182,8 +184,8 @@ extension FaultAction {
 }
 
 extension Scenario {
-  /// Whether the members of the group may differ from the nodes of the cluster, because the group begins with only some
-  /// of them, or because a fault changes its membership.
+  /// Whether the Raft group's members may differ from the cluster's nodes. True if the scenario sets the initial
+  /// voters or contains a membership fault.
   package var changesMembership: Bool {
     cluster.raft?.voters != nil || faults.contains { $0.actions.contains { $0.fault is MembershipCommand } }
   }

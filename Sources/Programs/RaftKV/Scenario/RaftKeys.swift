@@ -4,13 +4,15 @@ import FaultlineRaft
 import FaultlineWorld
 
 extension RaftSettings {
+  /// Returns the scenario keys of the `raft` section.
+  ///
   /// - Parameter nodes: the names of the nodes, which some keys accept as values.
   package static func keys(_ nodes: [String]) -> Section<RaftSettings> {
     Section("The settings of the program `raft-kv`.", RaftSettings()) {
       rules(ofVariant: false)
       Key(
         "candidate_timeout", \.rules.timing.candidate, .candidacy,
-        "The election timeout of a candidate. It is drawn at random from this range."
+        "The range from which a candidate's election timeout is chosen at random."
       ).otherwise("as `election_timeout`")
       Key(
         "backoff", \.rules.backsOff, .flag,
@@ -21,7 +23,8 @@ extension RaftSettings {
       )
       Key(
         "randomize", \.randomizes, .flag,
-        "Whether each seed chooses random limits, and random timeouts near the given ones. Some seeds also switch off rules such as `pre_vote`."
+        "Whether to randomize the Raft settings for each seed. Size limits are chosen at random, timeouts "
+          + "vary around the configured values, and some seeds disable extensions such as `pre_vote`."
       ).page("reference/search.md")
       Key("snapshots", isOn: \.takesSnapshots, within: snapshotKeys).written { !$0.randomizesSnapshots }
         .page("reference/raft.md#snapshots")
@@ -43,30 +46,36 @@ extension RaftSettings {
       guard raft.randomizes, let limit = limits.lazy.compactMap({ fields.optional($0.name) }).first else { return }
       throw ScenarioError(
         at: limit.keyLocation,
-        "\(limit.name) conflicts with 'randomize', which chooses it for each seed; expected only one of them")
+        "\(limit.name) conflicts with 'randomize', which chooses it for each seed; remove one of the two keys")
     }
   }
 
-  /// The settings that a variant may change when a node is restarted. All others belong to the whole group.
-  package static let variantKeys = Section("The settings of one variant.", RaftSettings()) {
+  /// The settings that a variant may change when a node is restarted. All other settings must be the same for the
+  /// whole Raft group.
+  package static let variantKeys = Section(
+    "Alternative Raft settings that a node can be restarted with.", RaftSettings()
+  ) {
     rules(ofVariant: true)
   } check: { raft, fields throws(ScenarioError) in
     try raft.rules.timing.check(fields)
   }
 
+  /// Returns the scenario keys that the `raft` section and its variants have in common.
+  ///
   /// - Parameter ofVariant: whether the keys are for a variant. A variant always writes `leader_stickiness`,
   ///   because it would otherwise inherit the base value.
   @KeyList<RaftSettings>
   private static func rules(ofVariant isVariant: Bool) -> [Key<RaftSettings>] {
     Key(
       "election_timeout", \.rules.timing.election, .range,
-      "The election timeout. It is drawn at random from this range for each leader, candidacy and granted vote.")
+      "The range from which the election timeout is chosen at random. A server chooses a new timeout "
+        + "whenever it follows a new leader, campaigns or grants a vote.")
     Key(
       "heartbeat", \.rules.timing.heartbeat, .positiveDuration,
       "The heartbeat interval of the leader. It must be shorter than the election timeout.")
     Key(
       "pre_vote", \.rules.preVote, .flag,
-      "Whether a server asks the others if it could win before it starts an election.")
+      "Whether a server runs a pre-vote to check that it could win before it starts an election.")
     Key(
       "check_quorum", \.rules.checksQuorum, .flag,
       "Whether a leader steps down if it has not heard from a majority for the minimum election timeout.")
@@ -81,7 +90,7 @@ extension RaftSettings {
     wireVersion
   }
 
-  /// The limits, which each seed chooses at random if `randomize` is true.
+  /// The scenario keys for size limits. With `randomize`, each seed chooses these limits at random.
   @KeyList<RaftSettings>
   private static var limits: [Key<RaftSettings>] {
     Key(
@@ -89,7 +98,7 @@ extension RaftSettings {
       "The maximum number of entries in one AppendEntries message.")
     Key(
       "batch_size", \.rules.limits.bytesPerMessage, .limit,
-      "The maximum size of the commands in one AppendEntries message. A single command can be larger.")
+      "The maximum size of the commands in one AppendEntries message. A larger command is sent on its own.")
     Key(
       "in_flight", \.rules.limits.entriesInFlight, .integer(1...1_000_000),
       "The maximum number of unacknowledged entries per follower.")
@@ -119,7 +128,7 @@ extension RaftSettings {
 
   /// The settings that can be given for a single node.
   package static let nodeKeys = Section(
-    "The settings that differ for this node's server.", RaftSettings()
+    "Raft settings that override the cluster's settings on this node.", RaftSettings()
   ) {
     wireVersion
   }
@@ -133,7 +142,7 @@ extension RaftSettings {
       "The number of applied entries after which a server takes a snapshot.")
     Key(
       "size", \.snapshots!.bytes, .limit,
-      "The size of applied commands after which a server takes a snapshot, even if `entries` is not reached.")
+      "The total size of applied commands that triggers a snapshot, even if `entries` is not reached.")
     Key(
       "keep", \.rules.limits.trailing, .integer(0...1_000_000_000),
       "The number of entries that stay in the log after a snapshot, for followers that are slightly behind.")
@@ -145,7 +154,7 @@ extension RaftSettings {
       "The maximum size of unacknowledged snapshot data per follower.")
     Key(
       "compression", \.snapshots!.level, .integer(0...9),
-      "The compression level of zlib, from 1 (fastest) to 9 (smallest), or 0 for no compression.")
+      "The zlib compression level for snapshots, from 1 (fastest) to 9 (smallest), or 0 for no compression.")
     Key(
       "build_time", \.snapshots!.buildTime, .duration,
       "The simulated CPU time to build a snapshot, during which the server keeps serving requests. On live nodes, the actual build time applies."
@@ -159,8 +168,8 @@ extension RaftSettings {
 }
 
 extension Rules {
-  /// The value of the `check_quorum` key. Changing it also changes `leaderStickiness` unless the scenario sets that
-  /// too, because one without the other is only useful for experiments.
+  /// The value of the `check_quorum` key. Setting it also sets `leaderStickiness`, unless the scenario sets that
+  /// explicitly. The two are coupled because enabling only one of them is useful only in experiments.
   fileprivate var checksQuorum: Bool {
     get { checkQuorum }
     set {
@@ -177,15 +186,15 @@ extension Format<Int> {
 }
 
 extension Format<Range<Nanoseconds>> {
-  /// The election timeout of a candidate, at most one day. Backoff may multiply it by a thousand, which must still be a
-  /// valid duration.
+  /// The format of a candidate's election timeout range. The timeout is limited to one day, so that it is still a
+  /// valid duration after backoff multiplies it by up to a thousand.
   fileprivate static var candidacy: Format {
     let longest = Nanoseconds.seconds(86_400)
     return Format(
       read: { field throws(ScenarioError) in
         let range = try Format.range.read(field)
         guard range.upperBound <= longest else {
-          throw field.mismatch(expected: "a range up to \(Units.text(longest))")
+          throw field.mismatch(expected: "a range with an upper bound of at most \(Units.text(longest))")
         }
         return range
       },

@@ -1,18 +1,18 @@
 import FaultlinePrimitives
 
 extension RaftSettings {
-  /// What the servers of a group have stored when a run begins. This reproduces the setup of published experiments.
+  /// The servers' stored state at the start of a run, used to reproduce the setup of published experiments.
   package struct Begin: Hashable, Sendable {
     package enum Logs: Hashable, Sendable {
-      /// Every server has this number of entries.
+      /// Every server starts with the given number of log entries.
       case same(Int)
-      /// The number of entries of each server, in the order of the servers.
+      /// Each server has its own log length, listed in server order.
       case each([Int])
       /// The servers have 1, 2, 3, … entries. Each seed assigns these lengths to servers at random.
       case shuffled
     }
 
-    /// The stored term of each server, and the term of all entries.
+    /// The initial term of every server. All initial log entries also have this term.
     package var term: UInt64 = 0
     package var logs = Logs.same(0)
     /// The server that campaigns when it starts, as if a leader had transferred leadership to it.
@@ -20,7 +20,7 @@ extension RaftSettings {
 
     /// The maximum number of entries that one server may begin with.
     package static let maxEntries = 1_000_000
-    /// The maximum number of entries of all servers together, which bounds the use of memory.
+    /// The maximum number of initial entries across all servers, which limits memory use.
     package static let maxTotalEntries = 10_000_000
 
     private static let purpose = Purpose(162, "first-logs")
@@ -51,8 +51,8 @@ extension RaftSettings {
     package enum From: String, Sendable, CaseIterable {
       /// The election starts when the first server campaigns or requests pre-votes.
       case candidacy
-      /// The election starts when the group loses its leader: the run begins, the leader stops or steps down, or
-      /// another server campaigns.
+      /// An election is timed from the moment the group has no leader: when the run begins, the leader stops or
+      /// steps down, or another server campaigns.
       case loss
     }
 
@@ -61,7 +61,8 @@ extension RaftSettings {
       case elected
       /// The election ends when all running servers have heard from the new leader.
       case heard
-      /// The election ends when a leader is elected that then leads for more than `heartbeats` heartbeat intervals.
+      /// The election ends when a stable leader is elected. A leader is stable if it keeps its leadership for more
+      /// than `heartbeats` heartbeat intervals.
       case stable
     }
 

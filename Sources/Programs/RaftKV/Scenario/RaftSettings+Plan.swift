@@ -52,7 +52,8 @@ extension RaftSettings {
 }
 
 extension Scenario {
-  /// Whether no message can arrive twice, because all links use streams at all times.
+  /// Whether messages are delivered at most once, which is the case if all links use stream transport throughout
+  /// the run.
   fileprivate var deliversOnce: Bool {
     func keeps(_ action: FaultAction) -> Bool {
       (action.fault as? LinkFault).map { $0.change.transport != .datagram } ?? true

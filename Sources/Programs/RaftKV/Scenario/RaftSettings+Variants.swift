@@ -41,8 +41,8 @@ extension RaftSettings {
     }
   }
 
-  /// Rejects settings that make lease reads unsafe. A lease is valid because no follower votes for another server within
-  /// the leader's minimum election timeout, which depends on the settings of all servers.
+  /// Rejects settings that make lease reads unsafe. A lease is valid only if no follower votes for another server
+  /// within the leader's minimum election timeout, so the settings of all servers must be checked together.
   package func check(lasting duration: Nanoseconds, _ workload: ClientOperations?, _ cluster: Field)
     throws(ScenarioError)
   {
@@ -59,7 +59,7 @@ extension RaftSettings {
       throw ScenarioError(
         at: cluster.value.location,
         "cluster.variants: \(quoted(variant.name)) would make the lease reads in 'workload.reads' unsafe; "
-          + "expected 'check_quorum' and 'leader_stickiness' on, and the same minimum election timeout in all variants"
+          + "enable 'check_quorum' and 'leader_stickiness', and use the same minimum election timeout in all variants"
       )
     }
   }

@@ -8,23 +8,23 @@ import FaultlineWorld
 
 /// The settings of the program `raft-kv`.
 package struct RaftSettings: Hashable, Sendable {
-  /// The rules that nodes start with, unless `randomizes` is true.
+  /// The Raft protocol options that nodes start with. If `randomizes` is true, they are varied for each seed.
   package var rules: Rules
   /// The maximum number of client sessions that the store keeps open.
   package var sessions: Int
-  /// Whether each seed chooses random limits and random timeouts near those in `rules`, and may disable some rules.
+  /// Whether each seed randomizes the size limits, varies the timeouts, and may disable protocol extensions.
   package var randomizes: Bool
   /// The snapshot settings, or nil if snapshots are disabled.
   package var snapshots: SnapshotSettings?
   /// Whether each seed also chooses the snapshot settings at random.
   package var randomizesSnapshots: Bool
-  /// The highest wire version of messages that a server sends, unless `ownVersions` has one for it.
+  /// The highest wire version that a server uses, unless `ownVersions` overrides it.
   package var wireVersion: WireVersion
-  /// The nodes whose initial highest wire version differs from the group's, ordered by node ID.
+  /// The nodes that start with a different maximum wire version from the rest of the group, ordered by node ID.
   package var ownVersions: [OwnVersion] = []
   /// Alternative settings that nodes can be restarted with.
   package var variants: [Variant] = []
-  /// The initial voters of the group, in ascending order; nil for all nodes.
+  /// The initial voters of the group, in ascending order, or nil if every node is a voter.
   package var voters: [NodeID]?
   package var begin = Begin()
   package var election = ElectionMeasure()
@@ -55,7 +55,8 @@ package struct RaftSettings: Hashable, Sendable {
 }
 
 extension RaftSettings: OverridableSettings, RandomizedSettings {
-  /// Final reads are never needed, because the checker inspects each server's log after every step.
+  /// Returns `.never`: final reads are unnecessary, because the checker inspects each server's log after every
+  /// step.
   package func finalReads(of workload: any Workload) -> FinalReads { .never }
 
   package static let about = ProgramDescription(
@@ -121,8 +122,8 @@ extension RaftSettings: OverridableSettings, RandomizedSettings {
 }
 
 extension RaftSettings {
-  /// Replaces the group's settings. Keeps per-node overrides, variants and the election measure, because the
-  /// failure may depend on them.
+  /// Replaces the group's settings during shrinking. Keeps per-node overrides, variants and the election measure,
+  /// because the failure being reproduced may depend on them.
   fileprivate mutating func reset(to settings: RaftSettings) {
     var settings = settings
     settings.variants = variants

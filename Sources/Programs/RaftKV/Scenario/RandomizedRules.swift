@@ -3,12 +3,12 @@ import FaultlineRaft
 import FaultlineScenarios
 import FaultlineWorkloads
 
-/// The Raft settings that a seed chooses if the scenario randomizes them. Limits matter only when they are reached, and
-/// with random limits some seeds reach them.
+/// Randomizes the Raft settings for each seed. Small random limits exercise code that only runs when a limit is
+/// reached.
 extension RaftSettings {
   private static let purpose = Purpose(160, "randomised-rules")
 
-  /// The rules for a run with this seed.
+  /// Returns the Raft rules for a run, drawn at random from `seed` if randomization is enabled.
   ///
   /// - Parameter keepsLeaders: whether `checkQuorum` and `leaderStickiness` stay unchanged because the scenario needs
   ///   them.
@@ -52,7 +52,8 @@ extension RaftSettings {
     return drawn
   }
 
-  /// The snapshot settings for a run with this seed. If they are random, nearly every run takes snapshots.
+  /// Returns the snapshot settings for a run with this seed. When settings are randomized, snapshots are enabled
+  /// for nearly every seed.
   package func snapshots(seed: UInt64) -> SnapshotSettings? {
     guard randomizes, randomizesSnapshots else { return snapshots }
     var draw = Sampler(choices: Choices(seed: seed), from: 100)
@@ -63,8 +64,10 @@ extension RaftSettings {
     let choices: Choices
     private var number: UInt64 = 0
 
-    /// - Parameter first: the offset after which choices are numbered. Independent groups of choices for one seed
-    ///   need different offsets.
+    /// Creates a sampler that draws from `choices`.
+    ///
+    /// - Parameter first: the offset for numbering the sampler's random choices, which start at `first + 1`.
+    ///   Samplers with the same seed need different offsets to be independent.
     init(choices: Choices, from first: UInt64 = 0) {
       self.choices = choices
       number = first
@@ -83,8 +86,8 @@ extension RaftSettings {
       return choices.choose(purpose, Entities(number), 0, below: count) == 0
     }
 
-    /// Returns a random size from 1 to `limit`. Each power of two is equally likely, because small limits have the
-    /// greatest effect.
+    /// Returns a random size from 1 to `limit`, distributed evenly over the powers of two. This favors small sizes,
+    /// which affect behavior the most when used as limits.
     mutating func size(upTo limit: Int) -> Int {
       number += 1
       let bits = UInt64(Int.bitWidth - limit.leadingZeroBitCount)
@@ -96,9 +99,11 @@ extension RaftSettings {
 }
 
 extension Scenario {
-  /// Whether `checkQuorum` and `leaderStickiness` must not be switched off at random. Leases depend on them. Without
-  /// them, a removed server that does not know of its removal deposes one leader after another, and a leader outside
-  /// the healed core that hears from no server never steps down.
+  /// Whether `checkQuorum` and `leaderStickiness` must stay enabled when the Raft rules are randomized. Three
+  /// features need them:
+  /// - Lease reads depend on them for correctness.
+  /// - With membership changes, a server that is unaware of its removal would otherwise keep deposing leaders.
+  /// - With `heal: core`, a leader that remains isolated would otherwise never step down.
   package var keepsLeaders: Bool {
     let leases = workload?.reads[Int(ReadMode.lease.rawValue)] ?? 0
     return leases > 0 || changesMembership || heals == .core

@@ -7,15 +7,15 @@ import Foundation
 struct BenchCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "bench", abstract: "Run Faultline's performance benchmarks.",
-    discussion: "Values are costs in CPU time. A ratio above 1 is faster than the reference.")
+    discussion: "Timings use CPU time. A ratio above 1 means that Faultline outperforms the reference.")
 
   enum Format: String, ExpressibleByArgument, CaseIterable { case text, json }
 
-  @Option(help: "Print a table, or one JSON object for each row.")
+  @Option(help: "The output format: a text table, or one JSON object per benchmark.")
   var format = Format.text
 
   @Option(
-    help: ArgumentHelp("Measure this row, or the rows that begin with NAME/; may be repeated.", valueName: "name"))
+    help: ArgumentHelp("Run only the named benchmark or benchmark group; may be repeated.", valueName: "name"))
   var only: [String] = []
 
   @Option(help: "Number of runs of each benchmark and its reference; medians are printed.")
@@ -23,7 +23,7 @@ struct BenchCommand: ParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "A trace from josephg/editing-traces, for the rows that begin with crdt/text.", valueName: "file"))
+      "The input for the crdt/text benchmarks: a trace file from josephg/editing-traces.", valueName: "file"))
   var editingTrace: String?
 
   private static var groups: [any BenchmarkGroup] {
@@ -48,7 +48,7 @@ struct BenchCommand: ParsableCommand {
       throw ValidationError("--runs must be a number from 1 to 1000; found \(runs)")
     }
     guard !selected.isEmpty else {
-      throw ValidationError("no benchmark begins with '\(only.joined(separator: "', '"))'")
+      throw ValidationError("no benchmark name begins with '\(only.joined(separator: "', '"))'")
     }
   }
 
@@ -63,7 +63,7 @@ struct BenchCommand: ParsableCommand {
         fflush(nil)
       }
     } catch let error as ReferenceError {
-      complain(error.message)
+      printDiagnostic(error.message)
       throw ExitCode(70)
     }
   }

@@ -1,16 +1,18 @@
 /// A benchmark result: the measured value and the reference value.
 struct Benchmark: Encodable {
   let name: String
-  /// The median of the runs.
+  /// The median measurement across all runs.
   let value: Double
   let unit: String
-  /// The median of the reference's runs, in the same unit; nil if there is no reference, or if it could not be built.
+  /// The median measurement of the reference implementation, in `unit`. Nil if there is no reference or it could
+  /// not be built.
   var reference: Double?
 
-  /// Whether the value is a speed and not a cost.
+  /// Whether higher values are better, as for throughput.
   var moreIsBetter = false
 
-  /// The speed relative to the reference: above 1 is faster.
+  /// The measured speed divided by the reference speed, or nil if there is no reference. A ratio above 1 means
+  /// faster than the reference.
   var ratio: Double? { reference.map { moreIsBetter ? value / $0 : $0 / value } }
 
   private enum CodingKeys: String, CodingKey { case name, value, unit, reference, ratio }
@@ -45,7 +47,7 @@ extension BenchmarkGroup {
   var longRows: [String] { [] }
 }
 
-/// The middle value, or the mean of the two middle ones if their number is even.
+/// Returns the median of `values`. For an even count, this is the mean of the two middle values.
 func median(_ values: [Double]) -> Double {
   precondition(!values.isEmpty, "the median requires at least one value")
   let sorted = values.sorted()

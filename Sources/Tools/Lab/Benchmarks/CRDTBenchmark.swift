@@ -33,8 +33,8 @@ struct CRDTBenchmark: BenchmarkGroup {
     }
   }
 
-  /// Measures the CPU milliseconds to merge two sets of 10,000 elements, each of which replaced a different quarter
-  /// of their common elements.
+  /// Measures the CPU time, in milliseconds, to merge two replicas of a 10,000-element set. Before the merge, each
+  /// replica replaces a different quarter of the elements.
   private func merge() -> Double {
     var left = ORSet<UInt64>()
     for element in 0..<elements { left.add(avalanche(element), by: a) }
@@ -83,7 +83,7 @@ struct CRDTBenchmark: BenchmarkGroup {
       var text = Text()
       let cost = ProcessClock.nanoseconds { text = trace.replay(by: a) }
       guard text.description == trace.endContent, try Text(bytes: text.bytes) == text else {
-        throw ReferenceError(message: "\(row): the text differs from the trace's")
+        throw ReferenceError(message: "\(row): the replayed text differs from the trace's final text")
       }
       // Loro compresses its snapshots, and Yjs does not.
       let size = library == "loro" ? Frame.wrap(text.bytes, as: "SYNC", level: 6).count : text.wireSize

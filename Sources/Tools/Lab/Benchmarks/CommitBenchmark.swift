@@ -39,7 +39,8 @@ struct CommitBenchmark: BenchmarkGroup {
       batch = cost.batch
       return cost.commits / (cost.nanoseconds / 1e9)
     }
-    complain("\(row): \(batch.formatted(.number.precision(.fractionLength(1)))) entries per AppendEntries (mean)")
+    printDiagnostic(
+      "\(row): \(batch.formatted(.number.precision(.fractionLength(1)))) entries per AppendEntries (mean)")
     return result
   }
 

@@ -1,6 +1,7 @@
 import FaultlinePrimitives
 
-/// The cost of the digest in the event loop: one fold of two words. Each fold depends on the previous one.
+/// Measures the cost of hashing two words into a digest, as the event loop does. Each update depends on the
+/// previous one.
 struct DigestBenchmark: BenchmarkGroup {
   let name = "digest"
   let rows = ["digest/fold"]

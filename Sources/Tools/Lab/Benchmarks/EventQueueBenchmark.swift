@@ -1,8 +1,9 @@
 import Foundation
 
-/// Compares the event queue with `std::priority_queue` under the hold model, both with 64 bytes of payload. Their runs
-/// alternate, so that other load on the machine slows both. Each side warms up with two rounds of its pending events. A
-/// checksum proves that both popped the same events in the same order.
+/// Compares the event queue with `std::priority_queue` using the hold model, which repeatedly pops one event and
+/// pushes another. Both queues use 64-byte payloads. Their runs alternate, so that background load affects them
+/// equally. Each queue warms up by cycling through its pending events twice. A checksum verifies that both popped
+/// the same events in the same order.
 struct EventQueueBenchmark: BenchmarkGroup {
   let name = "queue"
   let rows = ["queue/hold/1000", "queue/hold/100000", "queue/hold/1000000"]

@@ -1,13 +1,15 @@
 import FaultlineKernel
 import FaultlinePrimitives
 
-/// The payload of an event in the hold model: 64 bytes, the size of a message header with its envelope.
+/// The payload of an event in the hold model, a standard benchmark for event queues. Its 64 bytes match the size of
+/// a message header with its envelope.
 struct HoldPayload {
   var words: (UInt64, UInt64, UInt64, UInt64, UInt64, UInt64, UInt64, UInt64)
 }
 
-/// The delays of the hold model: approximately exponential, with a mean of 10 ms. They are computed from integers only,
-/// so that the C++ program has the same delays.
+/// Generates event delays for the hold model, a standard priority queue benchmark. The delays are approximately
+/// exponential, with a mean of 10 ms. Only integer arithmetic is used, so that the C++ reference program generates
+/// identical delays.
 ///
 /// −log₂ of a uniform fraction has an exponential distribution. It is approximated by the number of leading zeros, with
 /// linear interpolation between powers of two. A table of 4,096 such values is computed once, because the generator

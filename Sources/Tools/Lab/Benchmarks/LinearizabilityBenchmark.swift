@@ -1,8 +1,8 @@
 import FaultlineHistories
 import FaultlinePrimitives
 
-/// The cost of checking a history for linearizability: eight clients, 64 equally likely keys, and an unknown outcome
-/// for one operation in a hundred.
+/// Measures the cost of checking a history for linearizability, with eight clients, 64 equally likely keys, and 1 %
+/// unknown outcomes.
 struct LinearizabilityBenchmark: BenchmarkGroup {
   let name = "linearizability"
   let rows = ["linearizability/100k", "linearizability/1m"]
@@ -19,12 +19,12 @@ struct LinearizabilityBenchmark: BenchmarkGroup {
         throw ReferenceError(message: "\(row): the history is linearizable, but the checker did not confirm it")
       }
     }
-    complain("\(row): \(ProcessClock.peakMemory >> 20) MiB peak memory")
+    printDiagnostic("\(row): \(ProcessClock.peakMemory >> 20) MiB peak memory")
     return Benchmark(name: row, value: median(costs), unit: "CPU s")
   }
 
-  /// The history of clients that send one request after another to a correct store. Each operation takes effect at a
-  /// moment between its call and its end. Operations with an unknown outcome take effect in half of the cases.
+  /// Generates a linearizable history of `count` operations from sequential clients. Each operation takes effect
+  /// between its invocation and its completion. Half of the operations with an unknown outcome take effect.
   static func history(_ count: Int) -> History {
     let choices = Choices(seed: 7)
     let purpose = Purpose(250, "history")

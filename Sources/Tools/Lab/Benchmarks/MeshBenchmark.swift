@@ -16,7 +16,8 @@ struct MeshBenchmark: BenchmarkGroup {
     "mesh/event-10000",
   ]
 
-  /// Measures simulated seconds per second of CPU time, with all checks on; the median of several runs.
+  /// Measures simulated seconds per second of CPU time with all checks enabled, and reports the median of several
+  /// runs.
   func measure(_ row: String, options: BenchCommand) throws -> Benchmark {
     let parts = row.split(separator: "-")
     guard let nodes = parts.last.flatMap({ Int($0) }) else {
@@ -69,8 +70,8 @@ struct MeshBenchmark: BenchmarkGroup {
     """
   }
 
-  /// A scenario that consists almost only of hello messages and route updates, because nodes are probed only once
-  /// per hour. Three nodes crash, so that there are changes to propagate.
+  /// Returns a scenario whose traffic consists mostly of hello messages and route updates. Membership probes are
+  /// sent only once per hour, and three nodes crash so that there are route changes to propagate.
   private static func links(_ nodes: Int) -> String {
     """
     faultline: 1
@@ -86,11 +87,12 @@ struct MeshBenchmark: BenchmarkGroup {
     """
   }
 
-  /// A mesh with eight neighbors per node on average. Each node sends hellos, a probe and a request
-  /// per second.
+  /// Returns a mesh scenario in which each node sends hello messages, a probe and a request every second. By
+  /// default, nodes have eight neighbors on average.
   ///
-  /// - Parameter more: further settings of the mesh. With healing, a control loop runs every three seconds.
-  /// - Parameter isLong: whether a large mesh runs as long as the others, so that its start has the same weight.
+  /// - Parameter more: additional mesh settings. If they enable healing, a control loop runs every three seconds.
+  /// - Parameter isLong: whether a mesh of more than 1,000 nodes runs for the full 30 seconds instead of 10, so
+  ///   that startup takes the same fraction of the run as in smaller meshes.
   private static func routed(
     _ nodes: Int, on topology: String = "{random: {degree: 8}}", more: String, isLong: Bool = false
   ) -> String {

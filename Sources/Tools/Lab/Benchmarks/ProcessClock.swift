@@ -1,6 +1,7 @@
 import Foundation
 
-/// The CPU time of this process. On a shared machine, real time would include the load of other processes.
+/// Measures the CPU time of this process. Unlike wall-clock time, CPU time excludes the time spent waiting for
+/// other processes.
 enum ProcessClock {
   /// The CPU time that `body` used, in nanoseconds.
   static func nanoseconds(_ body: () -> Void) -> Double {

@@ -21,7 +21,7 @@ final class ReferenceProgram {
       (try? Self.run([name.hasSuffix(".c") ? "cc" : "c++", "-O3", "-o", executable.path, source.path] + options))
         != nil
     else {
-      complain(
+      printDiagnostic(
         "skipping the reference: cannot compile \(name), which needs the Faultline sources and \(packages)"
       )
       return nil
@@ -30,7 +30,8 @@ final class ReferenceProgram {
 
   deinit { try? FileManager.default.removeItem(at: executable) }
 
-  /// Measures `speed` and the speed of the canonical/raft fixture in alternating runs.
+  /// Compares Faultline's speed, as measured by `speed`, with that of the test fixture of Canonical's C Raft
+  /// library. The two are run alternately.
   ///
   /// - Parameter inFlight: the number of concurrent commands, or 0 for an idle cluster.
   static func againstFixture(_ row: String, unit: String, inFlight: Int, runs: Int, _ speed: () throws -> Double)
@@ -71,7 +72,7 @@ final class ReferenceProgram {
 
   private static func findSource(_ name: String) -> URL? { find("Sources/Tools/Lab/Benchmarks/Reference/\(name)") }
 
-  /// Finds a file or a directory in the package from which this executable was built. `.build/…` is below the package's directory.
+  /// Finds a file or directory in the source package by searching the executable's parent directories.
   static func find(_ path: String) -> URL? {
     var directory = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath().deletingLastPathComponent()
     while directory.path != "/" {
@@ -96,5 +97,5 @@ struct ReferenceError: Error {
   let message: String
 }
 
-/// Prints a message to standard error, because standard output is for the rows.
-func complain(_ message: String) { FileHandle.standardError.write(Data("faultline-lab: \(message)\n".utf8)) }
+/// Prints a message to standard error, because standard output is reserved for benchmark results.
+func printDiagnostic(_ message: String) { FileHandle.standardError.write(Data("faultline-lab: \(message)\n".utf8)) }

@@ -35,19 +35,22 @@ struct ServerBenchmark: BenchmarkGroup {
     """
 
   func measure(_ row: String, options: BenchCommand) throws -> Benchmark {
-    let (text, amount, unit, proof) =
+    let (text, amount, unit, expectedOutput) =
       row == longRows[0]
       ? (Self.etcd, Self.seconds, "simulated s/CPU s", "became leader")
       : (Self.redis, Self.operations, "operations/CPU s", "\"SET\"")
     let scenario = try ScenarioReader.read(
       text: "faultline: 1\nname: servers\nexpect: [safety]\n" + text, file: "benchmark.yaml")
-    if let obstacle = scenario.cluster.program.processes?.obstacle { throw ReferenceError(message: obstacle) }
+    if let unmetRequirement = scenario.cluster.program.processes?.unmetRequirement {
+      throw ReferenceError(message: unmetRequirement)
+    }
     let speeds = try (0..<options.runs).map { _ in
       let start = ContinuousClock.now
       let result = try Run(scenario, telemetry: .off).perform()
-      guard result.violations.isEmpty, result.recording.output.lines.contains(where: { $0.text.contains(proof) })
+      guard result.violations.isEmpty,
+        result.recording.output.lines.contains(where: { $0.text.contains(expectedOutput) })
       else {
-        throw ReferenceError(message: "\(row) did not finish its work")
+        throw ReferenceError(message: "\(row) failed or did not print the expected output")
       }
       return Double(amount) / (start.duration(to: .now) / .seconds(1))
     }

@@ -88,8 +88,8 @@ struct SimulationBenchmark: BenchmarkGroup {
     expect: [safety]
     """
 
-  /// Measures the cost of a fork, including its deferred copy-on-write copies, by running it until it shares no
-  /// state.
+  /// Measures the cost of forking a simulation. To include the deferred copy-on-write cost, the fork runs until it
+  /// no longer shares any state with the original.
   private func fork(_ options: BenchCommand) throws -> Benchmark {
     var cluster = try Self.cluster(Self.loaded)
     while (0..<5).contains(where: { cluster.program($0).serverStatus.applied < Self.entries }) {

@@ -18,7 +18,7 @@ struct SnapshotBenchmark: BenchmarkGroup {
     for _ in 0..<options.runs {
       var failure: String?
       let cost = ProcessClock.nanoseconds {
-        switch Self.ship(store) {
+        switch Self.transferSnapshot(store) {
         case .success(let size): share = Double(size) / Double(Self.keys)
         case .failure(let error): failure = error.message
         }
@@ -52,7 +52,7 @@ struct SnapshotBenchmark: BenchmarkGroup {
   }
 
   /// Transfers the snapshot, and returns its size in bytes.
-  private static func ship(_ store: KVStore) -> Result<Int, ReferenceError> {
+  private static func transferSnapshot(_ store: KVStore) -> Result<Int, ReferenceError> {
     let last = LogIndex(keys) + 1
     let snapshot = Snapshot(lastIndex: last, lastTerm: 1, content: store.snapshot(level: 1))
     var actions = Outbox<Action>()
@@ -107,7 +107,8 @@ struct SnapshotBenchmark: BenchmarkGroup {
       snapshot: snapshot, from: (snapshot?.lastIndex ?? 0) + 1)
   }
 
-  /// A leader that was elected with the vote of the third member. Its log is empty except for the snapshot.
+  /// Returns a Raft leader whose log contains only `snapshot`. The group's third member supplies the vote that
+  /// elects it.
   private static func leader(_ snapshot: Snapshot, _ actions: inout Outbox<Action>) -> Raft {
     var leader = member(0, snapshot)
     leader.start(at: .zero, &actions)

@@ -5,7 +5,7 @@ import FaultlineScenarios
 import FaultlineWorld
 import Foundation
 
-/// The cost of recording spans and metrics, and the speed of writing their files.
+/// Measures the overhead of recording spans and metrics, and the throughput of exporting them to files.
 struct TelemetryBenchmark: BenchmarkGroup {
   let name = "telemetry"
   let rows = ["all-spans", "1%-of-spans", "metrics", "trace-file", "otlp-metrics-file", "openmetrics-file"].map {

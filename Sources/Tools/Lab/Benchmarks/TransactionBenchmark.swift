@@ -23,7 +23,7 @@ struct TransactionBenchmark: BenchmarkGroup {
       }
       costs.append(cost / 1e9)
     }
-    complain("\(row): \(text.count >> 20) MiB of text")
+    printDiagnostic("\(row): \(text.count >> 20) MiB of text")
     return Benchmark(name: row, value: median(costs), unit: "CPU s")
   }
 

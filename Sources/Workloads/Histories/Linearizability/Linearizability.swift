@@ -1,7 +1,7 @@
 import FaultlineNode
 
-/// A model of a correct object, with a search for a linearization. `Linearizability.Model` provides a fast search
-/// for key-value stores, and every `SequentialSpecification` gets a generic one.
+/// A model of an object's correct behavior that can search a history for a linearization. `Linearizability.Model`
+/// provides a fast search for key-value stores, and every `SequentialSpecification` gets a generic search.
 package protocol ConsistencyModel: Sendable {
   /// Searches for a linearization in at most `budget` steps. See `Linearizability.check` for `progress`.
   func search(_ history: History, budget: Int, progress: (Int) -> Bool) -> Linearizability.Verdict
@@ -45,11 +45,12 @@ package struct Linearizability: Sendable {
     case violated(LinearizabilityExplanation)
     /// No order of the operations explains the outcome of this call. The generic search provides no further detail.
     case unexplained(Call)
-    /// The search budget ran out while checking the key with this value number.
+    /// The search budget ran out while checking `key`, which is an index into `History.data`.
     case inconclusive(key: Int32)
   }
 
-  /// The default number of search steps for all objects combined, which takes at most a few minutes.
+  /// The default limit on the total number of search steps across all objects. A search reaches this limit within a
+  /// few minutes.
   package static let defaultBudget = 50_000_000
 
   private let model: any ConsistencyModel
@@ -64,9 +65,9 @@ package struct Linearizability: Sendable {
   /// The operations to check for one key.
   package struct Object: Sendable {
     package let key: Int32
-    /// The indices of the operations in the history.
+    /// The indices in the history of the operations on this key.
     package fileprivate(set) var positions: [Int] = []
-    /// The step budget that the last search of this object exhausted.
+    /// The step limit at which the previous search for this object gave up.
     fileprivate var tried = 0
   }
 
@@ -78,9 +79,8 @@ package struct Linearizability: Sendable {
     model.search(history, budget: budget, progress: progress)
   }
 
-  /// Searches every key with a small number of steps, then the undecided ones with ten times as many, and so on. This
-  /// way, a key that is expensive to check does not hide a violation that is easy to find. The first violation that is
-  /// found is returned.
+  /// Searches each key for a linearization and returns the first violation found. The step limit starts small and
+  /// grows tenfold per round, so that an expensive key does not hide a violation that is easy to find.
   fileprivate static func search(_ history: History, _ model: Model, _ budget: Int, _ progress: (Int) -> Bool)
     -> Verdict
   {
@@ -149,8 +149,9 @@ package struct Linearizability: Sendable {
     return objects
   }
 
-  /// Whether the history could violate linearizability at all. That requires a state-dependent response (to a read
-  /// or compare-and-set), and evidence that the state is not always empty: a write, or a value in such a response.
+  /// Returns whether the history has enough content to reveal a linearizability violation. It must contain a
+  /// response to a read or compare-and-set. It must also show that the state was not always empty, through either a
+  /// write or a response that returns a value.
   package static func canFail(_ history: History) -> Bool {
     let responses = history.operations.filter {
       $0.consistency == .linearizable

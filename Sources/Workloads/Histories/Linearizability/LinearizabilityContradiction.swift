@@ -1,11 +1,11 @@
 import FaultlinePrimitives
 
-/// Finds simple proofs that no linearization exists, without a search (after Gibbons and Korach, "Testing shared
+/// Finds simple proofs that no linearization exists, without a search (based on Gibbons and Korach, "Testing shared
 /// memories", 1997, section 4).
 ///
-/// If only one operation writes a value, the object holds that value continuously from the earliest completion to
-/// the latest invocation of the operations that write or observe it. No other value can be written or observed in
-/// that interval.
+/// Consider a value that is written only once, and all operations that write or observe it. The object must hold
+/// that value from the earliest completion of these operations to their latest invocation. No other value can be
+/// written or observed in that interval.
 extension LinearizabilityPreparation {
   /// Operations that cannot all be correct, as indices in the history.
   struct Contradiction {
@@ -14,11 +14,13 @@ extension LinearizabilityPreparation {
     var values: [Int32] = []
   }
 
-  /// The interval during which the object must hold a value. Empty unless `firstEnd` is before `lastCall`.
+  /// The interval from `firstEnd` to `lastCall`, during which the object under test must hold `value` in any
+  /// linearization. The interval is empty unless `firstEnd` is before `lastCall`.
   private struct Presence {
     var firstEnd: Int64
     var lastCall: Int64
-    /// The items that determine `firstEnd` and `lastCall`; -1 for the beginning of the history.
+    /// The index of the operation that determines `firstEnd`, or -1 for the start of the history. `last` is the
+    /// corresponding index for `lastCall`.
     var first: Int
     var last: Int
     let value: Int32
@@ -62,7 +64,8 @@ extension LinearizabilityPreparation {
     return nil
   }
 
-  /// Returns the first item that observed a state but completed before any write of that state was invoked.
+  /// Returns the index in `items` of the first operation that observed a state but completed before any write of
+  /// that state was invoked.
   private func unwrittenObservation() -> Int? {
     // Never iterated: the order would not be deterministic.
     var written: [Int32: Int64] = [start: .min]
@@ -75,8 +78,8 @@ extension LinearizabilityPreparation {
     }
   }
 
-  /// Returns the presence interval of each value, in order of first occurrence. If a value has several writers,
-  /// each operation that writes or observes it gets its own interval.
+  /// Returns the interval during which the object must hold each value, in order of first occurrence. If a value
+  /// has several writers, each operation that writes or observes it gets a separate interval.
   private func presences() -> [Presence] {
     var presences: [Presence] = []
     // Never iterated: the order would not be deterministic.
@@ -113,7 +116,7 @@ extension LinearizabilityPreparation {
     return presences
   }
 
-  /// Returns the history's value number for a state that the item writes or observes.
+  /// Returns the index in `History.data` of a state that the operation at index `item` writes or observes.
   private func value(of state: Int32, _ item: Int) -> Int32 {
     let operation = history.operations[items[item].position]
     if case .cas(let expected, _, _) = items[item].effect, expected == state { return operation.expected }

@@ -17,12 +17,12 @@ struct LinearizabilityCore {
     let position: Int
   }
 
-  /// The kinds of unit that a reduction can remove.
+  /// What a reduction step removes from the history: a read-only operation, a value, or a collection element.
   private enum Unit { case observation, value, element }
 
   private let model: Linearizability.Model
   private let object: Linearizability.Object
-  /// Holds the values that operations refer to, but no operations.
+  /// A copy of the history without its operations, used only as a value table.
   private var history: History
   private var states = LinearizabilityStates()
   private(set) var parts: [Part]
@@ -40,10 +40,10 @@ struct LinearizabilityCore {
     parts = object.positions.map { Part(operation: history.operations[$0], position: $0) }
   }
 
-  /// Applies all reductions to `parts`.
+  /// Reduces `parts` to a small subset of operations that is still not linearizable.
   ///
   /// - Parameter suspect: the history index of an operation at which a search failed.
-  /// - Returns: the index in `parts` of the response that is incorrect if all earlier responses are correct.
+  /// - Returns: the index in `parts` of the first response that is inconsistent with the responses before it.
   mutating func reduce(suspect: Int?) -> Int {
     // Finding the first incorrect response takes about a dozen searches, so large histories are reduced first.
     if parts.count <= Self.smallHistoryLimit { cut(near: suspect) }
@@ -61,8 +61,9 @@ struct LinearizabilityCore {
     return suspected ?? last ?? 0
   }
 
-  /// The unit that can be removed in addition to observations, or nil if there are string appends or a mismatched
-  /// compare-and-set.
+  /// The unit of data that can be removed to minimize the history: whole values or individual elements. Nil if
+  /// removing data would be unsound, which is the case if the history has string appends or a compare-and-set that
+  /// reported a mismatch.
   private var unit: Unit? {
     if model == .set { return .element }
     let hasAppends = parts.contains { $0.operation.function == .append }
@@ -79,8 +80,8 @@ struct LinearizabilityCore {
       history.with(ContiguousArray(parts.map(\.operation))), Array(parts.indices), model)
   }
 
-  /// Returns whether the parts are linearizable and, if so, their linearization. The verdict is nil if the budget
-  /// runs out.
+  /// Returns whether the operations are linearizable and, if so, their linearization. The verdict is nil if the
+  /// work budget runs out.
   private mutating func isLegal(_ parts: [Part]) -> (verdict: Bool?, order: [Int]) {
     guard workBudget > 0 else { return (nil, []) }
     let preparation = prepare(parts)
@@ -98,8 +99,8 @@ struct LinearizabilityCore {
 
   private mutating func isIllegal(_ parts: [Part]) -> Bool { isLegal(parts).verdict == false }
 
-  /// Returns a linearization of the parts before the culprit's incorrect response, as history indices without the
-  /// culprit.
+  /// Returns the history indices of the operations in a valid linearization order, omitting `culprit`, the
+  /// operation with the incorrect response.
   mutating func order(without culprit: Int) -> [Int] {
     var before = parts
     if before[culprit].operation.function == .read {
@@ -153,7 +154,8 @@ struct LinearizabilityCore {
     }
   }
 
-  /// Removes as many units as possible, trying all at once, then halves, quarters and so on.
+  /// Removes as many reads, values or elements as possible while the history stays non-linearizable. Tries all at
+  /// once, then halves, quarters and so on.
   private mutating func removeUnits(_ unit: Unit) {
     var left = units(unit, of: parts)
     var size = left.count
@@ -173,8 +175,8 @@ struct LinearizabilityCore {
     }
   }
 
-  /// Returns the removable units in order of first occurrence: history indices of observations, states, or element
-  /// numbers.
+  /// Returns the candidates for removal in order of first occurrence. Depending on `unit`, they are operation
+  /// indices, state numbers or element numbers.
   private mutating func units(_ unit: Unit, of parts: [Part]) -> [Int] {
     var units: [Int] = []
     // Never iterated: the order would not be deterministic. Elements of the initial value are never removed.

@@ -17,27 +17,26 @@ package struct LinearizabilityExplanation: Hashable, Sendable {
     package let end: Int64?
     /// The line number of the invocation in the history file, or nil for a simulation run.
     package let line: Int?
-    /// The kind of operation and response without names, values or times, such as `read and got nothing` or
-    /// `wrote`.
+    /// A generic description of the operation and its response that omits names, values and times, such as `read
+    /// and got nothing` or `wrote`.
     package let shape: String
   }
 
   /// The object's key; empty if the history has only one object.
   package let key: String
-  /// The explanation in one sentence, for readers who do not know linearizability.
+  /// A one-sentence summary of the violation that assumes no knowledge of linearizability.
   package let sentence: String
   /// The operation whose response is incorrect, assuming that all earlier responses are correct.
   package let culprit: Line
-  /// The values that the culprit could correctly have observed, or empty if unknown.
+  /// The values that would have been a correct response to `culprit`, or empty if they are unknown.
   package let states: [String]
-  /// Operations that have no linearization regardless of the remaining ones, in invocation order and including the
-  /// culprit.
+  /// A subset of the operations that is sufficient to prove the violation, in invocation order. Includes `culprit`.
   package let proof: [Line]
-  /// A linearization of the proof's operations up to the culprit's response.
+  /// A linearization of the operations in `proof` up to the incorrect response.
   package let order: [Line]
-  /// The operations of the proof that are not in `order`, except for the culprit.
+  /// The operations in `proof` that are not in `order`, excluding `culprit`.
   package let around: [Line]
-  /// The number of operations on the object that were checked.
+  /// The number of checked operations on the object.
   package let checked: Int
 
   /// The maximum number of operations that `text` lists.

@@ -1,19 +1,22 @@
 /// Precomputed facts about an object's states, used to prune the search.
 struct LinearizabilityFacts {
-  /// Whether there are appends. The states that they create are not known in advance, so none of the facts below hold.
+  /// Whether the history contains appends. If so, the search cannot use the other facts in this type for pruning,
+  /// because appends create states that are not known in advance.
   var hasAppends = false
   /// Whether any compare-and-set reported a mismatch.
   var hasMismatches = false
-  /// For each state, the number of operations that can create it. The initial state counts as one.
+  /// For each state, the number of operations that can produce it. The count for the initial state is one higher,
+  /// because that state exists without any write.
   private var writers: [Int32: Int] = [:]
-  /// The last moment at which an operation that may need each state completes. Moments are indices into
-  /// `LinearizabilitySearch.ends`.
+  /// For each state, the latest point at which an operation may still need to observe that state. The point is that
+  /// operation's completion, given as an index into `LinearizabilitySearch.ends`.
   private var needs: [Int32: Int] = [:]
-  /// Like `needs`, but only for operations that definitely took effect.
+  /// Maps each state to the last operation that definitely observed it. Operations are identified by their position
+  /// in completion order.
   private var definiteNeeds: [Int32: Int] = [:]
-  /// The last item, in invocation order, that needs each state.
+  /// Maps each state to the index of the last-invoked operation that must observe that state.
   private var calls: [Int32: Int] = [:]
-  /// The size of the smallest read set that contains each element.
+  /// For each set element, the size of the smallest read result that contains it.
   var ranks: [Int32: Int] = [:]
   /// For each state that was read as a set, the size of the set.
   var sizes: [Int32: Int] = [:]
@@ -22,7 +25,8 @@ struct LinearizabilityFacts {
 
   mutating func observe(_ state: Int32, item: Int) { calls[state] = max(calls[state] ?? -1, item) }
 
-  /// Records that a state may be needed until `moment`. Returns whether that extends the recorded moment.
+  /// Records that an operation may observe `state` as late as `moment`, which is an index into the operations in
+  /// completion order. Returns true if this is later than the moment previously recorded for the state.
   @discardableResult
   mutating func need(_ state: Int32, until moment: Int) -> Bool {
     guard moment > needs[state] ?? -1 else { return false }
@@ -34,9 +38,12 @@ struct LinearizabilityFacts {
     definiteNeeds[state] = max(definiteNeeds[state] ?? -1, moment)
   }
 
-  /// Whether to try a write of the state early, although no in-flight operation needs it. False if a later
-  /// operation definitely needs the state, because it would be overwritten before being observed. Also false if the
-  /// state is no longer needed, because the write can then take effect unobserved just before another write.
+  /// Whether the search should try linearizing a write of `state` now, even though no in-flight operation needs
+  /// that state.
+  ///
+  /// Returns false if a later operation definitely needs the state, because an early write would be overwritten
+  /// before that operation observed it. Also returns false if no operation needs the state anymore, because the
+  /// write can then take effect unobserved, just before another write.
   func mayComeEarly(_ state: Int32, at moment: Int) -> Bool {
     if !isUnique(state) || hasMismatches { return true }
     return definiteNeeds[state] ?? -1 < moment && need(of: state) >= moment
@@ -44,10 +51,12 @@ struct LinearizabilityFacts {
 
   func isUnique(_ state: Int32) -> Bool { !hasAppends && writers[state] == 1 }
 
-  /// The last moment at which the state may be needed; -1 if it never is.
+  /// Returns the position, in completion order, of the last operation that may observe `state`, or -1 if no
+  /// operation observes it.
   func need(of state: Int32) -> Int { hasAppends ? .max : needs[state] ?? -1 }
 
-  /// The last moment at which the state that the effect creates may be needed.
+  /// Returns the last point at which an operation may observe the state that `effect` creates. The point is an
+  /// index into the sequence of operation completions.
   func need(of effect: LinearizabilitySearch.Effect) -> Int {
     switch effect {
     case .write(let state), .cas(_, let state, _): hasMismatches ? .max : need(of: state)
@@ -55,6 +64,7 @@ struct LinearizabilityFacts {
     }
   }
 
-  /// The last item that needs the state; -1 if there is none.
+  /// Among the operations that must observe `state`, returns the index of the one that was invoked last. Returns -1
+  /// if there is no such operation.
   func lastCall(needing state: Int32) -> Int { calls[state] ?? -1 }
 }

@@ -1,6 +1,6 @@
 import FaultlineNode
 
-/// Converts the operations on one object to the items that the search works on.
+/// Preprocesses the operations on one object into the input for `LinearizabilitySearch`.
 struct LinearizabilityPreparation {
   typealias Item = LinearizabilitySearch.Item
   typealias Effect = LinearizabilitySearch.Effect
@@ -112,9 +112,9 @@ struct LinearizabilityPreparation {
     }
   }
 
-  /// Resolves set additions with unknown outcomes. Each element is added at most once and never removed, so an
-  /// element that was read was added before that read completed.
-  /// Additions with an unknown outcome are dropped if no read returned their element.
+  /// Uses the reads of a set to resolve additions with unknown outcomes. Each element is added at most once and
+  /// never removed. Therefore, if a read returned an element, its addition took effect before that read completed.
+  /// If no read returned the element, the addition is dropped.
   private mutating func resolveUnknownAdditions() {
     var seen: [Value: Int64] = [:]
     for item in items where !item.isOpen {
@@ -145,8 +145,9 @@ struct LinearizabilityPreparation {
 
   // MARK: Order
 
-  /// Links each item to the preceding operation of its process if their times touch. At equal times, only process
-  /// order is certain.
+  /// Finds operations that were invoked at the exact time at which the same process completed its previous
+  /// operation, and records the order of each such pair. The equal timestamps would otherwise make them look
+  /// concurrent.
   private mutating func findPredecessors() {
     var last: [Int32: Int] = [:]
     for position in items.indices {
@@ -178,7 +179,8 @@ struct LinearizabilityPreparation {
     return ends
   }
 
-  /// Assigns each operation a slot for the time that it is in flight. Slots are reused.
+  /// Assigns each operation a slot in the table of in-flight operations. A slot is reused after its operation
+  /// completes.
   private func assignSlots(_ search: inout LinearizabilitySearch) {
     var free: [Int32] = []
     var slots: Int32 = 0

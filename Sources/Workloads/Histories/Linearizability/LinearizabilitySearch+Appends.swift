@@ -1,13 +1,14 @@
 import FaultlinePrimitives
 
-/// Detects dead-end states in histories with appends. Appends only extend the current value, so every state since
-/// the last write is a prefix of the next response.
+/// Detects dead-end states in histories with appends. An append only extends the current value, so a state can lead
+/// to a later response only if it is a prefix of that response or a write comes in between.
 extension LinearizabilitySearch {
-  /// The number of upcoming responses to check in addition to those of in-flight operations. The nearest ones prune
-  /// the most states, and skipping the rest affects only speed.
+  /// How many upcoming operations the search examines to detect a dead end early. The responses of the nearest
+  /// operations prune the most states. This limit affects only the speed of the search, not its result.
   private static let lookahead = 4
 
-  /// Whether some later response is unreachable both from this state and from every later write.
+  /// Returns whether entering `state` would make a later response impossible. A response is impossible if its value
+  /// can be built neither by appending to `state` nor by appending to the value of a remaining write.
   mutating func isDeadEnd(_ state: Int32, _ configuration: Configuration, after item: Int) -> Bool {
     guard !observers.isEmpty, state != configuration.state else { return false }
     for slot in slots.indices where slots[slot] >= 0 && !configuration.done.contains(slot) {
@@ -23,7 +24,9 @@ extension LinearizabilitySearch {
     return false
   }
 
-  /// Returns the state, or `unobserved` if it is not a prefix of any later response.
+  /// Returns `state` if a remaining operation could observe it, which requires it to be a prefix of that
+  /// operation's response. Otherwise, returns `unobserved`, so that the search treats all unobservable states as
+  /// one.
   mutating func relevant(_ state: Int32, _ configuration: Configuration) -> Int32 {
     // A mismatched compare-and-set can distinguish unobserved states.
     guard facts.hasAppends, !facts.hasMismatches, state != configuration.state,

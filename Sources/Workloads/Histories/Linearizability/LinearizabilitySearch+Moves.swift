@@ -18,7 +18,8 @@
 /// - A mismatched compare-and-set that expected the current value may need any state change, so all operations are
 ///   tried.
 extension LinearizabilitySearch {
-  /// The configurations that result if one more operation takes effect, other than the one in the slot `target`.
+  /// Returns the configurations reachable by linearizing one more operation, excluding the operation in slot
+  /// `target`.
   mutating func moves(from configuration: Configuration, towards target: Int) -> [Configuration] {
     var moves: [Configuration] = []
     let wanted = wanted(in: configuration)
@@ -110,7 +111,7 @@ extension LinearizabilitySearch {
     return next
   }
 
-  /// Applies every enabled operation that is valid in the current state and does not change it.
+  /// Linearizes every eligible in-flight read-only operation whose response matches the current state.
   mutating func settle(_ configuration: inout Configuration) {
     var changed = true
     while changed {
@@ -127,8 +128,8 @@ extension LinearizabilitySearch {
     }
   }
 
-  /// Applies the writes whose values are no longer needed. `writer` follows immediately, so no operation observes
-  /// them.
+  /// Linearizes pending writes just before `writer` if no remaining operation needs their values. This is safe
+  /// because `writer` overwrites those values before any operation can observe them.
   private mutating func absorb(before writer: Int, _ configuration: inout Configuration) {
     guard !facts.hasMismatches, !facts.hasAppends else { return }
     for slot in slots.indices where slots[slot] >= 0 && !configuration.done.contains(slot) {
@@ -156,7 +157,8 @@ extension LinearizabilitySearch {
     return slots[slot] != before || configuration.done.contains(slot)
   }
 
-  /// Whether the current state must be kept, because an operation needs it and it cannot occur again.
+  /// Whether the search must not leave the current state yet, because some operation still has to observe that
+  /// state and no write can restore it.
   private func isStillNeeded(_ configuration: Configuration, leavingFor state: Int32, by leaver: Int) -> Bool {
     let present = configuration.state
     guard state != present, facts.isUnique(present) else { return false }
@@ -170,7 +172,7 @@ extension LinearizabilitySearch {
     return false
   }
 
-  /// The state after an effect; nil if the effect is not possible in this state.
+  /// Returns the state after applying `effect`, or nil if the effect is impossible in `state`.
   mutating func apply(_ effect: Effect, to state: Int32) -> Int32? {
     switch effect {
     case .read(let value): state == value ? state : nil

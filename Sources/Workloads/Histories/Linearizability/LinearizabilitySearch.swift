@@ -47,12 +47,13 @@ struct LinearizabilitySearch {
     var effect: Effect
     let call: Int64
     var end: Int64
-    /// The item of the same process that completed at this item's invocation time, or -1. At equal times, no other
-    /// order is certain.
+    /// The index of the preceding operation of the same process, if it completed at the exact time that this
+    /// operation was invoked; otherwise -1.
     var before: Int32 = -1
-    /// Whether another item refers to this one in `before`.
+    /// Whether another operation must be linearized after this one, because its `before` property refers to this
+    /// operation.
     var isAwaited = false
-    /// The slot of the operation while it is in flight; -1 if its outcome is unknown.
+    /// The operation's index in `slots` while it is in flight, or -1 if its outcome is unknown.
     var slot: Int32 = -1
 
     var isOpen: Bool { end == .max }
@@ -62,7 +63,8 @@ struct LinearizabilitySearch {
     var state: Int32
     /// The slots of the operations in flight that have taken effect.
     var done = SlotSet()
-    /// The applied operations with unknown outcomes whose states may still be needed, in ascending order.
+    /// The operations with unknown outcomes that the search has already applied, in ascending order. An operation
+    /// is listed only while the state that it creates may still be needed.
     var used: ContiguousArray<Int32> = []
     /// The index in `chain` of the last operation that took effect, or -1 if there is none. `chain` links it to its
     /// predecessors.
@@ -73,12 +75,12 @@ struct LinearizabilitySearch {
   enum Verdict {
     /// A linearization exists. `order` lists the operations that took effect, as history indices.
     case legal(order: [Int])
-    /// No configuration gets past the end of this item.
+    /// No linearization exists. The search could not get past the completion of the operation at index `item`.
     case illegal(item: Int)
     case exhausted
   }
 
-  /// A backtracking frame: a moment, and the candidate configurations for advancing past it.
+  /// A backtracking frame, which holds the configurations left to try at one operation's completion.
   private struct Frame {
     let key: Key
     var open: [PendingConfiguration]
@@ -87,8 +89,8 @@ struct LinearizabilitySearch {
     let chainCount: Int
   }
 
-  /// A configuration to explore. The completing operation is tried first, which sets `isTried`, and the other
-  /// operations afterward.
+  /// A configuration that the search has yet to explore. The search first tries to linearize the operation that is
+  /// completing, and sets `isTried`. It tries the other operations afterward.
   struct PendingConfiguration {
     var configuration: Configuration
     var isTried = false
@@ -111,32 +113,34 @@ struct LinearizabilitySearch {
   let history: History
   var states: LinearizabilityStates
   var items: [Item]
-  /// Precomputed facts about the states.
+  /// Precomputed facts about the object's states, used to prune the search.
   var facts = LinearizabilityFacts()
-  /// The items with known outcomes, in completion order.
+  /// The indices of the operations with known outcomes, in completion order. The search refers to a position in
+  /// this array as a "moment".
   var ends: [Int32] = []
-  /// The number of items invoked up to each moment.
+  /// For each completion in `ends`, the number of operations invoked up to that time.
   var begun: [Int] = []
-  /// The in-flight item in each slot at the current moment, or -1.
+  /// The indices of the operations currently in flight, by slot. A free slot holds -1.
   var slots: [Int32] = []
-  /// The items with unknown outcomes, in invocation order.
+  /// The indices of the operations with unknown outcomes, in invocation order.
   var unknowns: [Int32] = []
-  /// For each index in `unknowns`, the previous item with the same effect, or -1.
+  /// For each operation in `unknowns`, the previous such operation with the same effect, or -1 if there is none.
   var previousEquivalents: [Int32] = []
-  /// The items that must observe a specific state, in invocation order. Empty without appends.
+  /// The operations that must observe a specific state, in invocation order. Empty if the history has no appends.
   var observers: [Int] = []
-  /// The items that overwrite the state, in invocation order. Empty without appends.
+  /// The operations that overwrite the state, in invocation order. Empty if the history has no appends.
   var resets: [Int] = []
-  /// For each state, the items among `resets` from which appends may lead to it.
+  /// For each state, the writes in `resets` whose value is a prefix of that state.
   var sources: [Int32: [Int]] = [:]
-  /// A cache that maps a state to the index in `observers` of a response that has it as a prefix.
+  /// Caches, for each state, an operation whose returned value starts with that state. The values are indices into
+  /// `observers`.
   var awaited: [Int32: Int] = [:]
   var chain: ContiguousArray<(item: Int32, parent: Int32)> = []
   let start: Int32
   /// The number of search steps remaining.
   var budget: Int
   var moment = -1
-  /// The latest moment that the search has reached.
+  /// The highest index in `ends` that the search has reached.
   private var farthest = -1
 
   /// The approximate number of bytes left for caching failed configurations. Uncached configurations may be
@@ -188,8 +192,8 @@ struct LinearizabilitySearch {
     return .legal(order: order(configuration))
   }
 
-  /// Advances to the next moment whose operation has not taken effect yet. Returns that moment, or `ends.count` if
-  /// there is none.
+  /// Advances to the next completion of an operation that is not linearized yet. Returns its index in `ends`, or
+  /// `ends.count` if there is none.
   private mutating func advance(_ configuration: inout Configuration) -> Int? {
     while true {
       moment += 1
@@ -212,7 +216,7 @@ struct LinearizabilitySearch {
     }
   }
 
-  /// Rewinds to an earlier moment, restoring the set of operations that were in flight then.
+  /// Rewinds the search to an earlier index in `ends`, restoring the operations that were in flight at that point.
   private mutating func rewind(to earlier: Int) {
     while moment > earlier {
       if moment < ends.count {
@@ -225,7 +229,8 @@ struct LinearizabilitySearch {
     }
   }
 
-  /// The next configuration in which the moment's operation has taken effect; nil if there is none left.
+  /// Continues the search at the current operation's completion. Returns the next search state in which that
+  /// operation is linearized, or nil if the candidates or the budget run out.
   private mutating func explore(_ open: inout [PendingConfiguration], _ seen: inout Set<Key>) -> Configuration? {
     let item = Int(ends[moment])
     let slot = Int(items[item].slot)
@@ -260,7 +265,7 @@ struct LinearizabilitySearch {
   }
 }
 
-/// A set of slots. Slots below 64, usually all of them, need no allocation.
+/// A bit set of in-flight operation slots. The first 64 slots, which usually suffice, need no heap allocation.
 struct SlotSet: Hashable {
   private var low: UInt64 = 0
   /// The bitmap for slots 64 and above, without trailing zero words so that equal sets compare equal.

@@ -6,7 +6,7 @@ struct LinearizabilitySentence {
   typealias Entry = History.Entry
 
   let history: History
-  /// All operations on the object that were checked, as indices in the history.
+  /// The history indices of all checked operations on the object.
   let positions: [Int]
   /// The operations that prove the violation.
   let proof: [Int]
@@ -54,7 +54,7 @@ struct LinearizabilitySentence {
     return valueReason(response.function == .read ? response.value : response.expected)
   }
 
-  /// The operations of the proof other than the culprit.
+  /// The operations in the proof, except the one with the wrong response (`culprit`).
   private var others: [Entry] { proof.filter { $0 != culprit }.map { history.operations[$0] } }
 
   // MARK: Single values

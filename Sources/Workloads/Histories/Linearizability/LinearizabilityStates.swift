@@ -18,8 +18,8 @@ struct LinearizabilityStates {
     var count = 0
   }
 
-  /// A cache keyed by a state and a second integer. With a `Dictionary`, hashing these pairs took a third of the
-  /// search time.
+  /// A cache keyed by a pair of a state number and another integer. It is used instead of a `Dictionary`, which
+  /// spent a third of the search time hashing these pairs.
   private struct Memo<Result> {
     private var pairs = Numbering()
     private var results: [Result?] = []
@@ -47,10 +47,11 @@ struct LinearizabilityStates {
   private var identities: [Identity] = []
   private var steps = Memo<Int32>()
   private var known: [Int32: Int32] = [:]
-  /// For each state, the number of a datum with this content; 0 if there is none.
+  /// For each state, the index in `History.data` of the equivalent value, or 0 if there is none.
   private var contents: [Int32] = []
   private var prefixes = Memo<Bool>()
-  /// For each datum, the hashes of its prefixes whose lengths are multiples of `spacing`.
+  /// Cached prefix hashes for each string or list value. A hash is stored for every prefix length that is a
+  /// multiple of `spacing`.
   private var prefixCheckpoints: [Int32: [Hashes]] = [:]
 
   /// Whether an append adds a list element rather than extending a string.
@@ -59,12 +60,13 @@ struct LinearizabilityStates {
   /// The state of an object that does not exist.
   static let absent: Int32 = 0
 
-  /// A sentinel that represents every state that no operation observes before the next write.
+  /// A sentinel for a state that is overwritten before any operation observes it. All such states are equivalent
+  /// for the search, so they share this value.
   static let unobserved: Int32 = -1
 
   init() { _ = number(Identity(kind: .absent)) }
 
-  /// The state in which the object has this value.
+  /// Returns the state in which the object holds the value at index `datum` in `history.data`.
   mutating func state(of datum: Int32, _ history: History) -> Int32 {
     guard datum != 0 else { return Self.absent }
     if let known = known[datum] { return known }
@@ -74,7 +76,7 @@ struct LinearizabilityStates {
     return state
   }
 
-  /// The empty set, which is the initial state of a set.
+  /// Returns the state that represents the empty set.
   mutating func emptySet() -> Int32 { number(Self.identity(.set([]))) }
 
   /// Returns the state after appending a value to a string or list.
@@ -98,7 +100,7 @@ struct LinearizabilityStates {
     }
   }
 
-  /// The state after an addition: the set with one more element.
+  /// Returns the state after adding the element `datum` to a set.
   mutating func adding(_ datum: Int32, to state: Int32, _ history: History) -> Int32 {
     // A second addition of the same element is rejected when a history is read.
     step(state, datum) { left in
@@ -127,8 +129,8 @@ struct LinearizabilityStates {
 
   // MARK: Prefixes
 
-  /// Whether appends can lead from `state` to `whole`, a state that occurs in the history. Conservatively true if
-  /// unknown.
+  /// Whether appending to `state` can produce `whole`, which is a state that occurs in the history. Returns true if
+  /// this cannot be determined.
   mutating func isPrefix(_ state: Int32, of whole: Int32, _ history: History) -> Bool {
     let left = identities[Int(state)]
     let right = identities[Int(whole)]
@@ -178,8 +180,8 @@ struct LinearizabilityStates {
   // The bases are odd, so their powers are never zero.
   private static let base = Hashes(first: MixingConstant.a | 1, second: MixingConstant.d | 1)
 
-  /// Adds the string bytes or list elements in `start..<end` to the hashes. Calls `visit` after each with the count
-  /// and hashes so far.
+  /// Adds the string bytes or list elements in `start..<end` to `hashes`. After each byte or element, calls `visit`
+  /// with the length and the hashes of the prefix so far.
   private static func extend(
     _ hashes: inout Hashes, by content: Value, from start: Int, to end: Int = Int(Int32.max),
     _ visit: (Int, Hashes) -> Void = { _, _ in }
@@ -203,7 +205,7 @@ struct LinearizabilityStates {
     }
   }
 
-  /// The hashes of one element, which can be any value.
+  /// Returns the hashes of a list or set element, which can be of any type.
   private static func elementHash(_ datum: Value) -> Hashes {
     let identity = identity(datum)
     var digest = Digest()

@@ -10,11 +10,12 @@ struct LinearizabilityWitness {
   /// The operations with unknown outcomes that have not been linearized yet.
   private var unused: [Int]
   private var isOrdered: [Bool]
-  /// The latest invocation time among the linearized operations. An operation that completed earlier cannot follow
-  /// them.
+  /// The latest invocation time among the operations linearized so far. An operation that completed before this
+  /// time cannot be linearized after them.
   private var latestCall = Int64.min
 
-  /// The maximum number of operations of unknown outcome that are inserted in a row.
+  /// The maximum number of consecutive operations with unknown outcomes that may be inserted into the
+  /// linearization.
   private static let maxBridgeLength = 3
 
   init(_ search: LinearizabilitySearch) {
@@ -62,7 +63,9 @@ struct LinearizabilityWitness {
     return true
   }
 
-  /// Finds `length` operations of unknown outcome after which `item` can take effect; empty if there are none.
+  /// Searches for a sequence of `length` operations with unknown outcomes that would explain the result of the
+  /// operation at index `item`, if they were linearized before it. Returns an empty array if there is no such
+  /// sequence.
   private mutating func bridge(to item: Int, from state: Int32, _ length: Int, used: [Int] = []) -> [Int] {
     guard length > 0 else { return search.apply(search.items[item].effect, to: state) == nil ? [] : used }
     for unknown in unused

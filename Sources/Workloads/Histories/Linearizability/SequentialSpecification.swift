@@ -99,8 +99,8 @@ private struct GeneralSearch<State: SequentialSpecification> {
     return open == 0 ? .linearizable : .inconclusive(key: 0)
   }
 
-  /// Linearizes the call next. Returns false if the state does not allow it or the resulting configuration was
-  /// already visited.
+  /// Makes `call` the next operation in the linearization. Returns false if the current state does not allow the
+  /// call, or if the search already visited the resulting configuration.
   private mutating func choose(_ call: Int) -> Bool {
     var after = reached
     guard after.state.apply(calls[call]) else { return false }
@@ -116,7 +116,7 @@ private struct GeneralSearch<State: SequentialSpecification> {
     return true
   }
 
-  /// Reverts the last choice and returns its call, or nil if there is none.
+  /// Reverts the most recently linearized call and returns its index, or nil if no call is linearized.
   private mutating func undo() -> Int? {
     guard let (call, before) = chosen.popLast() else { return nil }
     reached.state = before

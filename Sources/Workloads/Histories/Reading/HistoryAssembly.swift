@@ -45,13 +45,13 @@ private struct HistoryAssembly {
   }
 
   private let vocabulary: Vocabulary
-  /// The store model, or nil if the history is not that of a key-value store.
+  /// The key-value store model, or nil for histories of other workloads.
   private let model: Linearizability.Model?
   private var pairing: Pairing
   /// Whether each `value` field is a key-value pair.
   private let isKeyed: Bool
   private var history: History
-  /// The history's process number for each process in `pairing`.
+  /// Maps each process index in `pairing` to the corresponding process number in the history.
   private var processes: [Int32?] = []
   /// The elements added to each set so far, excluding `initialElements`.
   private var added: Set<Addition> = []
@@ -70,8 +70,9 @@ private struct HistoryAssembly {
     for element in initial.elements where model == .set { initialElements.insert(history.number(of: element)) }
   }
 
-  /// Detects whether `value` fields are key-value pairs. The first read decides, because its invocation has either
-  /// just a key or no argument. Without reads, the history is keyed if all values are pairs.
+  /// Detects whether the history's `value` fields are `[key, value]` pairs. The first read settles this, because
+  /// its invocation carries a key in a keyed history and no argument otherwise. A history without reads is
+  /// considered keyed if all of its values are pairs.
   static func isKeyed(_ reader: HistoryReader) throws(HistoryError) -> Bool {
     var reader = reader
     var hasInvocations = false
@@ -160,7 +161,7 @@ private struct HistoryAssembly {
     else {
       throw MalformedHistory(
         "\(record.name) ends with the operation '\(record.function)'; expected "
-          + "'\(begun?.name.description ?? operation.function.name)', with which it began", at: record.position)
+          + "'\(begun?.name.description ?? operation.function.name)' to match its invocation", at: record.position)
     }
     let outcome: History.Completion =
       switch kind {
@@ -194,7 +195,7 @@ private struct HistoryAssembly {
     let isNew = added.insert(Addition(key: key, element: element)).inserted
     guard isNew, !initialElements.contains(element) else {
       throw MalformedHistory(
-        "\(history.text(element)) is added a second time; expected each element once", at: record.position)
+        "\(history.text(element)) is added a second time; elements must be unique", at: record.position)
     }
   }
 
@@ -273,8 +274,8 @@ private struct HistoryAssembly {
     let (key, value, expected) = arguments(record, operation.function)
     if let key, history.number(of: key) != operation.key {
       throw MalformedHistory(
-        "\(record.name) ends with the key \(key); expected \(history.text(operation.key)), with which it "
-          + "began", at: record.position)
+        "\(record.name) ends with the key \(key); expected \(history.text(operation.key)) to match its "
+          + "invocation", at: record.position)
     }
     switch operation.function {
     case .read where model == .set:
@@ -300,8 +301,8 @@ private struct HistoryAssembly {
     return history
   }
 
-  /// Checks that each object with appends holds only strings or only lists, because appending is undefined for
-  /// other values.
+  /// Checks that every object that is appended to holds either only strings or only lists. Appending is undefined
+  /// for other values.
   private func checkAppends() throws(MalformedHistory) {
     guard history.operations.contains(where: { $0.function == .append }) else { return }
     for object in Linearizability.objects(of: history) {

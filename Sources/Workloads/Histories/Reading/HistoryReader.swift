@@ -57,8 +57,8 @@ package struct HistoryReader {
 
   /// Returns the next client event, or nil at the end of the file.
   ///
-  /// - Parameter parseValue: optionally consumes an event's `value` in place of the reader, and returns whether it
-  ///   did.
+  /// - Parameter parseValue: a custom parser for an event's `value`. It returns true if it consumed the value, or
+  ///   false to let the reader parse it.
   @inline(__always)
   mutating func next(parseValue: (inout HistoryScanner) throws(HistoryError) -> Bool = { _ in false })
     throws(HistoryError) -> HistoryRecord?
@@ -89,7 +89,7 @@ package struct HistoryReader {
     }
     if !isLog { try scanner.skipWhitespace() }
     guard scanner.isAtEnd, count == 0 else { return !scanner.isAtEnd }
-    throw scanner.error("the file has no event; expected a history in EDN or JSON, or Jepsen's log", at: 0)
+    throw scanner.error("the file has no events; expected a history in EDN or JSON, or Jepsen's log", at: 0)
   }
 
   // MARK: Maps

@@ -7,7 +7,7 @@ struct HistoryRecord {
   /// The byte offset in the file, or the event index in a run.
   let position: Int
   let line: Int
-  /// The number of preceding events.
+  /// The zero-based index of this event in the history.
   let ordinal: Int
   var kind = HistoryEvent.Kind.invoke
   /// The client process, or `null` if the history does not record it.
@@ -19,7 +19,7 @@ struct HistoryRecord {
   var expected: Value?
   var argument: Value?
   var server: String?
-  /// The additional result of an `ok`: `mismatch` for a compare-and-set that found another value.
+  /// The detailed result of an `ok` outcome: `mismatch` if a compare-and-set did not find the expected value.
   var result: String?
   /// The consistency level of a read: `session` or `stale`. Any other value means linearizable.
   var consistency: String?
@@ -78,7 +78,7 @@ struct Pairing {
     case position
     /// Events are ordered by timestamp, and equal timestamps are simultaneous.
     case time
-    /// Events come from a simulation run, and their timestamps are used directly as moments.
+    /// Events come from a simulation run, and their timestamps are used directly as logical times.
     case run
   }
 
@@ -88,14 +88,16 @@ struct Pairing {
   /// The interned process names. Number 0 represents records without a process.
   private(set) var processes = ValueNumbers()
   private var lastTime = Int64.min
-  /// Each process's pending unnumbered operation, and the moment of its last outcome.
+  /// The state of each process: its pending operation and the logical time of its last outcome. The pending
+  /// operation is tracked here only if the history has no operation numbers.
   private var states: [(open: Int?, lastEnd: Int64)] = [(nil, 0)]
   private var openByNumber: [UInt64: Int] = [:]
   private var openWithoutProcess: [(function: String, operation: Int)] = []
 
   init(_ order: EventOrdering) { self.order = order }
 
-  /// Advances the logical time to a record and returns the record's process number.
+  /// Advances the history's logical clock for the next record, and returns the number of the process that the
+  /// record belongs to.
   mutating func advance(to record: borrowing HistoryRecord) throws(MalformedHistory) -> Int {
     if let time = record.time, order != .position {
       guard time >= lastTime || order == .run else {
@@ -113,7 +115,8 @@ struct Pairing {
     return process
   }
 
-  /// Registers an invocation. `close` returns `operation` for the matching outcome.
+  /// Records an invocation as pending under the index `operation`. When the matching completion is read, `close`
+  /// returns that index.
   mutating func open(_ record: borrowing HistoryRecord, by process: Int, as operation: Int) throws(MalformedHistory)
   {
     var earlier: Int?

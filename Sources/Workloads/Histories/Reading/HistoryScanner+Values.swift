@@ -44,7 +44,8 @@ extension HistoryScanner {
       self.init(UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
     }
 
-    /// Packs the bytes. All words longer than 15 bytes map to one value, which differs from every shorter word.
+    /// Packs the bytes of a keyword or string into a `Word`. All inputs longer than 15 bytes produce the same
+    /// value, which never equals the value of a shorter input.
     @inline(__always)
     init(_ bytes: some Collection<UInt8>) {
       guard bytes.count < 16 else {
@@ -103,8 +104,8 @@ extension HistoryScanner {
     return isPlain ? plainToken : nil
   }
 
-  /// Consumes the next bytes if they repeat an earlier range of the file and end at a delimiter. Returns whether it
-  /// did.
+  /// Consumes the next bytes if they equal the bytes in the range `earlier` and end at a delimiter. Returns whether
+  /// the bytes were consumed.
   @inline(__always)
   mutating func take(again earlier: Range<Int>) -> Bool {
     guard earlier.count >= 8, position + earlier.count < bytes.count,
@@ -123,7 +124,7 @@ extension HistoryScanner {
     return true
   }
 
-  /// Parses any value and returns its description as a `Word`.
+  /// Parses a value of any type and returns its textual form as a `Word`.
   @inline(__always)
   mutating func name() throws(HistoryError) -> Word {
     if let plainToken = plainToken() { return Word(bytes[plainToken]) }

@@ -44,7 +44,7 @@ struct HistoryScanner {
     return number
   }
 
-  /// The maximum nesting depth. Real histories do not reach it; it limits the recursion.
+  /// The maximum nesting depth of a value, which bounds the parser's recursion. Real histories never reach it.
   static let maxDepth = 32
 
   var isAtEnd: Bool { position >= bytes.count }
@@ -166,7 +166,7 @@ struct HistoryScanner {
     var value: UInt32 = 0
     for _ in 0..<4 {
       guard let byte, let digit = Character(UnicodeScalar(byte)).hexDigitValue else {
-        throw error("found an unfinished \\u; expected four hexadecimal digits", at: start)
+        throw error("found an incomplete \\u; expected four hexadecimal digits", at: start)
       }
       value = value << 4 | UInt32(digit)
       position += 1

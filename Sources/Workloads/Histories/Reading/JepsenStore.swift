@@ -1,7 +1,7 @@
 /// Converts the history in one of Jepsen's binary files to EDN, with one event on each line.
 ///
-/// `test.jepsen` consists of numbered blocks (jepsen-io/jepsen, `store/format.clj`). Their values are in Fressian, as is the whole of
-/// the older `test.fressian`.
+/// `test.jepsen` consists of numbered blocks of Fressian-encoded values (jepsen-io/jepsen, `store/format.clj`). The
+/// older `test.fressian` is a single Fressian value.
 package struct JepsenStore {
   package struct FormatError: Error {
     package let offset: Int
@@ -71,7 +71,8 @@ package struct JepsenStore {
     }
   }
 
-  /// Writes the events of a test, a list or a reference.
+  /// Appends the history events in `value` as EDN. `value` is a Jepsen test map, an event list or a block
+  /// reference.
   private mutating func write(_ value: Fressian.Value, depth: Int) throws(FormatError) {
     switch value[":history"] ?? value {
     case .reference(let number): try write(block: number, depth: depth + 1)
@@ -83,13 +84,14 @@ package struct JepsenStore {
   private mutating func write(event: Fressian.Value) throws(FormatError) {
     // Cached values can nest, so a small file can expand to an arbitrary amount of text.
     guard event.write(to: &text, atMost: 1_000 * bytes.count, depth: 0) else {
-      throw FormatError(offset: 0, expected: "events of a reasonable size")
+      throw FormatError(offset: 0, expected: "events that expand to at most 1,000 times the file size")
     }
     text.append(UInt8(ascii: "\n"))
   }
 }
 
-/// Reads values in Fressian (https://github.com/Datomic/fressian/wiki), with the types that Clojure and Jepsen add.
+/// A decoder for the Fressian binary format (https://github.com/Datomic/fressian/wiki), including the types that
+/// Clojure and Jepsen add.
 private struct Fressian {
   typealias FormatError = JepsenStore.FormatError
 
@@ -186,7 +188,7 @@ private struct Fressian {
   mutating func value() throws(FormatError) -> Value {
     depth += 1
     defer { depth -= 1 }
-    guard depth < 200 else { throw FormatError(offset: position, expected: "a value that is nested less deeply") }
+    guard depth < 200 else { throw FormatError(offset: position, expected: "fewer than 200 levels of nesting") }
     let code = try integer(1)
     switch code {
     case 0..<0x40: return .integer(code)

@@ -1,14 +1,16 @@
 /// Finds a shortest dependency cycle of each anomaly kind.
 ///
-/// Strongly connected components decide in linear time whether a cycle of some kind, or of a more elementary one, exists. One
-/// breadth-first search then finds it. Only the search for shorter ones, and for exactly one `rw` edge, needs the budget.
+/// The strongly connected components show in linear time whether a cycle of a given or more elementary kind exists,
+/// and one breadth-first search then finds such a cycle. The step budget applies only to the searches for shorter
+/// cycles and for cycles with exactly one `rw` edge.
 ///
 /// A cycle never needs two real-time edges: if a precedes b and c precedes d, then a precedes d or c precedes b.
 /// The search therefore follows the other edges until it returns to its start or reaches a transaction that
 /// precedes the start.
 struct CycleSearch {
   typealias Order = IsolationModel.Order
-  /// An edge of a cycle, which ends at the source of the next hop.
+  /// One edge of a dependency cycle. Its destination is not stored, because it is the `from` vertex of the next
+  /// hop.
   typealias Hop = (from: Int32, kind: Dependency.Kind, order: Order)
 
   /// The anomaly class of a path, determined by its edge kinds.
@@ -29,7 +31,8 @@ struct CycleSearch {
     let vertex: Int
     let shape: Shape
     let depth: Int
-    /// The index of the previous visit, from which `edge` leads here. Both are -1 for the start vertex.
+    /// The index of the previous visit on the path. `edge` is the edge from that visit to this one. Both are -1 for
+    /// the start vertex.
     let parent: Int
     let edge: Int
   }
@@ -38,9 +41,10 @@ struct CycleSearch {
   private let budget: Int
   /// The shortest cycle found for each anomaly. Hops refer to transaction indices rather than vertices.
   private(set) var cycles: [IsolationAnomaly: [Hop]] = [:]
-  /// The anomalies whose search exhausted the budget.
+  /// The anomaly types for which the search ran out of budget before it finished.
   private(set) var unfinished: Set<IsolationAnomaly> = []
-  /// A bitmap per vertex of the combinations of shape and last edge kind with which the current search reached it.
+  /// For each vertex, a bitmap that records how the current search has reached it. Each bit stands for one
+  /// combination of path shape and kind of last edge.
   private var reached: [UInt16]
   private var visits: [Visit] = []
   private var left = 0
@@ -52,8 +56,8 @@ struct CycleSearch {
     reached = Array(repeating: 0, count: graph.count)
   }
 
-  /// Searches for all cycle anomalies. Process and real-time variants are searched for only if they would rule out
-  /// additional models.
+  /// Searches for all cycle anomalies. Variants with process or real-time edges are searched for only if they would
+  /// rule out additional isolation models.
   mutating func findAll() {
     for order in Order.allCases where graph.count > 0 {
       for shape in Shape.allCases where !Order.allCases.contains(where: { $0 < order && has(upTo: shape, $0) }) {
@@ -99,7 +103,7 @@ struct CycleSearch {
     if left <= 0 { unfinished.insert(anomaly) }
   }
 
-  /// The subgraph that can contain cycles of one shape and order, with its strongly connected components.
+  /// The subgraph that can contain cycles of one anomaly class, with its strongly connected components.
   private struct Scope {
     let shape: Shape
     let order: Order
@@ -123,9 +127,11 @@ struct CycleSearch {
     }
   }
 
-  /// Searches for a cycle through `start` with at most `maxLength` edges. Returns whether a longer one may exist.
+  /// Searches for a cycle through `start` with at most `maxLength` edges. Returns true if the length limit cut the
+  /// search short, so that a longer cycle may exist.
   ///
-  /// - Parameter acceptsAny: whether a cycle with a more elementary shape than the scope's also ends the search.
+  /// - Parameter acceptsAny: whether to also stop at a cycle of a simpler anomaly type than the one that `scope`
+  ///   specifies.
   private mutating func search(from start: Int, _ scope: Scope, maxLength: Int, acceptsAny: Bool) -> Bool {
     for visit in visits { reached[visit.vertex] = 0 }
     visits.removeAll(keepingCapacity: true)
@@ -180,10 +186,10 @@ struct CycleSearch {
     return hops.reversed()
   }
 
-  /// Splits a closed walk into cycles and records those that are the shortest so far. If the walk has no adjacent
-  /// `rw` edges, at least one of its cycles has none either.
+  /// Splits a closed walk into cycles, and records each cycle that is the shortest of its kind so far. If the walk
+  /// has no adjacent `rw` edges, the same is true of at least one of its cycles.
   ///
-  /// - Returns: whether any of the cycles has the scope's shape.
+  /// - Returns: whether any of the cycles has the shape being searched for, `scope.shape`.
   private mutating func keep(_ walk: [Hop], _ scope: Scope) -> Bool {
     left -= walk.count
     var open = [Hop]()

@@ -2,7 +2,8 @@ import FaultlinePrimitives
 
 /// An edge stating that one committed transaction precedes another, with the evidence for it.
 struct Dependency {
-  /// The edge type, listed from strongest to weakest evidence.
+  /// The kind of a dependency between two transactions: write-write, write-read, read-write, process order or
+  /// real-time order. The cases are listed from the strongest evidence to the weakest.
   enum Kind: UInt8 { case ww, wr, rw, process, realtime }
 
   let from, to: Int32
@@ -12,17 +13,17 @@ struct Dependency {
   /// For a `wr` edge, the version that was read. For other edges, two ordered versions of a key, where -1 means
   /// that the key was absent.
   var versions: (earlier: Int32, later: Int32) = (-1, -1)
-  /// The transactions that establish the order of the two versions, if the versions alone do not.
+  /// The transactions that prove the order of `versions`, or -1 if no additional evidence is needed.
   var witnesses: (Int32, Int32) = (-1, -1)
 }
 
 /// The dependencies that can be inferred from a history (Adya, "Weak Consistency", 1999, section 3.1.3). Edges are
 /// recomputed on each traversal, because storing their evidence would take more memory than the history.
 struct Dependencies {
-  /// A version that follows some state of its key.
+  /// A linked list entry for a version that was written after a given state of its key.
   private struct Successor {
     let version: Int32
-    /// The next successor of the same state.
+    /// The index of the next entry in the successor list, or -1 at the end.
     let next: Int32
     var order = IsolationModel.Order.none
     var witnesses: (Int32, Int32) = (-1, -1)
@@ -32,12 +33,13 @@ struct Dependencies {
   private let duplicates: Set<Int32>
   private let budget: Int
   private var successors: [Successor] = []
-  /// The heads of the successor lists: one for each key's absent state, followed by one for each register version.
-  /// For a list key, the successors are the appends that were never read.
+  /// The heads of the linked lists in `successors`, which record the writes that follow each version. The array has
+  /// one head for the initial (absent) state of each key, followed by one for each register version. For a key that
+  /// holds a list, the successors are the appends that were never read.
   private var heads: [Int32]
-  /// Whether edges were omitted because the budget ran out.
+  /// Whether dependency edges were omitted because the search budget ran out.
   private(set) var isTruncated = false
-  /// Whether the order of all versions is known.
+  /// Whether the history determines the order of all writes to each key.
   private(set) var knowsVersionOrder = false
 
   init(_ history: Transactions, duplicates: Set<Int32>, budget: Int) {
@@ -79,7 +81,8 @@ struct Dependencies {
     }
   }
 
-  /// Infers version order from reads: if a transaction read anything from another, its writes follow the other's.
+  /// Infers version order from reads: if transaction B read a value written by A, then B's writes follow A's
+  /// writes.
   private mutating func orderByReads() {
     var written = [Int32](repeating: -1, count: history.keys.count)
     var hasPredecessor = [Bool](repeating: false, count: history.versions.count)

@@ -1,5 +1,5 @@
-/// The graph of transactions and their dependencies. Real-time edges are implicit: a transaction precedes those
-/// whose `call` is after its `end`.
+/// The graph of transactions and their dependencies. Real-time edges are implicit: a transaction precedes every
+/// transaction invoked after it completed.
 struct DependencyGraph {
   struct Edge {
     var target: Int32
@@ -7,15 +7,16 @@ struct DependencyGraph {
     var order: IsolationModel.Order
   }
 
-  /// The strongly connected components of the states of a graph. A vertex is one state, or two if it matters whether it was
-  /// reached by an `rw` edge.
+  /// The strongly connected components of a graph, computed over search states. Each vertex has one state, or two
+  /// if the search must distinguish whether the vertex was reached by an `rw` edge.
   struct Components {
-    /// The component index of each state. Edges never lead to a higher index.
+    /// The index of the component that contains each search state. Components are numbered so that no edge leads to
+    /// a component with a higher index.
     var of: [Int32]
-    /// The states, sorted by component index.
+    /// The search states, sorted by the index of their strongly connected component.
     var states: [Int32] = []
     var isCyclic: [Bool] = []
-    /// For each component, the earliest end of a transaction that can be reached from it.
+    /// For each component, the earliest completion time of any transaction reachable from it.
     var earliestEnd: [Int64] = []
   }
 
@@ -52,8 +53,8 @@ struct DependencyGraph {
   /// Computes the strongly connected components iteratively (Tarjan, "Depth-First Search and Linear Graph
   /// Algorithms", 1972).
   ///
-  /// - Parameter separatesRW: whether to forbid consecutive `rw` edges. Vertex `v` then has the states `2v` and `2v
-  ///   + 1`.
+  /// - Parameter separatesRW: whether to forbid paths with consecutive `rw` edges. If so, each vertex `v` is split
+  ///   into two states: `2v+1` when it is reached by an `rw` edge, and `2v` otherwise.
   @inline(__always)
   func components(separatesRW: Bool, allows: (Edge) -> Bool) -> Components {
     let shift = separatesRW ? 1 : 0

@@ -44,8 +44,8 @@ struct DirectAnomalies {
 
   // MARK: Lists
 
-  /// Checks all lists that were read. Each tree node is visited once, so the cost does not depend on the length of
-  /// the reads.
+  /// Checks every list that a transaction read. The lists share a prefix tree whose nodes are each visited once, so
+  /// a common prefix is not rechecked for every read.
   private mutating func checkLists() {
     // The number of occurrences of each version in the current node's list.
     var counts = [Int32](repeating: 0, count: history.versions.count)
@@ -143,7 +143,7 @@ struct DirectAnomalies {
     }
   }
 
-  /// Checks one read step for anomalies. `isWritten` indicates which of its own versions the reader wrote before
+  /// Checks one read step for anomalies. `isWritten` marks the versions that the reading transaction wrote before
   /// this step.
   private mutating func check(read: Transactions.Step, by reader: Int32, _ isWritten: [Bool]) {
     let version = history.version(read: read.target)

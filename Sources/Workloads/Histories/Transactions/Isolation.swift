@@ -23,14 +23,15 @@ package struct Isolation: Sendable {
 
   /// The anomalies found and their proofs, sorted by anomaly.
   package private(set) var anomalies: [(anomaly: IsolationAnomaly, proof: Proof)] = []
-  /// The anomalies that the history may have, although they were not found within the budget.
+  /// The anomalies that were neither found nor ruled out within the search budget.
   private var undecided: Set<IsolationAnomaly> = []
   private var isTruncated = false
   private let knowsVersionOrder: Bool
   private let hasLists: Bool
   private let hasInvocations: Bool
   private let committed: Int
-  /// Whether the history has at least one read and one write, without which no anomaly is possible.
+  /// Whether the history has at least one read and one write. Otherwise no anomaly is possible, so the check cannot
+  /// fail.
   private let canFail: Bool
 
   /// Analyzes a history in linear time, apart from searches that are bounded by the budget.
@@ -100,7 +101,8 @@ package struct Isolation: Sendable {
     return knowsVersionOrder || hasLists && model.level.includes(.repeatableRead)
   }
 
-  /// Evaluates a requirement. For a violation, the most elementary proof comes first.
+  /// Checks the history against an isolation criterion. If the criterion is violated, the verdict lists proofs of
+  /// the anomalies, starting with the most elementary anomaly.
   package func verdict(on criterion: Criterion) -> HistoryVerdict<[Proof]> {
     func isForbidden(_ anomaly: IsolationAnomaly) -> Bool {
       switch criterion {
@@ -124,7 +126,7 @@ package struct Isolation: Sendable {
       if !isComplete(for: model) {
         let why =
           hasLists
-          ? "several appends to a key were never read" : "registers do not show the whole order of their writes"
+          ? "several appends to a key were never read" : "register reads do not reveal the full write order"
         sentence += "; the check is sound but not complete, because \(why)"
       }
       if model.order == .realtime, !hasInvocations {

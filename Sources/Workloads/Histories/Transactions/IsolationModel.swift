@@ -30,7 +30,8 @@ package struct IsolationModel: Hashable, Sendable {
     func includes(_ other: Level) -> Bool { self == other || weaker.contains { $0.includes(other) } }
   }
 
-  /// The transaction order that a model respects or an anomaly depends on, in addition to data dependencies.
+  /// An ordering of transactions beyond their data dependencies, such as process order or real-time order. An
+  /// isolation model may enforce such an order, and an anomaly may depend on one.
   package enum Order: UInt8, Sendable, CaseIterable, Comparable {
     case none, process, realtime
 
@@ -79,9 +80,11 @@ package struct IsolationModel: Hashable, Sendable {
   }
 }
 
-/// A pattern in a history of transactions that some models forbid (Adya, "Weak Consistency", 1999; Kingsbury and Alvaro, "Elle", 2020).
+/// A pattern in a transaction history that some isolation models forbid (Adya, "Weak Consistency", 1999; Kingsbury
+/// and Alvaro, "Elle", 2020).
 package struct IsolationAnomaly: Hashable, Sendable, Comparable {
-  /// The anomaly type. More elementary anomalies come first, because they cause others.
+  /// The type of an anomaly. Basic anomalies are listed first, because they can cause the anomalies listed after
+  /// them.
   package enum Kind: Int, Sendable, CaseIterable {
     case duplicateElements, garbageRead, g1a, g1b, dirtyUpdate, incompatibleOrder, futureRead
     case g0, g1c, lostUpdate, `internal`, gSingle, gNonadjacent, g2
@@ -134,8 +137,8 @@ package struct IsolationAnomaly: Hashable, Sendable, Comparable {
     self.order = order
   }
 
-  /// The anomalies that every history is searched for. Others are searched for only if they would rule out
-  /// additional models.
+  /// The anomalies that are checked in every history. The remaining anomalies are checked only if they would rule
+  /// out additional isolation models.
   package static let basic = Kind.allCases.filter { $0.rawValue <= Kind.g2.rawValue }.map { Self($0) }
 
   package var name: String { order == .none || kind == .causalityViolation ? kind.name : "\(kind.name)-\(order)" }

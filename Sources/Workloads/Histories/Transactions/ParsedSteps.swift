@@ -9,15 +9,17 @@ struct ParsedSteps {
     let key: Int64
     /// The encoded value. Unused for a list read.
     var value = ValueCodes.null
-    /// The range in `elements` of the list elements that follow the prefix represented by the node `known`.
+    /// For a list read, the range in `elements` that holds the newly parsed part of the list. The full list
+    /// consists of the cached prefix `known` followed by this range. Nil for other steps.
     var list: Range<Int>?
     var known: Int32 = -1
     /// The list's byte range in the file, excluding the brackets.
     var text = 0..<0
   }
 
-  /// A cache of the last list read from recently used keys. Most reads start with the same bytes, which are much
-  /// faster to compare than to parse. The cache doubles the parsing speed at 256 writes per key.
+  /// Caches the last list that was read from each recently used key. A read usually starts with the same bytes as
+  /// the previous read of its key, and comparing those bytes is much faster than parsing them again. The cache
+  /// doubles the parsing speed at 256 writes per key.
   struct RecentLists {
     typealias Entry = (key: Int64, text: Range<Int>, node: Int32)
 
@@ -58,8 +60,7 @@ struct ParsedSteps {
     }
   }
 
-  /// Parses the steps from a value. Returns nil on success, and otherwise the malformed step, or the value itself
-  /// if it is not a list.
+  /// Parses a transaction's steps from `value`. Returns nil on success, or the part of `value` that is malformed.
   mutating func set(to value: Value, _ codes: inout ValueCodes) -> Value? {
     clear()
     guard let list = value.list else { return value }

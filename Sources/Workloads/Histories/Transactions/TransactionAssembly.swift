@@ -60,11 +60,12 @@ private struct TransactionAssembly {
   /// The pending transactions, plus free slots whose storage is reused.
   private var invocations: [Invocation] = []
   private var free: [Int] = []
-  /// Each process's last transaction that did not fail, and the ordinal of its outcome.
+  /// For each process, its last transaction that did not fail and the event index of that transaction's outcome.
   private var tails: [(transaction: Int32, ordinal: Int)] = []
   /// The last step that accessed each key, and the last version written to it.
   private var last: ContiguousArray<(step: Int32, version: Int32)> = []
-  /// Transactions with unknown outcomes that reported reads. The reads count only if the transaction committed.
+  /// The transactions that reported read results but whose outcome is unknown. Their reads are checked only if the
+  /// transaction turns out to have committed.
   private var uncertain: [(transaction: Int, steps: ParsedSteps)] = []
   private var hasRegisters = false
   private var recent = ParsedSteps.RecentLists()
@@ -200,7 +201,7 @@ private struct TransactionAssembly {
     guard value != ValueCodes.null, other < 0 || history.transactions[other].outcome == .fail else {
       let what = "\(history.codes.value(of: value).brief) is written to \(history.name(ofKey: key))"
       throw MalformedHistory(
-        "\(what)\(other < 0 ? "" : " a second time"); expected a new value in each write", at: position)
+        "\(what)\(other < 0 ? "" : " a second time"); each write must use a unique value", at: position)
     }
     var earlier = exchange(&last[Int(key)].version, with: version)
     if earlier >= 0, history.versions[Int(earlier)].writer != transaction { earlier = -1 }
@@ -271,7 +272,7 @@ extension Transactions {
     return version
   }
 
-  /// Finds or creates the node for the list that extends `parent` by `element`.
+  /// Finds or creates the prefix tree node for the list that extends `parent` by `element`.
   @inline(__always)
   fileprivate mutating func node(_ element: Int64, after parent: Int32, key: Int32, reader: Int) -> Int32 {
     let first = child(of: parent, key: key)

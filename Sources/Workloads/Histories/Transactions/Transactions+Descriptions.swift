@@ -63,8 +63,8 @@ extension Transactions {
     return Proof(name: anomaly.name, sentence: sentence, operations: distinct.map { line($0, keys: keys) })
   }
 
-  /// Builds the proof of a missed write. `missed` starts at a visible writer of a key, and its first witness read
-  /// the key as absent.
+  /// Builds the proof that a transaction read a key as absent although a write to it was visible. `missed.from` is
+  /// the writer, and `missed.witnesses.0` is the reader.
   func proof(of anomaly: IsolationAnomaly, missed: Dependency) -> Proof {
     let writer = missed.from
     let reader = missed.witnesses.0
@@ -84,8 +84,8 @@ extension Transactions {
 
   // MARK: Cycles
 
-  /// Builds a proof for each cycle. `forEach` must call its argument with each edge of the graph that contains the
-  /// cycles.
+  /// Builds a proof for each dependency cycle. `forEach` must enumerate the whole dependency graph by calling its
+  /// argument once per edge.
   func proofs(
     of cycles: [(anomaly: IsolationAnomaly, hops: [CycleSearch.Hop], isShortest: Bool)],
     _ forEach: ((Dependency) -> Void) -> Void
@@ -150,20 +150,20 @@ extension Transactions {
     let order = anomaly.order == .process ? "earlier in the same client" : "that had ended before"
     let isPlain = anomaly.order == .none
     switch anomaly.kind {
-    case .g0 where isPlain: return "\(count) transactions have their writes in different orders"
+    case .g0 where isPlain: return "\(count) transactions had their writes applied in conflicting orders"
     case .g0: return "a write took effect before one \(order)"
     case .g1c where isPlain:
       return "\(count) transactions depend on each other's writes, so one saw another before it had committed"
-    case .g1c: return "a transaction saw the effect of one that began only after it"
+    case .g1c: return "a transaction observed the effect of a transaction that began after it"
     case .gSingle where isPlain:
-      return "a transaction missed a write of another one, although it comes after that one"
+      return "a transaction missed a write from a transaction that it depends on"
     case .gSingle: return "a transaction read stale data, and missed the effect of one \(order)"
     case .gNonadjacent:
       return "\(count) transactions saw writes in different orders, which no single sequence of snapshots explains"
     case .g2 where count == 2:
       return "two transactions each missed a write of the other, so neither can have been first (write skew)"
     case .g2:
-      return "\(count) transactions missed writes of one another in such a way that none can have been first"
+      return "\(count) transactions missed each other's writes, so no serial order exists"
     case .causalityViolation: return "a transaction saw an effect without its cause"
     default: return "a transaction saw only some of the writes that it was required to see"
     }

@@ -10,17 +10,18 @@ package struct Transactions: Sendable {
   struct Transaction: Sendable {
     /// The invocation time, in the same units as `History.Entry.call`.
     var call: Int64
-    /// The completion time, or `Int64.max` unless the transaction succeeded.
+    /// The completion time if the transaction succeeded; otherwise `Int64.max`.
     var end: Int64
     /// The operation number or, if there is none, the index of the transaction's last event.
     var number: UInt64
     var line: Int32
     var firstStep: Int32
     var process: Int32
-    /// The most recent successful transaction of the same process when this one began.
+    /// The index of the last transaction that the same process completed successfully before this one began; -1 if
+    /// there is none.
     var previous: Int32 = -1
     var outcome: OutcomeKind
-    /// Whether the transaction succeeded, or has an unknown outcome and a write that was read.
+    /// Whether the transaction is known to have committed, because it succeeded or one of its writes was read.
     var isCommitted: Bool
   }
 
@@ -28,26 +29,28 @@ package struct Transactions: Sendable {
     enum Kind: UInt8 { case write, read, unknownRead }
 
     let key: Int32
-    /// The version that is written or read. For a read of a list, it is the node at which the list ends.
+    /// The index of the version that this step writes or reads. For a list read, it is instead the index of the
+    /// prefix tree node for the list's last element.
     var target: Int32
-    /// The previous step of the same transaction that accesses the same key.
+    /// The index of the transaction's previous step on the same key.
     let previous: Int32
     var kind: Kind
   }
 
-  /// A value of a key, or an element of its list.
+  /// A value written to a register, or an element appended to a list.
   struct Version: Sendable {
     var writer: Int32 = -1
-    /// The first list node that contains the version. For a register, 0 if the version was read.
+    /// The index of the first prefix tree node that contains this version, or -1 if the version was never read.
+    /// Registers have no prefix tree, so for them the value 0 only means that the version was read.
     var node: Int32 = -1
-    /// The previous version that the same transaction wrote to the key.
+    /// The previous version that the same transaction wrote to the key, or -1 if there is none.
     var earlier: Int32 = -1
     /// Whether this is the writer's final write to the key.
     var isLast = true
   }
 
-  /// A node in the prefix tree of the lists read from a key, representing the list that ends with its element. In a
-  /// correct history, the tree is a single path.
+  /// A node in the prefix tree that holds all lists read from one key. The path from the root to the node
+  /// represents one list. In a correct history, the tree has no branches.
   struct Node: Sendable {
     /// The element, encoded by `ValueCodes`.
     let element: Int64
@@ -55,7 +58,7 @@ package struct Transactions: Sendable {
     let parent: Int32
     var child: Int32 = -1
     let sibling: Int32
-    /// The first transaction that read the node's element at this position.
+    /// The first transaction that read a list with this node's element at this node's position.
     let reader: Int32
   }
 
@@ -63,17 +66,17 @@ package struct Transactions: Sendable {
   var steps: ContiguousArray<Step> = []
   var versions: ContiguousArray<Version> = []
   var nodes: ContiguousArray<Node> = []
-  /// The most recently added root node of each key.
+  /// For each key, the most recently added root node of its prefix tree.
   var roots: ContiguousArray<Int32> = []
-  /// Maps key codes to key indices.
+  /// Maps keys, encoded by `ValueCodes`, to key indices.
   var keys = Numbering()
-  /// Maps pairs of value code and key index to version indices.
+  /// Maps (encoded value, key index) pairs to indices into `versions`.
   var values = Numbering()
   var codes = ValueCodes()
   var processes: [Value] = []
-  /// Whether the keys hold lists.
+  /// Whether the keys hold lists rather than registers.
   var hasLists = false
-  /// Whether times are nanoseconds rather than event ranks.
+  /// Whether the transactions' times are in nanoseconds. If false, they only give the order of events.
   var hasTimes = false
   /// Whether the history records any invocation. Without invocations, there is no real-time order.
   var hasInvocations = false
@@ -86,7 +89,7 @@ package struct Transactions: Sendable {
     return Int(transactions[transaction].firstStep)..<end
   }
 
-  /// Returns the version that a read returned or, for a list, the version of its last element.
+  /// Returns the version that a read observed. For a list read, this is the version of the list's last element.
   @inline(__always)
   func version(read target: Int32) -> Int32 { hasLists && target >= 0 ? nodes[Int(target)].version : target }
 
@@ -104,7 +107,7 @@ package struct Transactions: Sendable {
   @inline(__always)
   func child(of node: Int32, key: Int32) -> Int32 { node < 0 ? roots[Int(key)] : nodes[Int(node)].child }
 
-  /// Calls `body` with each read of a committed transaction whose result is known.
+  /// Calls `body` for each read that belongs to a committed transaction and has a known result.
   @inline(__always)
   func forEachRead(_ body: (_ reader: Int32, Step) -> Void) {
     for reader in transactions.indices where transactions[reader].isCommitted {
@@ -129,7 +132,8 @@ package struct Transactions: Sendable {
   }
 }
 
-/// Encodes keys and values as 64-bit integers. Integers encode as themselves unless they are extremely negative.
+/// Encodes keys and values as 64-bit integers. An integer of at least `Int64.min / 2` is its own code. The codes
+/// below that are assigned to all other values.
 struct ValueCodes: Sendable {
   static let null = Int64.min
   private static let minInteger = Int64.min / 2

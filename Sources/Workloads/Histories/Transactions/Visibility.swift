@@ -12,9 +12,10 @@ struct Visibility {
   private let dependencies: Dependencies
   private let anomaly: IsolationAnomaly
   private var history: Transactions { dependencies.history }
-  /// The inferred edges from a visible writer to the writer that was read. Each edge's first witness is the reader.
+  /// The write-write dependencies inferred from reads. If transaction A was visible to a reader that nevertheless
+  /// read the write of transaction B, then A must precede B. `witnesses.0` is the reader.
   private var inferred: [Dependency] = []
-  /// A read that found a key absent although one of its writers was visible, which no order can explain.
+  /// A read that found a key absent although a write to that key was visible. No commit order can explain it.
   private var missed: Dependency?
   private var remainingBudget: Int
 
@@ -23,9 +24,9 @@ struct Visibility {
     case violated(Proof)
   }
 
-  /// Checks the history for `anomaly`, the anomaly that the level forbids.
+  /// Checks the history for a non-monotonic read, fractured read or causality violation, as selected by `anomaly`.
   ///
-  /// - Precondition: the history has no `G0` or `G1c` of the anomaly's order.
+  /// - Precondition: the history has no `G0` or `G1c` cycle under the ordering `anomaly.order`.
   static func check(_ anomaly: IsolationAnomaly, _ dependencies: Dependencies, budget: Int) -> Verdict {
     var check = Visibility(dependencies: dependencies, anomaly: anomaly, remainingBudget: budget)
     if anomaly.kind == .causalityViolation { check.inferFromCauses() } else { check.inferFromReads() }
@@ -45,7 +46,8 @@ struct Visibility {
     inferred.forEach(body)
   }
 
-  /// Returns a transaction's external reads, in order. The writer of an absent key is -1.
+  /// Returns a transaction's reads in order, excluding reads of its own writes. `writer` is -1 if the read found no
+  /// value.
   private func reads(of reader: Int) -> [Read] {
     history.steps[history.steps(of: reader)].compactMap { step in
       guard step.kind == .read else { return nil }
@@ -76,8 +78,8 @@ struct Visibility {
 
   private var committed: [Int] { history.transactions.indices.filter { history.transactions[$0].isCommitted } }
 
-  /// Infers edges from reads. A writer that a transaction reads from is visible to all of its steps or, for a
-  /// monotonic view, to the later steps.
+  /// Infers dependency edges from reads. If transaction T reads a value written by transaction W, then W is visible
+  /// to all steps of T. Under monotonic atomic view, W is visible only to the steps after that read.
   private mutating func inferFromReads() {
     for reader in committed where remainingBudget > 0 && missed == nil {
       let reads = reads(of: reader)
@@ -109,8 +111,8 @@ struct Visibility {
     }
   }
 
-  /// Infers edges from causality, tracked with vector clocks: all transitive predecessors through reads and process
-  /// order are visible.
+  /// Infers dependency edges from causal order, which is tracked with vector clocks. One transaction is visible to
+  /// another if a chain of read dependencies and process order leads from the first to the second.
   private mutating func inferFromCauses() {
     let sessions = history.sessions()
     let committed = committed

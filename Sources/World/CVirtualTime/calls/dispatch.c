@@ -51,8 +51,8 @@ const call_entry *find_call(long number) {
 
 const char *vt_call_name(int number) { return find_call(number)->name; }
 
-/// Conditions for intercepting a system call. A listed call is intercepted only if a masked argument equals
-/// `value`.
+/// The system calls that are intercepted only for certain arguments. Such a call is intercepted if the given
+/// argument, ANDed with `mask`, equals `value`.
 static const struct {
   long call;
   int argument;
@@ -187,7 +187,7 @@ void finish_call(thread *self, int64_t result) {
   log_result(self, result);
   // The kernel restarts a system call only on its exit path.
   if (result == -ERESTARTSYS && !call->is_performed) perform_as(self, -1, 0);
-  if (call->is_performed && !call->has_other_registers && result == call->kernel_result) return;
+  if (call->is_performed && !call->has_modified_registers && result == call->kernel_result) return;
   struct user_regs_struct registers = self->registers;
   registers.rax = (uint64_t)result;
   // The kernel skips a call with this number.

@@ -6,7 +6,8 @@
 #include <search.h>
 #include <stdarg.h>
 
-/// Limits the number of recorded approximations, because a program can use arbitrarily many call numbers and paths.
+/// The maximum number of recorded approximations (deviations from Linux). A limit is needed because their messages
+/// contain arbitrary system call numbers and paths.
 #define MAX_APPROXIMATIONS 500
 #define MAX_LOGGED_BYTES 48
 

@@ -6,7 +6,7 @@
 #include <sys/random.h>
 #include <sys/sysmacros.h>
 
-/// Linux transfers at most this many bytes in one call.
+/// The maximum number of bytes that Linux transfers in one system call.
 #define MAX_TRANSFER_SIZE 0x7FFFF000
 
 // MARK: Tracer memory
@@ -114,8 +114,8 @@ void skip_bytes(buffers *buffers, size_t count) {
   }
 }
 
-/// Copies the `iovec`s that cover the first `count` bytes to `parts`, and returns their number. Truncating them
-/// keeps the kernel from mapping unused pages.
+/// Copies the `iovec`s that cover the first `count` bytes to `parts`, and returns the number of `iovec`s copied.
+/// Truncating the list keeps the kernel from mapping unused pages.
 static size_t first_parts(const buffers *buffers, size_t count, struct iovec *parts) {
   size_t index = 0;
   for (; count && index < buffers->count; index++) {

@@ -8,7 +8,7 @@
 
 void vt_fail(const char *step) {
   fprintf(
-    stderr, "faultline: error: %s failed (%s). The cause is Faultline or the host, not the program under test.\n",
+    stderr, "faultline: error: %s failed (%s). The problem is in Faultline or the host, not in your program.\n",
     step, strerror(errno));
   _exit(70);
 }
@@ -63,8 +63,8 @@ int64_t perform_call(thread *self, long number, const uint64_t arguments[6]) {
   registers.r9 = arguments[5];
   bool is_alive;
   if (!call->is_performed) {
-    call->has_other_registers = memcmp(&registers, &self->registers, sizeof registers);
-    if (call->has_other_registers) trace(PTRACE_SETREGS, self->tid, 0, &registers);
+    call->has_modified_registers = memcmp(&registers, &self->registers, sizeof registers);
+    if (call->has_modified_registers) trace(PTRACE_SETREGS, self->tid, 0, &registers);
     is_alive = pass_call_stops(self, 1);
   } else {
     // The thread left the kernel and must reenter it. No signal may be delivered in between.
@@ -72,7 +72,7 @@ int64_t perform_call(thread *self, long number, const uint64_t arguments[6]) {
     registers.rip -= CALL_LENGTH;
     registers.rax = number;
     registers.orig_rax = (uint64_t)-1;
-    call->has_other_registers = true;
+    call->has_modified_registers = true;
     trace(PTRACE_SETREGS, self->tid, 0, &registers);
     trace(PTRACE_GETSIGMASK, self->tid, sizeof blocked, &blocked);
     trace(PTRACE_SETSIGMASK, self->tid, sizeof all, &all);

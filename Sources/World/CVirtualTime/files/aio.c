@@ -10,10 +10,11 @@
 
 typedef struct aio_context {
   const process *owner;
-  /// The context ID: the address of a zeroed page. libaio looks for an event ring there, and falls back to the
-  /// system call.
+  /// The AIO context ID, which is the address of a zeroed page. libaio looks for an event ring at this address,
+  /// finds none, and falls back to the system call.
   pointer id;
-  /// The remaining capacity for requests that are in progress or whose events are unread.
+  /// The number of additional requests that the context can accept. A request occupies a slot until its completion
+  /// event is read.
   size_t free_slots;
   /// Unread completion events, as an array of `struct io_event`.
   buffer events;

@@ -98,7 +98,8 @@ static void advance(thread *self, side *side, int64_t count) {
   if (side->offset_at) write_memory(self, side->offset_at, &side->offset, sizeof side->offset);
 }
 
-/// Copies as much as is possible without blocking, or blocks the thread.
+/// Copies up to `count` bytes from `source` to `target`. If either side is not ready and `may_wait` is set, blocks
+/// the thread instead.
 static int64_t copy_part(thread *self, side *source, side *target, size_t count, bool may_wait, bool consumes) {
   int64_t result = count ? read_side(self, *source, MIN(count, SCRATCH_SIZE), false) : 0;
   bool writes = result > 0;

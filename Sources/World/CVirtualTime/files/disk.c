@@ -72,7 +72,7 @@ static void report_buffers(thread *self, const open_file *file, int64_t start, b
   }
 }
 
-/// Writes the first half of the first buffer.
+/// Simulates a short write by writing only the first half of the first nonempty buffer.
 static int64_t write_half(thread *self, const transfer *transfer) {
   const struct iovec *part = transfer->data->parts;
   while (!part->iov_len) part++;
@@ -255,8 +255,8 @@ static int64_t await(thread *self, vt_change change, inode *directory, int64_t f
   return WAITS;
 }
 
-/// Returns whether the file is on the simulated disk. Records an approximation for a file in an image overlay,
-/// because users expect disk faults to affect any data that a program syncs.
+/// Returns whether the file is on the simulated disk. If it is in a container image's overlay instead, records a
+/// warning, because disk faults do not affect such a file even though the program syncs it.
 static bool can_sync(thread *self, const open_file *file) {
   const vt_machine *machine = self->machine;
   if (S_ISREG(file->status.st_mode) && has_device(&machine->overlay_devices, file->status.st_dev)) {
@@ -269,7 +269,7 @@ static bool can_sync(thread *self, const open_file *file) {
 
 int64_t wait_for_sync(thread *self, const open_file *file, int64_t result) {
   if (!can_sync(self, file)) return result;
-  // Halting before this sync would repeat the write, so the trigger point after the write replaces that one.
+  // Halting before this sync would repeat the write, so report the trigger point after the write instead.
   end_action(self);
   self->call.is_announced = true;
   return await(self, sync_of(self->machine, file), NULL, begin_file_action(self, VT_AT_SYNC, file), result);

@@ -48,7 +48,8 @@ int find_file(const thread *self, int directory, const char *name, bool follows_
 
 // MARK: Names
 
-/// The arguments that identify a file in a system call. If `path` is 0, the file is the descriptor `directory`.
+/// The arguments that identify a file in a system call. If `path` is 0, the descriptor in `directory` refers to the
+/// file itself.
 typedef struct {
   int directory;
   pointer path;
@@ -134,7 +135,8 @@ static void note_new_file(thread *self, const entry *new) {
   if (new->is_on_disk) report_change(self->machine, status.st_dev, change);
 }
 
-/// Executes a call that creates a directory entry. The call is a trigger point unless the entry already exists.
+/// Executes a system call that creates a directory entry. The call can trigger a fault unless the entry already
+/// exists.
 static int64_t perform_creation(thread *self, const entry *new) {
   return (new->is_on_disk && !new->file ? begin_action(self, VT_AT_CREATE, new->path, NULL) : 0) ?: perform(self);
 }
@@ -355,7 +357,7 @@ static bool is_installed(const char *name) {
   return (!strncmp(name, "/usr/", 5) || !strncmp(name, "/lib/", 5)) && !strstr(name, "..");
 }
 
-/// Notifies the observer of the trigger point before a file is created.
+/// Notifies the observer that a file is about to be created, so that the observer can inject a fault.
 static int64_t begin_creation(thread *self, file_name file) {
   if (!(self->machine->interest.actions >> VT_AT_CREATE & 1)) return 0;
   entry new;

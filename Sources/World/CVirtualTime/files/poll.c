@@ -105,8 +105,9 @@ static int64_t let_kernel_poll(thread *self, timing timing) {
   return result;
 }
 
-/// Executes the polling call in the thread with a zero timeout. A `signalfd` is ready only in the process that has
-/// the pending signals, so the tracer cannot poll its own duplicate.
+/// Makes the traced thread execute the polling call itself, with a zero timeout. This is needed for a `signalfd`,
+/// which is ready only in the process that has the pending signals, so the tracer cannot poll a duplicate of the
+/// descriptor.
 static int64_t poll_in_thread(thread *self, timing timing) {
   uint64_t arguments[6];
   memcpy(arguments, self->call.arguments, sizeof arguments);

@@ -7,15 +7,16 @@
 #include <sys/sysmacros.h>
 
 #define TICK (SECOND / 100)
-/// The virtual and resident memory sizes reported for every process, in kB. The real sizes depend on the host's
-/// page cache.
+/// The virtual and resident memory sizes reported for every process, in kB. Fixed values are used because the real
+/// sizes depend on the host's page cache and would differ between runs.
 #define VIRTUAL_SIZE 262144
 #define RESIDENT_SIZE 65536
 
 /// A read of a `/proc` file: the reader, the process or thread that the file describes, and the real content.
 typedef struct {
   thread *reader;
-  /// The described thread, or the main thread of the described process. NULL for the init process and for zombies.
+  /// The thread that the file describes, or the main thread if the file describes a process. NULL for the init
+  /// process and for zombies.
   const thread *subject;
   bool is_thread, is_init;
   const char *real;

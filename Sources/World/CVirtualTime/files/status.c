@@ -57,8 +57,8 @@ static bool is_installed(const char *name) {
     || !strncmp(name, "/lib", 4);
 }
 
-/// Whether programs see the real modification time of a regular file. Python and Java compare it with the time in
-/// their caches.
+/// Returns whether programs see a regular file's real modification time. This matters because Python and Java use
+/// modification times to validate their caches.
 static bool keeps_real_time(
   const thread *self, const inode *file, const struct stat *status, int directory, pointer path) {
   const vt_machine *machine = self->machine;

@@ -51,7 +51,8 @@ static void settle_terminal(thread *self) {
   record_approximation(self, "The timing of pseudo-terminal echo and signals depends on the host kernel.");
 }
 
-/// Repeats partial transfers until the call can return, blocking the thread between them.
+/// Performs a read or write as a series of nonblocking transfers, and blocks the thread whenever it must wait for
+/// the file.
 static int64_t transfer_in_parts(thread *self, const open_file *file, const transfer *transfer, bool may_wait) {
   uint64_t *progress = &self->call.progress;
   bool is_stream = !S_ISSOCK(file->status.st_mode) || is_stream_socket(file);
@@ -97,7 +98,8 @@ static bool is_anonymous(const open_file *file, const char *kind) {
   return !strncmp(path_of(file->copy, path), "anon_inode:", 11) && strstr(path, kind);
 }
 
-/// Reads inotify events and renumbers their rename cookies, which come from a host-wide counter.
+/// Reads inotify events and renumbers their rename cookies. The kernel's cookies come from a host-wide counter, so
+/// they would differ between runs.
 static int64_t read_notifications(thread *self, const transfer *transfer) {
   buffer *cookies = &self->machine->cookies;
   int64_t size = perform(self);

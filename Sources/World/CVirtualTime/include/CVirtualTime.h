@@ -51,7 +51,7 @@ typedef enum {
   VT_REMOVE_ADDRESS,
   /// Announces to the other machines that this machine owns the address (gratuitous ARP).
   VT_ANNOUNCE_ADDRESS,
-  /// Writes up to `count` `vt_socket_row`s to `bytes`, and returns their number.
+  /// Lists the bound sockets: writes up to `count` `vt_socket_row`s to `bytes`, and returns the number written.
   VT_LIST_SOCKETS,
 } vt_operation;
 
@@ -63,7 +63,8 @@ typedef struct {
   bool is_ipv6;
   uint32_t ip, peer_ip;
   uint16_t port, peer_port;
-  /// The receive and send queue sizes. For a listener, the number of pending connections and the backlog.
+  /// The sizes of the receive queue (`unread`) and the send queue (`unsent`). For a listening socket, `unread` is
+  /// the number of pending connections and `unsent` is the backlog limit.
   uint32_t unread, unsent;
 } vt_socket_row;
 
@@ -89,8 +90,8 @@ typedef struct {
   /// The local address of a datagram, or 0 to let the network choose.
   uint32_t local_ip;
   uint8_t time_to_live, type_of_service;
-  /// The send or receive buffer. `count` is its size, the backlog for `listen`, or the `how` argument for
-  /// `shutdown`.
+  /// The send or receive buffer, of `count` bytes. `count` also carries the backlog for `listen` and the `how`
+  /// argument for `shutdown`.
   void *bytes;
   size_t count;
   vt_socket_options options;
@@ -152,7 +153,7 @@ typedef struct {
 
 // MARK: Trigger points
 
-/// The action that a thread performs at a trigger point. All except the last three operate on a file on the
+/// An action of a thread that can trigger a fault. VT_AT_WRITE through VT_AT_READ operate on a file on the
 /// simulated disk.
 typedef enum {
   VT_AT_WRITE,
@@ -170,7 +171,8 @@ typedef enum {
 /// A point in a program's execution at which the caller can halt the machine to inject a fault.
 typedef struct {
   vt_action action;
-  /// Whether the trigger point is after the action. Always true for output, and false for a function call.
+  /// Whether the trigger point comes after the action rather than before it. Always true for program output, and
+  /// always false for a function call.
   bool is_after;
   /// The file path and, for a rename, the destination path. Paths inside the working directory are relative to it.
   const char *path, *other_path;
@@ -211,7 +213,7 @@ typedef struct {
 /// Writes snapshots of up to `count` threads, and returns the total number of threads.
 size_t vt_list_threads(const vt_machine *machine, vt_thread *threads, size_t count);
 
-/// The result of `fails_at` that requests a short write.
+/// The value that the `fails_at` callback returns to request a short write.
 enum { VT_SHORT = -1 };
 
 /// Callbacks that are invoked while programs run. They must not call back into this library.
@@ -222,8 +224,8 @@ typedef struct {
   bool (*halts_at)(void *context, const vt_trigger_point *);
   /// Returns the fault to inject into a file operation: an `errno`, VT_SHORT, or 0 for none.
   int (*fails_at)(void *context, const vt_trigger_point *);
-  /// Writes up to `count` functions in the file at `path` whose calls are trigger points. Returns the number
-  /// written.
+  /// Looks up the functions that can trigger a fault in the ELF file at `path`. Writes up to `count` of them to
+  /// `functions`, and returns the number written.
   size_t (*find_functions)(void *context, const char *path, vt_function *functions, size_t count);
   /// Called when a signal such as SIGSEGV terminates the thread's process, while its memory is still readable.
   void (*on_crash)(void *context, const vt_thread *, int signal);
@@ -233,10 +235,12 @@ typedef struct {
   void (*on_probe)(void *context, const vt_probe *);
 } vt_observer;
 
-/// Selects the events reported to the observer, in addition to syncs. Observing alone does not affect the programs.
+/// Selects the events that are reported to the observer. Syncs are always reported. Observing an event does not
+/// affect the programs.
 typedef struct {
   bool changes, coverage;
-  /// A bit mask of the observed `vt_action` values. `functions` has one bit per function index.
+  /// A bit mask of the `vt_action` values to observe. `functions` is a similar mask, with one bit for each function
+  /// index.
   unsigned actions;
   uint64_t functions;
 } vt_interest;
@@ -244,8 +248,8 @@ typedef struct {
 /// Sets the events to observe. A function can be a trigger point only if it was observed when its file was loaded.
 void vt_observe(vt_machine *machine, vt_interest interest);
 
-/// Suspends the thread at which the machine just halted, or only its goroutine if it is at a Go function. Other
-/// threads keep running. Returns false if there is no such thread.
+/// Suspends the thread that just reached a trigger point, while other threads keep running. If the trigger point is
+/// a Go function, suspends only the calling goroutine. Returns false if no thread is at a trigger point.
 bool vt_hold(vt_machine *machine);
 void vt_release_held(vt_machine *machine);
 
@@ -258,7 +262,8 @@ typedef enum {
   VT_MOUNT,
   /// An empty directory that is not on the simulated disk.
   VT_TEMPORARY,
-  /// The shared library for assertions. Programs find the entry at VT_LIBRARY_PATH as `/usr/lib/libvoidstar.so`.
+  /// The shared library through which programs report assertions. It is stored at VT_LIBRARY_PATH, and programs
+  /// open it as `/usr/lib/libvoidstar.so`.
   VT_LIBRARY,
   /// A host directory from a container image, mounted as an overlay. Changes are kept in memory.
   VT_OVERLAY,
@@ -268,9 +273,9 @@ typedef enum {
 #define VT_LIBRARY_PATH "/.libvoidstar.so"
 /// The VT_TEMPORARY directory for bytecode that Python cannot write next to a read-only source file.
 #define VT_BYTECODE_CACHE "/dev/.pycache"
-/// The host user and group ID of programs when the tracer runs as root.
+/// The user ID and group ID under which programs run on the host when the tracer runs as root.
 #define VT_NOBODY 65534
-/// The prefix of the approximation message for a sync of a file in a VT_OVERLAY.
+/// The prefix of the warning that is recorded when a program syncs a file in a VT_OVERLAY.
 #define VT_SYNC_OUTSIDE_DISK "A power loss does not affect the files in "
 
 /// An entry in the file system of an isolated machine. The root of that file system is the machine's disk.
@@ -297,7 +302,7 @@ typedef struct {
 typedef struct {
   /// The working directory, as programs see it.
   const char *directory;
-  /// The hang timeout in seconds. A program is killed if a thread uses this much CPU time without a system call, or
+  /// The hang timeout in seconds. A program is killed if a thread uses this much CPU time between system calls, or
   /// blocks in the kernel for this much real time.
   int hang_timeout;
   /// The maximum number of threads and bytes of memory, summed over all processes.
@@ -316,14 +321,15 @@ typedef struct {
   size_t entry_count;
   /// The isolated machine whose disk stores the volumes. May be NULL if no entry is a volume.
   vt_machine *volume_store;
-  /// Whether programs appear to run as the user in their `vt_command`, and root can switch users.
+  /// Whether the machine emulates a container. If so, programs appear to run as the user in their `vt_command`, and
+  /// root can switch users.
   bool is_container;
 } vt_settings;
 
 /// The reason why a run may not be reproducible from its seed.
 typedef enum {
   VT_DETERMINISTIC,
-  /// A computing thread was preempted at a point that depends on the host's speed.
+  /// A CPU-bound thread was preempted at a point that depends on the host's speed.
   VT_INTERRUPTED,
   /// The host does not permit disabling address space layout randomization.
   VT_RANDOM_ADDRESSES,
@@ -332,13 +338,16 @@ typedef enum {
 typedef struct {
   /// The monotonic time at which a program must run next, or INT64_MAX if nothing is scheduled.
   int64_t next;
-  /// Whether, during this `vt_run`, a program read the wall clock, a write failed on a full disk, and the observer
-  /// halted the machine at a trigger point.
-  bool reads_wall, lacks_space, is_halted;
+  /// Whether a program read the wall clock during this `vt_run`.
+  bool reads_wall;
+  /// Whether a write failed during this `vt_run` because the disk is full.
+  bool lacks_space;
+  /// Whether the observer halted the machine at a trigger point.
+  bool is_halted;
   vt_nondeterminism nondeterminism;
 } vt_state;
 
-/// Creates a machine. If the host does not support it, returns NULL, sets `errno`, and stores the failed step in
+/// Creates a machine. On failure, returns NULL, sets `errno`, and stores the name of the failed setup step in
 /// `step`.
 vt_machine *vt_create(const vt_settings *settings, const char **step);
 /// Destroys a machine. `vt_end` must have been called for all of its programs.
@@ -346,9 +355,10 @@ void vt_destroy(vt_machine *machine);
 /// Returns the host PID of the machine's init process. The machine's files are accessible at `/proc/PID/root`.
 int vt_pid(const vt_machine *machine);
 
-/// Runs the programs until all threads block. Both times are in nanoseconds, and only clock reads advance them
-/// during the call.
-/// `monotonic` must not decrease; `wall` counts from 1970.
+/// Runs the programs until all threads block.
+///
+/// `monotonic` and `wall` set the machine's clocks, in nanoseconds. `monotonic` must not decrease, and `wall`
+/// counts from 1970. During the call, the clocks advance only when a program reads them.
 vt_state vt_run(vt_machine *machine, int64_t monotonic, int64_t wall);
 
 /// Makes all current and future `vt_run` calls return early, so that the caller can shut down. The affected runs
@@ -362,7 +372,8 @@ void vt_reboot(vt_machine *machine);
 _Noreturn void vt_fail(const char *step);
 
 typedef enum {
-  /// The files that processes were started from: each executable, and each argument as an absolute path.
+  /// The executable of each started process, followed by its arguments as absolute paths, because any argument may
+  /// be a script.
   VT_STARTED_FILES,
   /// Deviations from Linux behavior, without duplicates. Each entry is a process name, a tab, and a description.
   VT_APPROXIMATIONS,
@@ -374,8 +385,8 @@ typedef enum {
   VT_LIST_COUNT,
 } vt_list;
 
-/// Drains a list of NUL-terminated strings and returns their total size in bytes. They remain valid until the next
-/// `vt_run` or `vt_start`.
+/// Drains `list`, points `*strings` at its NUL-terminated strings, and returns their total size in bytes. The
+/// strings remain valid until the next call to `vt_run` or `vt_start`.
 size_t vt_take(vt_machine *machine, vt_list list, const char **strings);
 
 // MARK: Programs
@@ -386,13 +397,15 @@ typedef struct {
   char *const *environment;
   /// The seed for all random numbers that the program obtains from the system.
   uint64_t seed;
-  /// Whether threads are scheduled and delayed randomly, based on the seed. Otherwise the longest-waiting thread
+  /// Whether threads are scheduled and delayed randomly, based on the seed. If false, the longest-waiting thread
   /// runs next.
   bool shuffles_threads;
   /// Whether coverage probes may be installed in the program's executables.
   bool is_covered;
-  /// Whether standard input is empty, and whether standard error goes to standard output.
-  bool has_no_input, merges_output;
+  /// Whether standard input is empty.
+  bool has_no_input;
+  /// Whether standard error is redirected to standard output.
+  bool merges_output;
   /// The working directory. Like `user` and `group`, it applies only to containers.
   const char *directory;
   uint32_t user, group;
@@ -402,7 +415,7 @@ typedef enum {
   VT_RUNNING,
   VT_EXITED,
   VT_KILLED,
-  /// The tracer killed the program because a thread computed for too long without a system call.
+  /// The tracer killed the program because a thread ran for too long without making a system call.
   VT_COMPUTE_TIMEOUT,
   /// The tracer killed the program because a thread blocked in the kernel, in a system call that is not emulated.
   VT_STUCK,
@@ -415,13 +428,14 @@ typedef enum {
 
 typedef struct {
   vt_condition condition;
-  /// The exit code, the signal, or the number of the system call.
+  /// The exit code for VT_EXITED, the signal number for VT_KILLED, or the system call number for VT_STUCK.
   int number;
   /// The last system call that the tracer rejected as unsupported, or 0 if there is none.
   int rejected_call;
   /// The number of traced system calls since the last rejected call.
   uint64_t calls_since_rejection;
-  /// The virtual time from the last rejected call to the latest traced call, in nanoseconds.
+  /// The virtual time in nanoseconds between the last system call that the tracer rejected and the most recent
+  /// system call that it traced.
   int64_t time_since_rejection;
 } vt_status;
 
@@ -429,7 +443,7 @@ typedef struct {
 typedef struct {
   char name[16];
   int signal;
-  /// Whether this was the program's main process, whose exit terminates all others.
+  /// Whether this was the program's main process, whose exit terminates the whole program.
   bool is_main;
 } vt_death;
 
@@ -451,12 +465,14 @@ size_t vt_read(vt_program *program, int stream, const char **bytes);
 bool vt_waits_for_input(const vt_machine *machine, const vt_program *program);
 void vt_close_input(vt_program *program);
 
-/// Sends a signal to the main process of a program on an isolated machine. If that process is a shell without a
-/// handler for the signal, its oldest child receives it instead, except for SIGKILL. `name` must hold 17 bytes, and
-/// is set to the receiver's name followed by a newline.
+/// Sends a signal to the main process of a program on an isolated machine.
+///
+/// If the main process is a shell that does not handle the signal, the shell's oldest child receives the signal
+/// instead. SIGKILL is never redirected. `name` must hold 17 bytes, and is set to the receiver's name followed by a
+/// newline.
 void vt_signal(vt_machine *machine, vt_program *program, int signal, char *name);
 
-/// Reseeds all subsequent random numbers and random thread scheduling.
+/// Reseeds the generators that provide the programs' random numbers and random thread scheduling.
 void vt_reseed(vt_machine *machine, uint64_t seed);
 
 // MARK: System calls

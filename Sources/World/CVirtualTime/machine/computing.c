@@ -1,22 +1,23 @@
-// Handles threads that compute for a long time without a system call. The watchdog stops them at nondeterministic
-// points, so the tracer intervenes only if they might otherwise never finish: when they wait for another thread or
-// for the clock to advance.
+// Handles CPU-bound threads, which run for a long time without making a system call. The watchdog stops them at
+// nondeterministic points, so the tracer intervenes only if they might otherwise never finish: when they wait for
+// another thread or for the clock to advance.
 
 #include "../tracer.h"
 #if IS_SUPPORTED
 
-/// The real CPU time without a system call after which a thread is preempted in favor of other threads.
+/// The real CPU time that a thread may use between system calls before it is preempted in favor of other threads.
 #define MAX_TURN_TIME (2 * SECOND)
-/// A timer justifies preempting a computing thread only if it is due within this interval.
+/// The tracer preempts a CPU-bound thread to let a timer fire only if the timer is due within this interval.
 #define NEAR_FUTURE (100 * MILLISECOND)
-/// The approximate time for which a thread computes before the watchdog first stops it.
+/// The approximate time that a CPU-bound thread runs before the watchdog first stops it.
 #define UNSEEN_TIME (25 * MILLISECOND)
-/// Between two rounds, a calibration loop makes at most this many clock reads, and this many system calls.
+/// The maximum number of clock reads, and also of system calls, between two rounds of a timing calibration loop.
 #define MAX_STEPS_BETWEEN_ROUNDS 16
-/// The number of clock reads that indicates a calibration loop, whose first rounds are too short for the watchdog
-/// to detect.
+/// The minimum number of clock reads for code to be recognized as a timing calibration loop. Clock reads are
+/// counted because the first rounds of such a loop are too short for the watchdog to detect.
 #define MIN_CALIBRATION_READS 8
-/// The minimum real duration at which the third of three growing calibration rounds is charged virtual time.
+/// The real CPU time that one round of a timing calibration loop may use before the tracer advances virtual time
+/// for it. This applies only once three consecutive rounds have had increasing lengths.
 #define LONG_ROUND (400 * MILLISECOND)
 
 static void interrupt(thread *self, int64_t due) {
@@ -63,8 +64,8 @@ static bool is_calibrating(thread *self) {
   return loop->length >= (loop->rounds > 1 ? LONG_ROUND : MAX_TURN_TIME);
 }
 
-/// Charges virtual time for the current round. The amounts are fixed, so that the timeline does not depend on the
-/// host's speed.
+/// Charges virtual time for the current round of a timing calibration loop. The amounts are fixed, so that the
+/// timeline does not depend on the host's speed.
 static void charge_round(thread *self) {
   static const int64_t durations[] = {16 * MILLISECOND, 256 * MILLISECOND, 1024 * MILLISECOND, 4096 * MILLISECOND};
   calibration *loop = &self->calibration;
@@ -89,8 +90,8 @@ static bool may_others_run_soon(const thread *self) {
   return next_deadline(machine) <= machine->monotonic + NEAR_FUTURE;
 }
 
-/// Pauses a thread that exceeded the hang timeout until the next timer, which it may be waiting for and which would
-/// have fired by now on Linux. Returns false if that cannot help.
+/// Pauses a thread that appears to be hung until the next timer fires, in case the thread is busy-waiting for that
+/// timer. Returns false if the thread cannot be waiting for a timer.
 static bool waits_for_timer(thread *self, int64_t computed) {
   vt_machine *machine = self->machine;
   int64_t hang_timeout = machine->hang_timeout * SECOND, next = next_deadline(machine);

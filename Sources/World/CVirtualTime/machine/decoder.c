@@ -5,10 +5,16 @@
 
 // The operand encoding that follows each opcode:
 //
-//   .  nothing            m  a ModR/M byte       b, w, d  1, 2 or 4 bytes    z  2 or 4 bytes, by the size of the
-//   operand B  both m and b       Z  both m and z        e  3 bytes                  v  2, 4 or 8 bytes o  an
-//   address         g  m, and b for TEST   G  m, and z for TEST        p  the opcode, because this is a prefix x
-//   invalid opcode
+//   .        nothing
+//   m        a ModR/M byte
+//   b w e d  1, 2, 3 or 4 bytes
+//   z        2 or 4 bytes, depending on the operand size
+//   v        2, 4 or 8 bytes, depending on the operand size
+//   o        an address
+//   B Z      m, followed by b or z
+//   g G      m, followed by b or z only for TEST
+//   p        the opcode, because this byte is a prefix
+//   x        invalid opcode
 static const char one_byte[] =
   "mmmmbzxxmmmmbzx."
   "mmmmbzxxmmmmbzxx"

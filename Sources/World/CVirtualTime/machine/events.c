@@ -8,7 +8,7 @@
 
 /// The virtual CPU time charged for one system call, in nanoseconds.
 #define CALL_TIME 1000
-/// The number of stops without a system call after which a thread is considered hung.
+/// A thread is considered hung after this many ptrace stops without an emulated system call.
 #define MAX_SILENT_STOPS 2000000
 
 // MARK: Threads and processes
@@ -68,9 +68,9 @@ static bool end_for_limit(thread *self, vt_condition condition) {
   return false;
 }
 
-/// Randomly preempts a thread if random scheduling is enabled, and returns whether it did. One in eight calls
-/// yields, and some are delayed by 1 µs to 2 ms. Otherwise threads would switch only when they block, requests
-/// would rarely overlap, and few races would be exposed.
+/// Randomly preempts a thread if random scheduling is enabled, and returns whether it did. One in eight system
+/// calls yields, and some are delayed by 1 µs to 2 ms. Without preemption, threads would switch only when they
+/// block, which exposes few races.
 static bool preempt_randomly(thread *self) {
   vt_program *program = self->process->program;
   if (!program->shuffles_threads || self->machine->thread_count == 1) return false;
@@ -81,8 +81,9 @@ static bool preempt_randomly(thread *self) {
   return yields || is_delayed;
 }
 
-/// Throttles a thread that makes system calls without ever blocking, because it may be polling. Every 1,000 calls
-/// take 1 ms, or 100 ms after 100,000 calls. Returns true if the thread is now blocked.
+/// Throttles a thread that makes system calls without ever blocking, because it may be polling. The thread is
+/// delayed by 1 ms every 1,000 calls. After 100,000 calls, the delay rises to 100 ms. Returns true if the thread is
+/// now blocked.
 static bool throttle_if_busy(thread *self) {
   uint64_t stops = ++self->busy_stops;
   charge_cpu_time(self, CALL_TIME);
@@ -94,8 +95,9 @@ static bool throttle_if_busy(thread *self) {
   return true;
 }
 
-/// Counts a stop that depends on the host or on options, and therefore must not advance time. Returns false if the
-/// program was killed as hung.
+/// Counts a ptrace stop without advancing virtual time. Used for stops that occur only on some hosts or with
+/// options such as logging, and so must not affect the run. Returns false if the program was killed because it
+/// appeared to hang.
 static bool count_silent_stop(thread *self) {
   return ++self->silent_stops < MAX_SILENT_STOPS || end_for_limit(self, VT_COMPUTE_TIMEOUT);
 }

@@ -13,8 +13,8 @@
 #include <pthread.h>
 #include <sys/mman.h>
 
-/// The opcode byte that the tracer replaces. `rdrand`, `rdseed` and `rdpid` are encoded as 0F C7 and a byte of at
-/// least F0.
+/// The opcode byte that the tracer replaces to intercept `rdrand`, `rdseed` and `rdpid`. These instructions are
+/// encoded as 0F C7 followed by a byte in the range F0 to FF.
 #define OPCODE 0xC7
 #define INVALID_OPCODE 0x0A
 
@@ -27,8 +27,9 @@ typedef struct scanned_file {
   struct stat status;
   uint64_t entry;
   buffer sites;
-  /// Whether `rdrand` or `rdseed` seems to occur outside the functions in the unwind table.
-  bool has_others;
+  /// Whether the file seems to contain `rdrand` or `rdseed` instructions that are not patched, because they lie
+  /// outside the functions listed in its unwind table.
+  bool has_unpatched_sites;
   bool is_go;
   struct scanned_file *next;
 } scanned_file;
@@ -87,7 +88,8 @@ static size_t prefix_length(const unsigned char *code, size_t capacity) {
   return length;
 }
 
-/// Whether the three bytes at `address` end an instruction of the function, and only prefixes come before them.
+/// Returns whether the three bytes at `address` are a whole instruction (ignoring prefixes) rather than part of
+/// other instructions. Finds the instruction boundaries by decoding from the start of `function`.
 static bool is_instruction(const elf_file *file, uint64_t function, uint64_t address) {
   size_t size = address + 3 - function;
   const unsigned char *code = bytes_at(file, function, size);
@@ -111,7 +113,7 @@ static void scan_segment(const elf_file *file, const Elf64_Phdr *segment, scanne
     site each = {segment->p_offset + (at - start), segment->p_vaddr + (at - start)};
     uint64_t function = function_at(file, each.address - 1);
     if (!function) {
-      found->has_others |= tests_carry(at + 2);
+      found->has_unpatched_sites |= tests_carry(at + 2);
     } else if (is_instruction(file, function, each.address - 1)) {
       append(&found->sites, &each, sizeof each);
     }
@@ -145,7 +147,7 @@ static void scan(int descriptor, scanned_file *found) {
   munmap((void *)header, size);
 }
 
-/// Returns the scan result for a file, from a cache shared by all machines.
+/// Scans a file for instructions that must be patched. The result is cached for all machines.
 static const scanned_file *find_sites(int descriptor, const struct stat *status) {
   static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
   static scanned_file *known;
@@ -169,10 +171,10 @@ static const scanned_file *find_sites(int descriptor, const struct stat *status)
 
 // MARK: Patching
 
-static const scanned_file *find_and_name_sites(const thread *self, int descriptor, const struct stat *status) {
+static const scanned_file *find_sites_and_warn(const thread *self, int descriptor, const struct stat *status) {
   const scanned_file *found = find_sites(descriptor, status);
   char path[PATH_MAX];
-  if (found->has_others) {
+  if (found->has_unpatched_sites) {
     record_approximation(
       self, "%.200s may execute rdrand or rdseed, whose results would not be deterministic.",
       path_of(descriptor, path));
@@ -190,7 +192,7 @@ HANDLER(mprotect) {
 }
 
 bool has_random_instructions(const thread *self, const open_file *file) {
-  return S_ISREG(file->status.st_mode) && find_and_name_sites(self, file->copy, &file->status)->sites.count;
+  return S_ISREG(file->status.st_mode) && find_sites_and_warn(self, file->copy, &file->status)->sites.count;
 }
 
 void patch_mapping(thread *self, const open_file *file, pointer start, uint64_t offset, size_t size) {
@@ -209,7 +211,7 @@ void patch_executable(thread *self, pointer entry) {
   snprintf(path, sizeof path, "/proc/%d/exe", self->tid);
   SCOPED_DESCRIPTOR file = open(path, O_RDONLY | O_CLOEXEC);
   if (file < 0 || fstat(file, &status)) return;
-  const scanned_file *found = find_and_name_sites(self, file, &status);
+  const scanned_file *found = find_sites_and_warn(self, file, &status);
   self->process->is_go = found->is_go;
   set_breakpoints(self, file, entry - found->entry, 0, 0);
   set_probes(self, file, entry - found->entry);

@@ -19,8 +19,8 @@ static bool write_file(const char *path, const char *text) {
 // Only raw system calls are allowed here. The libc wrappers that change the user would wait for threads that do not
 // exist in this fork of the tracer.
 
-/// Sets the user and group for file permission checks. Has no effect unless the tracer runs as root, because root
-/// is otherwise unmapped.
+/// Sets the user and group for file permission checks. This has an effect only if the tracer runs as root;
+/// otherwise, root is not mapped into the user namespace.
 static void access_files_as(int user) {
   syscall(SYS_setfsuid, user);
   syscall(SYS_setfsgid, user);
@@ -43,7 +43,8 @@ static bool mount_host_path(const char *source, const char *target, bool is_read
   return is_mounted && !syscall(SYS_mount_setattr, AT_FDCWD, target, recursive, attributes, sizeof attributes);
 }
 
-/// Mounts `source` as an overlay at `target`. The upper layer is a tmpfs at `proc`, which a later mount hides.
+/// Mounts an overlay file system at `target`, with `source` as its lower layer. The writable upper layer is a tmpfs
+/// mounted on the `proc` directory, where a later mount hides it from programs.
 static bool mount_overlay(const char *source, const char *target) {
   // The options refer to the source by descriptor, because its path may be accessible only to the tracer's user.
   access_files_as(0);

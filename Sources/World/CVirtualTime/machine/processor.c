@@ -5,15 +5,15 @@
 #if IS_SUPPORTED
 #include <sched.h>
 
-/// The tracer is unpinned for FREE_STOPS out of every PERIOD stops, so that the kernel can migrate it off a busy
-/// CPU.
+/// The length of one CPU pinning cycle, measured in ptrace stops. The tracer is pinned to a CPU for all but
+/// FREE_STOPS stops of each cycle. During those stops, the kernel can migrate it off a busy CPU.
 #define PERIOD 4096
 #define FREE_STOPS 8
 
 static _Thread_local struct {
   cpu_set_t allowed;
   bool is_bound;
-  /// The index of the pinned CPU, plus one.
+  /// The one-based index of the CPU to which the tracer is pinned.
   int processor;
   unsigned stops;
 } tracer;

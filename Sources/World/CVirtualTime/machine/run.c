@@ -4,8 +4,8 @@
 #if IS_SUPPORTED
 #include <pthread.h>
 
-/// The maximum number of scheduling turns before time advances. Threads that keep waking each other would otherwise
-/// run forever.
+/// The maximum number of scheduling turns before virtual time is forced to advance. Without this limit, threads
+/// that keep waking each other would run forever.
 #define MAX_TURNS 20000
 
 // MARK: Waiting

@@ -12,21 +12,24 @@
 #include "../tracer.h"
 #if IS_SUPPORTED
 
-/// The single-step budget of loop detection per watchdog stop so far. The total is capped at MAX_LOOP_LENGTH.
+/// Spin loop detection may single-step only a limited number of instructions. That budget grows by this amount each
+/// time the watchdog stops a thread, up to MAX_LOOP_LENGTH.
 #define STEPS_PER_STOP 256
 #define MAX_LOOP_LENGTH 8192
-/// The maximum writable address space and resident memory of a process for which loop detection is attempted.
+/// Limits on a process's writable address space and resident memory. Spin loop detection is skipped for larger
+/// processes.
 #define MAX_ADDRESS_SPACE (64ul << 30)
 #define MAX_MEMORY (1ul << 30)
 #define MAX_COUNTERS 16
 #define MAX_INCREMENT 65536
-/// A test value for counters. It changes the behavior of a loop that compares the counter with a bound or uses a
-/// 32-bit counter.
+/// A test value that is written to a counter to find out whether a spin loop depends on that counter. The value is
+/// so large that the loop behaves differently if it compares the counter with a bound, or if the counter has only
+/// 32 bits.
 #define PROBE 0x3FFFFFFFFFFFFFFF
 
 typedef struct user_regs_struct registers;
 
-/// The registers before each instruction of a loop.
+/// A trace of one loop iteration, with the register values before each instruction.
 typedef struct {
   const registers *steps;
   int length;
@@ -34,7 +37,8 @@ typedef struct {
 
 // MARK: Steps
 
-/// Clears the parity and auxiliary carry flags, which depend on the lowest bits of a counter.
+/// Returns the registers without the parity and auxiliary carry flags, which vary with the lowest bits of a loop
+/// counter.
 static registers comparable(registers all) {
   all.eflags &= ~0x14ull;
   return all;
@@ -67,8 +71,9 @@ static bool take_steps(thread *self, int count, registers *now) {
   return !count;
 }
 
-/// Single-steps through one iteration while the registers match the recorded loop. Returns the number of matching
-/// steps. If that is less than the loop length, one extra step may have been executed.
+/// Single-steps the thread through one iteration of `loop`, for as long as its registers match the recorded ones.
+/// Returns the number of matching steps. After a mismatch, the thread may have executed one more step than that
+/// number.
 static int follow(thread *self, loop loop) {
   registers now = loop.steps[0];
   int done = 0;
@@ -93,7 +98,8 @@ static void add_hash(buffer *hashes, pointer address, const uint64_t *words, siz
   append(hashes, &page, sizeof page);
 }
 
-/// Hashes the resident pages of a mapping. Returns false if there are too many.
+/// Hashes the resident pages of a memory mapping. Returns false if the page map is unreadable or the total amount
+/// of hashed memory exceeds MAX_MEMORY.
 static bool hash_mapping(const thread *self, int page_map, pointer from, pointer until, buffer *hashes) {
   uint64_t entries[512], *page = (uint64_t *)self->machine->scratch;
   for (; from < until; from += COUNT(entries) * PAGE_SIZE) {
@@ -110,8 +116,8 @@ static bool hash_mapping(const thread *self, int page_map, pointer from, pointer
   return true;
 }
 
-/// Hashes the thread's writable memory, and its floating-point registers under address 0. Returns false if there is
-/// too much memory.
+/// Hashes the thread's writable memory and floating-point registers. The register hash is stored with address 0.
+/// Returns false if the process is too large to hash.
 static bool hash_state(const thread *self, buffer *hashes) {
   uint64_t vectors[sizeof(struct user_fpregs_struct) / 8] = {0};
   trace(PTRACE_GETFPREGS, self->tid, 0, vectors);
@@ -140,7 +146,8 @@ typedef struct {
   uint64_t value, increment;
 } counter;
 
-/// Finds the memory words that one iteration changes. Returns false if any of them is not a counter.
+/// Finds the memory words that change during one iteration of the loop. Returns true only if all of them are
+/// counters, meaning that they grow by a small increment.
 static bool find_counters(thread *self, loop loop, buffer *counters) {
   SCOPED_BUFFER before = {0}, after = {0}, addresses = {0};
   if (
@@ -169,8 +176,8 @@ static bool find_counters(thread *self, loop loop, buffer *counters) {
   return ELEMENT_COUNT(counter, *counters) <= MAX_COUNTERS;
 }
 
-/// Whether an iteration behaves identically with a huge value in each counter. Leaves the thread as if it had run
-/// with the original values.
+/// Tests whether one iteration of the loop behaves the same when each of its counters is set to a huge value.
+/// Afterward, the thread's state is as if the iteration had run with the original values.
 static bool ignores_counters(thread *self, loop loop, counter *counters, size_t count) {
   for (counter *each = counters; each < counters + count; each++) {
     read_memory(self, each->address, &each->value, sizeof each->value);
@@ -190,7 +197,8 @@ static bool ignores_counters(thread *self, loop loop, counter *counters, size_t 
   return is_same;
 }
 
-/// Advances the counters to deterministic values. Returns false if that is not possible.
+/// Fast-forwards the counters of a spin loop to values that do not depend on the host's speed. Returns false on
+/// failure.
 static bool advance_counters(thread *self, loop loop, counter *counters, size_t count) {
   if (!ignores_counters(self, loop, counters, count)) return false;
   // A run on a faster host could have passed the multiple already.
@@ -200,15 +208,15 @@ static bool advance_counters(thread *self, loop loop, counter *counters, size_t 
     write_memory(self, each->address, &(uint64_t){each->value + rounds * each->increment}, sizeof each->value);
   }
   record_approximation(
-    self, "A thread counted its spin loop iterations and was fast-forwarded by billions of them.");
+    self, "The iteration counter of a spin loop was advanced by billions to keep the run deterministic.");
   // Run one more iteration so that the CPU flags reflect the new values.
   return runs_round(self, loop);
 }
 
 // MARK: Loops
 
-/// Detects a spin loop and advances the thread to the instruction whose register state sorts lowest. Returns the
-/// loop length, or 0 if the thread is not spinning.
+/// Detects a spin loop and advances the thread to a deterministic point in it: the instruction whose register state
+/// sorts lowest. Returns the number of instructions in the loop, or 0 if the thread is not spinning.
 static int find_loop(thread *self) {
   registers now;
   trace(PTRACE_GETREGS, self->tid, 0, &now);
@@ -233,7 +241,8 @@ static int find_loop(thread *self) {
     : 0;
 }
 
-/// Returns the length of the thread's loop if another iteration yields the same registers, and 0 otherwise.
+/// Runs one more iteration of the thread's loop. Returns the loop's length in instructions if the registers are
+/// unchanged afterwards, and 0 otherwise.
 static int repeat_loop(thread *self) {
   registers before, after;
   trace(PTRACE_GETREGS, self->tid, 0, &before);
@@ -241,7 +250,7 @@ static int repeat_loop(thread *self) {
   return take_steps(self, self->loop_length, &after) && !compare(before, after) ? self->loop_length : 0;
 }
 
-/// Blocks the thread and returns true if `search` finds it in a spin loop.
+/// Calls `search` to check whether the thread is in a spin loop. If it is, blocks the thread and returns true.
 static bool wait_if_found(thread *self, int (*search)(thread *)) {
   // The kernel would reset the program's SIGTRAP handler if the signal were blocked during a single step.
   uint64_t blocked, stepping;

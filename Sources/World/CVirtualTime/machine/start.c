@@ -21,7 +21,7 @@
 struct launch {
   const char *failed_step;
   bool has_random_addresses;
-  /// Set by the tracer after it writes the ID maps of the new user namespace.
+  /// Whether the tracer finished writing the ID maps of the new user namespace.
   _Atomic bool has_users;
   enum { START_PROGRAM, REAP_ORPHANS, REMOVE_SYSTEM_V_OBJECTS, MEASURE_SEGMENTS, SEND_SIGNAL, CALL_FUNCTION } task;
   /// The function to run for CALL_FUNCTION. Its argument is in `strings`.
@@ -36,8 +36,8 @@ struct launch {
   char strings[1 << 18], directory[PATH_MAX];
 };
 
-/// The first of three descriptors in which a new process keeps the tracer's ends of its standard streams until
-/// `exec`.
+/// The first of three consecutive file descriptors that hold the tracer's ends of a new process's stdin, stdout and
+/// stderr. The process keeps them open until it calls `exec`.
 #define TRACER_ENDS 20
 
 // MARK: In the init process
@@ -78,8 +78,8 @@ static void remove_system_v_objects(void) {
   }
 }
 
-/// Calls `function` with all permitted capabilities. Drops them afterward, because new programs would inherit them
-/// until `exec`.
+/// Calls `function` with all permitted Linux capabilities enabled, and drops them afterward. Otherwise, new
+/// processes would inherit the capabilities and keep them until they call `exec`.
 static int call_with_capabilities(init_function function, const char *argument) {
   struct __user_cap_header_struct header = {_LINUX_CAPABILITY_VERSION_3, 0};
   struct __user_cap_data_struct original[_LINUX_CAPABILITY_U32S_3], raised[_LINUX_CAPABILITY_U32S_3];
@@ -244,7 +244,8 @@ static void find_devices(vt_machine *machine, const vt_settings *settings) {
   close(ends[1]);
 }
 
-/// Opens the init process's root directory, and duplicates the listener that `isolate` left in its descriptor 0.
+/// Opens the init process's root directory and duplicates its file descriptor 0, where `isolate` stored the
+/// machine's listener. Returns false if either step fails.
 static bool connect_to_init(vt_machine *machine) {
   char path[32];
   snprintf(path, sizeof path, "/proc/%d/root", machine->init);
@@ -253,8 +254,9 @@ static bool connect_to_init(vt_machine *machine) {
   return machine->root >= 0 && machine->listener >= 0;
 }
 
-/// Tests the system calls that the tracer needs, and returns the name of the first that fails, or NULL. If a
-/// sandbox denied one later, the error would look like an invalid argument from the program.
+/// Tests the system calls that the tracer needs. Returns the name of the first one that fails, or NULL if all
+/// succeed. They are tested up front because a later denial by a sandbox would look as if the program had passed an
+/// invalid argument.
 static const char *find_denied_call(const vt_machine *machine) {
   char byte;
   struct iovec local = {&byte, 1}, remote = {machine->launch->strings, 1};
@@ -412,7 +414,7 @@ static void take_streams(const thread *self, bool has_no_input) {
 }
 
 /// Runs a new process until `exec` completes. Returns 0, or the `errno` on failure.
-static int await_image(thread *self, bool has_no_input) {
+static int await_exec(thread *self, bool has_no_input) {
   while (true) {
     trace(PTRACE_CONT, self->tid, 0, 0);
     int event = next_stop(self->tid) >> 16;
@@ -470,7 +472,7 @@ vt_program *vt_start(vt_machine *machine, const vt_command *command) {
   first->credentials =
     machine->is_container ? credentials_of(command->user, command->group) : credentials_of(USER, USER);
   machine->launch_wall = 0;
-  int error = await_image(first, command->has_no_input);
+  int error = await_exec(first, command->has_no_input);
   if (error) {
     kill((pid_t)pid, SIGKILL);
     trace(PTRACE_CONT, (pid_t)pid, 0, 0);

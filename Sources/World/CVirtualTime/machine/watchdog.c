@@ -14,7 +14,8 @@
 
 struct watch {
   const vt_machine *machine;
-  /// A unique even number while a thread runs, and 0 otherwise. The watchdog sets STOPPED before it sends a signal.
+  /// A unique even number that identifies the running thread's time slice, or 0 if no thread is running. The
+  /// watchdog sets the STOPPED bit before it sends a signal.
   _Atomic uint64_t turn;
   _Atomic pid_t pid, tid;
   // Accessed only by the tracer thread.

@@ -6,7 +6,7 @@
 #include <netinet/in.h>
 #include <netinet/ip.h>
 
-/// The default of `net.core.optmem_max`.
+/// The maximum size of the control messages in one call: the Linux default for `net.core.optmem_max`.
 #define MAX_CONTROL_BYTES 20480
 
 // MARK: Sending

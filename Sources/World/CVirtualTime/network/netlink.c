@@ -8,7 +8,8 @@
 #include <linux/rtnetlink.h>
 #include <linux/sock_diag.h>
 
-/// The size in bytes above which a response continues in a new datagram. Some programs read with a one-page buffer.
+/// The datagram size in bytes above which the rest of a response goes into a new datagram. Datagrams are kept small
+/// because some programs read them into a one-page buffer.
 #define DATAGRAM_FLUSH_SIZE 3072
 #define MAX_ADDRESSES 1024
 

@@ -99,8 +99,8 @@ typedef struct {
 #define WORKS(level, name) {level, name, #name, ALL_SOCKETS}
 #define DATAGRAMS(level, name) {level, name, #name, IP_DATAGRAMS}
 #define STORED(level, name) {level, name, #name, NO_SOCKETS}
-/// The support level of each known socket option. Unlisted options are stored without effect and reported by
-/// number.
+/// The support level of each known socket option. An option that is not listed here is stored but has no effect,
+/// and reports refer to it by its number.
 static const known_option known_options[] = {
   WORKS(SOL_SOCKET, SO_REUSEADDR), WORKS(SOL_SOCKET, SO_REUSEPORT), WORKS(SOL_SOCKET, SO_KEEPALIVE),
   WORKS(SOL_SOCKET, SO_BROADCAST), WORKS(SOL_SOCKET, SO_LINGER), WORKS(SOL_SOCKET, SO_RCVTIMEO), WORKS(SOL_SOCKET, SO_SNDTIMEO),
@@ -140,7 +140,7 @@ static const known_option *find_known(int level, int name) {
   return NULL;
 }
 
-/// Records an approximation for a socket option unless it is known to work.
+/// Records a warning that a socket option has no effect, unless the simulation implements the option.
 static void note_ignored(const thread *self, const virtual_socket *socket, const option *new) {
   const known_option *known = find_known(new->level, new->name);
   bool has_ip_datagrams = socket->type != SOCK_STREAM && (socket->family == AF_INET || socket->family == AF_INET6);

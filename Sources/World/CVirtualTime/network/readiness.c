@@ -13,7 +13,8 @@
 #include <sys/epoll.h>
 #include <sys/un.h>
 
-/// The SO_SNDBUF value of the program's end. A Unix socket is writable while at most half of this size is in use.
+/// The SO_SNDBUF value of the program's placeholder Unix socket. A Unix socket is writable while at most half of
+/// this size is in use.
 #define SEND_BUFFER 4096
 #define MAX_TOKENS 64
 
@@ -55,7 +56,8 @@ static void add_events(vt_machine *machine, virtual_socket *socket, int events) 
   close_end(machine, socket);
 }
 
-/// Wakes the threads blocked on the socket. Returns the system call number of one that has not resumed yet, or -1.
+/// Wakes the threads blocked on the socket. Returns the number of a system call that is still pending on the
+/// socket, or -1 if there is none.
 static long wake_threads(vt_machine *machine, const virtual_socket *socket) {
   long call = -1;
   for (size_t index = 0; index < machine->thread_count; index++) {

@@ -61,7 +61,7 @@ int64_t read_address(
     call->ip = IN6_IS_ADDR_V4MAPPED(ip) || IN6_IS_ADDR_UNSPECIFIED(ip) ? ntohl(ip->s6_addr32[3])
       : IN6_IS_ADDR_LOOPBACK(ip)                                       ? VT_IPV6_LOOPBACK
                                                                        : VT_IPV6_OTHER;
-    if (call->ip == VT_IPV6_OTHER) record_approximation(self, "The only IPv6 address is ::1.");
+    if (call->ip == VT_IPV6_OTHER) record_approximation(self, "The only supported IPv6 address is ::1.");
   } else {
     return -EAFNOSUPPORT;
   }

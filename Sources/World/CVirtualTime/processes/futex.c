@@ -56,7 +56,8 @@ void wake_for_dead_owners(vt_machine *machine) {
   }
 }
 
-/// Wakes up to `count` threads, and moves up to `moved` others to the futex at `target`. Returns the total of both.
+/// Wakes up to `count` waiters, and moves up to `moved` more to the futex at `target`. Returns the number of
+/// threads woken or moved.
 static int64_t requeue(thread *self, pointer futex, int count, int moved, pointer target, bool is_shared) {
   if (count < 0 || moved < 0) return -EINVAL;
   int woken = wake_futex(self->machine, self->process, futex, count, ~0u, is_shared), done = 0;

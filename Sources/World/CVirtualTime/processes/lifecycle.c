@@ -208,7 +208,8 @@ HANDLER(sched_yield) { return throttle_polling(self, 5) ? WAITS : finish_and_yie
 
 // MARK: Settings that would bypass the tracer
 
-/// Accepts a program's seccomp filter without installing it, because it would also apply to injected system calls.
+/// Reports success for a program's seccomp filter without installing it. An installed filter would also apply to
+/// the system calls that the tracer injects.
 static int64_t ignore_filter(thread *self, pointer filter) {
   if (!read_memory(self, filter, &(struct sock_fprog){0}, sizeof(struct sock_fprog))) return -EFAULT;
   record_approximation(self, "The seccomp filter of a program has no effect.");

@@ -68,7 +68,8 @@ HANDLER(fcntl, int descriptor, int command, uint64_t argument) {
 
 // MARK: Semaphores and queues
 
-/// Returns the program address of a zero `timespec`, which is expired as both a relative and an absolute timeout.
+/// Returns the address of a zero `timespec` in the program's memory. Such a timeout expires immediately, whether it
+/// is interpreted as relative or as absolute.
 static pointer zero_timeout(const thread *self) {
   return stage_argument(self, &(struct timespec){0}, sizeof(struct timespec));
 }

@@ -30,8 +30,8 @@ const struct rlimit initial_limits[RLIM_NLIMITS] = {
   [RLIMIT_RTTIME] = UNLIMITED,
 };
 
-/// Whether a limit is reported but not enforced, because the kernel would apply it to real time or to the host
-/// user's processes.
+/// Whether the tracer reports this resource limit to programs without enforcing it. This applies to limits that the
+/// kernel would measure against real time or against all of the host user's processes.
 static bool is_unenforced(int resource) {
   return resource == RLIMIT_CPU || resource == RLIMIT_RTTIME || resource == RLIMIT_NPROC;
 }
@@ -137,7 +137,7 @@ HANDLER(setpriority, unsigned kind, pid_t pid, int nice) {
   if (kind > PRIO_USER || !target) return target ? -EINVAL : -ESRCH;
   if (nice < target->nice) return -EACCES;
   target->nice = MIN(nice, 19);
-  record_approximation(self, "Priorities are stored per process and do not affect scheduling.");
+  record_approximation(self, "setpriority applies to the whole process and does not affect scheduling.");
   return 0;
 }
 

@@ -8,8 +8,8 @@
 
 /// Sends a signal to the thread with ID `number`, or to the processes that `number` selects in kill(2).
 ///
-/// `index` is the position of `number` among the call's arguments, or -1. The argument before it, if any, is the
-/// thread's PID.
+/// `index` is the position of `number` among the system call's arguments, or -1 if it is not an argument. If
+/// `index` is 1, argument 0 is the PID of the target thread's process.
 static int64_t send_signal(thread *self, pid_t number, int signal, int index) {
   vt_machine *machine = self->machine;
   if (signal < 0 || signal > 64) return -EINVAL;

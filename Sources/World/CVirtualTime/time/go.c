@@ -9,13 +9,13 @@
 #if IS_SUPPORTED
 #include <linux/futex.h>
 
-/// The duration of the monitor thread's first sleep after each event, in nanoseconds.
+/// The duration of the first sleep of Go's monitor thread (`sysmon`) after each event, in nanoseconds.
 #define FIRST_SLEEP 20000
-/// The maximum extended sleep of the monitor thread, in case the tracer mistakes an application wait for a
-/// scheduler wait.
+/// The maximum time that the tracer keeps Go's monitor thread asleep. Bounds the delay if the tracer mistakes a
+/// blocked goroutine for an idle scheduler.
 #define MAX_SLEEP (100 * MILLISECOND)
-/// The number of normal sleeps after a thread blocks. The monitor thread acts only after it sees the same system
-/// call twice.
+/// The number of times that Go's monitor thread is allowed to wake on schedule after another thread blocks. Several
+/// wake-ups are needed because the monitor acts only after it sees the same system call twice.
 #define REQUIRED_CHECKS 3
 
 static bool is_in_scheduler(const thread *self) {
@@ -29,8 +29,8 @@ int64_t monitor_sleep_duration(thread *self, int64_t duration) {
   if (!process->is_go || self->call.number != SYS_nanosleep) return duration;
   if (!process->monitor && duration == FIRST_SLEEP) process->monitor = self;
   if (process->monitor != self) return duration;
-  process->is_monitor_resting = !process->required_checks;
-  if (process->is_monitor_resting) return MAX_SLEEP;
+  process->is_monitor_parked = !process->required_checks;
+  if (process->is_monitor_parked) return MAX_SLEEP;
   process->required_checks--;
   return duration;
 }
@@ -43,14 +43,14 @@ void alert_monitor(const thread *self) {
   if (self == monitor && self->waits == FUTEX) process->required_checks = 0;
   if (self == monitor || is_in_scheduler(self)) return;
   process->required_checks = REQUIRED_CHECKS;
-  if (!process->is_monitor_resting || monitor->waits != SLEEP) return;
-  process->is_monitor_resting = false;
+  if (!process->is_monitor_parked || monitor->waits != SLEEP) return;
+  process->is_monitor_parked = false;
   monitor->due = monitor->call.deadline = MIN(monitor->due, deadline_after(self->machine, FIRST_SLEEP));
 }
 
 void reset_monitor(process *process) {
   process->monitor = NULL;
-  process->is_go = process->is_monitor_resting = false;
+  process->is_go = process->is_monitor_parked = false;
 }
 
 int adjust_poll_timeout(const thread *self, int milliseconds) {

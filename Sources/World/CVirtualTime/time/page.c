@@ -17,10 +17,11 @@
 
 /// The data at the start of the clock page. The assembly code below hard-codes the field offsets.
 typedef struct {
-  /// The next monotonic clock value, and the value at which reads fall back to a system call.
+  /// `now` is the value that the next monotonic clock read returns. Once it reaches `limit`, clock reads fall back
+  /// to a system call.
   int64_t now, limit;
   int64_t read_time;
-  /// The wall clock minus the monotonic clock.
+  /// The offset of the wall clock from the monotonic clock: wall-clock time minus monotonic time.
   int64_t wall_distance;
   /// Whether the wall clock was read.
   int64_t reads_wall;

@@ -85,7 +85,8 @@ final class AccessTracker {
 
   /// Resolves a path as the kernel will, and logs each directory, symlink and file along the way.
   ///
-  /// - Returns: the path without symlinks, or nil if the lookup fails; and whether all runs resolve it the same way.
+  /// - Returns: `target` is the path without symlinks, or nil if the lookup fails. `isStable` is true if the path
+  ///   resolves identically in every run.
   private func resolve(_ path: String) -> (target: String?, isStable: Bool) {
     var remaining = path.pathParts[...]
     var directories: [String] = []
@@ -98,7 +99,7 @@ final class AccessTracker {
       let current = parent + "/" + name
       guard !Self.kernelDirectories.contains(current) else { return (nil, false) }
       let status = FileTree.status(of: root + current)
-      let isAllowed = status.map(mayUse) ?? true
+      let isAllowed = status.map(isAccessible) ?? true
       let isSymlink = status.map { $0.st_mode & S_IFMT } == S_IFLNK
       // An isolated machine has its own /etc. Only a name that is missing or mounted there depends on the host.
       let isGenerated = image?.container == nil && parent == "/etc" && status != nil && status?.st_dev == rootDevice
@@ -141,13 +142,13 @@ final class AccessTracker {
   }
 
   /// Whether programs can read or execute a file, or search a directory.
-  private func mayUse(_ status: stat) -> Bool {
+  private func isAccessible(_ status: stat) -> Bool {
     guard let otherUser, status.st_uid != otherUser, status.st_gid != otherUser else { return true }
     return status.st_mode & (S_IROTH | S_IXOTH) != 0
   }
 
-  /// Returns the host path behind a machine path, or nil for files that a run creates or a container image
-  /// provides.
+  /// Translates a path on the simulated machine to the corresponding host path. Returns nil if the file was created
+  /// during the run or comes from a container image.
   ///
   /// - Parameter path: a path in which only the last component may be a symlink.
   private func hostPath(_ path: String) -> String? {

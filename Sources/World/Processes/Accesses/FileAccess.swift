@@ -4,10 +4,10 @@ import Synchronization
 package enum FileAccess: Hashable, Sendable, Codable {
   /// A path that was looked up, whether or not it exists, with its `HostFile.stamp`.
   case file(String, stamp: UInt64)
-  /// A path that was looked up, but that programs have no permission to access.
+  /// A path that a program looked up without having permission to access it.
   case denied(String, stamp: UInt64)
   case listing(String, names: [String])
-  /// A path that a non-isolated program may have modified.
+  /// A host path that may have been modified by a program running without file system isolation.
   case write(String)
   case image(digest: String)
 }
@@ -31,13 +31,13 @@ package enum FileAccessLog {
 
   private static let state = Mutex(State())
 
-  /// The name of the current scenario, or nil while the log is disabled.
+  /// The name of the scenario whose file accesses are being logged, or nil if logging is disabled.
   static var scope: String? { state.withLock { $0.scope } }
 
-  /// Enables the log for the scenario named `scope`. Each access is reported once per scope.
+  /// Enables file access logging for the scenario named `scope`. Each access is reported once per scenario.
   package static func enable(scope: String) { state.withLock { $0.scope = scope } }
 
-  /// Returns the new accesses since the last call, including those of unfinished runs.
+  /// Returns the file accesses recorded since the last call, including accesses by runs still in progress.
   package static func take() -> [FileAccess] { state.withLock { exchange(&$0.pending, with: []) } }
 
   static func add(_ access: FileAccess) {
@@ -59,12 +59,14 @@ package enum FileAccessLog {
   }
 }
 
-/// The inputs of a scenario that system calls do not reveal.
+/// The inputs of a scenario that must be declared, because tracing system calls cannot discover them.
 package struct DeclaredInputs {
   package var imageDigests: Set<String> = []
-  /// Host files and directories whose entire content is an input, because Faultline reads them itself.
+  /// The host files and directories that Faultline reads directly, rather than through a program. Their entire
+  /// content counts as an input of the scenario.
   package var trees: Set<String> = []
-  /// The mounted parts of `trees`, in which only the files that programs access are inputs.
+  /// The paths within `trees` that are mounted rather than copied. Under these paths, only the files that programs
+  /// access count as inputs.
   package var mounted: Set<String> = []
   package var untracedCommands: Set<ProcessCommand> = []
   /// The names of the environment variables that programs inherit.
@@ -79,7 +81,8 @@ package struct DeclaredInputs {
   }
 }
 
-/// Program settings that declare inputs which system calls do not reveal.
+/// A protocol for program settings that list input files explicitly, because system call tracing cannot discover
+/// every input of a scenario.
 package protocol InputDeclaring {
   /// The declared inputs of each kind of machine.
   var declaredInputs: [DeclaredInputs] { get }

@@ -39,8 +39,8 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
   }
 
   private static let cache = Mutex<[LayoutOptions: ContainerFiles]>([:])
-  /// Directories that are always on the simulated disk, because programs store data in them or the machine adds its
-  /// own files.
+  /// Directories that are always placed on the simulated disk, because either programs or the simulator write files
+  /// to them.
   private static let defaultDirectories = [
     "/etc", "/var/lib", "/var/log", "/tmp", "/run", MachineImage.workingDirectory,
   ]
@@ -56,19 +56,20 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
   /// The file system entries, parents first. `RunVolumes` supplies the source paths of shared and read-only
   /// volumes.
   private(set) var entries: [(kind: vt_entry_kind, path: String, content: String)] = []
-  /// The files that are copied to an empty disk.
+  /// The files that are copied to a machine's disk to initialize it when it is empty.
   private(set) var copies: [NodeDirectory.SavedFile] = []
   /// The initial files of each shared volume, keyed by source.
   private(set) var sharedCopies: [String: [NodeDirectory.SavedFile]] = [:]
-  /// The files of each read-only volume, keyed by target path. Their root is a file or directory named `copy`.
+  /// The files of each read-only volume, keyed by target path. The top-level entry of each volume is named `copy`.
   private(set) var readOnlyCopies: [String: [NodeDirectory.SavedFile]] = [:]
-  /// The paths of read-only volumes that cannot be protected from writes.
+  /// The paths of volumes that are declared read-only, but for which read-only access cannot be enforced.
   package private(set) var unprotected: [String] = []
   /// The volumes, keyed by target path with symlinks resolved.
   private(set) var volumes: [String: Volume] = [:]
   private var temporary: Set<String> = []
   private var shared: Set<String> = []
-  /// The paths that must exist on the disk, possibly as mount points, and all their ancestors.
+  /// The paths that must exist on the disk, including all of their parent directories. Some of these paths serve
+  /// only as mount points.
   private var requiredPaths: Set<String> = []
   private var remainingBudget = Budget(files: 50_000, bytes: 512 << 20)
 
@@ -127,7 +128,7 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
 
   package func shares(_ source: String) -> Bool { shared.contains(source) }
 
-  /// The names that volumes add to a directory.
+  /// Returns the names of the entries that `directory` must contain to hold the volumes and other required paths.
   func addedNames(in directory: String) -> [String] {
     let outer = directory.pathParts
     return requiredPaths.map(\.pathParts).filter { $0.dropLast() == outer[...] }.compactMap(\.last)
@@ -135,106 +136,110 @@ package final class ContainerFiles: Hashable, @unchecked Sendable {
 
   private func hasVolume(below path: String) -> Bool { volumes.keys.contains { $0 != path && $0.isWithin(path) } }
 
-  /// Whether `path` can be a mount point, because nothing at or below it must be on the disk.
+  /// Whether `path` can be a mount point. This is the case if nothing at or below `path` needs to be stored on the
+  /// simulated disk.
   private func canMount(at path: String) -> Bool {
     addedNames(in: path).isEmpty && !Self.defaultDirectories.contains(path)
   }
 
   // MARK: Layout
 
-  /// Lays out the entries of the host directory `real` at `path`. If `real` is nil, adds only the required
-  /// directories and volumes.
-  private func layOutEntries(of real: String?, at path: String, in volume: Volume?) throws {
-    for name in Set((real.map(Self.names) ?? []) + addedNames(in: path)).sorted()
+  /// Adds the entries of the host directory `hostSource` to the container's file layout at `path`. If `hostSource`
+  /// is nil, adds only the required directories and volumes.
+  private func layOutEntries(of hostSource: String?, at path: String, in volume: Volume?) throws {
+    for name in Set((hostSource.map(Self.names) ?? []) + addedNames(in: path)).sorted()
     where !Self.reservedPaths.contains("\(path)/\(name)") {
-      try layOut(real.map { "\($0)/\(name)" }, at: "\(path)/\(name)", in: volume)
+      try layOut(hostSource.map { "\($0)/\(name)" }, at: "\(path)/\(name)", in: volume)
     }
   }
 
   private func layOut(_ found: String?, at path: String, in outer: Volume?) throws {
-    let own = volumes[path]
+    let ownVolume = volumes[path]
     let volume = volumes[path] ?? outer
-    let real = (own?.isHostPath == true ? own?.source : found) ?? ""
-    let status = FileTree.status(of: real)
+    let hostSource = (ownVolume?.isHostPath == true ? ownVolume?.source : found) ?? ""
+    let status = FileTree.status(of: hostSource)
     let isDirectory = status?.isDirectory == true
-    if temporary.contains(path) || shared.contains(own?.source ?? "") {
+    if temporary.contains(path) || shared.contains(ownVolume?.source ?? "") {
       guard !hasVolume(below: path) else {
         throw ProcessError(description: "cannot mount a volume inside the shared or temporary path \(path)")
       }
-      guard let own, !temporary.contains(path) else { return entries.append((VT_TEMPORARY, path, "")) }
-      sharedCopies[own.source] = isDirectory ? Array(try copy(real, to: "").dropFirst()) : []
-      return entries.append((own.isReadOnly ? VT_MOUNT : VT_SHARED, path, ""))
+      guard let ownVolume, !temporary.contains(path) else { return entries.append((VT_TEMPORARY, path, "")) }
+      sharedCopies[ownVolume.source] = isDirectory ? Array(try copy(hostSource, to: "").dropFirst()) : []
+      return entries.append((ownVolume.isReadOnly ? VT_MOUNT : VT_SHARED, path, ""))
     }
     // Mount a copy, because programs may lack permission to read the host files.
-    if own?.isReadOnly == true, status != nil, canMount(at: path), Self.isSmall(real) {
-      readOnlyCopies[path] = try copy(real, to: "copy")
+    if ownVolume?.isReadOnly == true, status != nil, canMount(at: path), Self.isSmall(hostSource) {
+      readOnlyCopies[path] = try copy(hostSource, to: "copy")
       return entries.append((VT_MOUNT, path, ""))
     }
-    if requiredPaths.contains(path), own?.isHostPath != true || status?.isFile != true {
-      if own?.isReadOnly == true { unprotected.append(path) }
+    if requiredPaths.contains(path), ownVolume?.isHostPath != true || status?.isFile != true {
+      if ownVolume?.isReadOnly == true { unprotected.append(path) }
       entries.append((VT_DIRECTORY, path, ""))
       copies.append(
         .init(path, mode: isDirectory ? (status?.st_mode ?? 0) | 0o700 : S_IFDIR | 0o755, SparseBytes()))
-      return try layOutEntries(of: isDirectory ? real : nil, at: path, in: volume)
+      return try layOutEntries(of: isDirectory ? hostSource : nil, at: path, in: volume)
     }
     guard canMount(at: path) else {
-      throw ProcessError(description: "the volume at \(path) is the file \(real); expected a directory")
+      throw ProcessError(description: "the volume at \(path) is the file \(hostSource); expected a directory")
     }
-    if volume?.isReadOnly == false || Self.isSmall(real) { return copies += try copy(real, to: path) }
-    entries.append((isDirectory && volume == nil ? VT_OVERLAY : VT_MOUNT, path, real))
+    if volume?.isReadOnly == false || Self.isSmall(hostSource) { return copies += try copy(hostSource, to: path) }
+    entries.append((isDirectory && volume == nil ? VT_OVERLAY : VT_MOUNT, path, hostSource))
   }
 
   /// Lists a host directory, excluding `.git` and Faultline's results, which change between runs.
-  private static func names(in real: String) -> [String] {
-    FileTree.names(in: real).filter { name in
+  private static func names(in hostSource: String) -> [String] {
+    FileTree.names(in: hostSource).filter { name in
       name != ".git"
         && (name != "results"
-          || !["runs", "hunts", "sweeps"].contains { CommandResolver.exists("\(real)/results/\($0)") })
+          || !["runs", "hunts", "sweeps"].contains { CommandResolver.exists("\(hostSource)/results/\($0)") })
     }
   }
 
-  private static func isSmall(_ real: String) -> Bool {
+  private static func isSmall(_ hostSource: String) -> Bool {
     var budget = Budget()
-    return fits(real, &budget)
+    return fits(hostSource, &budget)
   }
 
-  private static func fits(_ real: String, _ budget: inout Budget) -> Bool {
-    guard let status = FileTree.status(of: real) else { return true }
+  private static func fits(_ hostSource: String, _ budget: inout Budget) -> Bool {
+    guard let status = FileTree.status(of: hostSource) else { return true }
     budget.files -= 1
     budget.bytes -= status.isFile ? status.st_size : 0
     guard budget.files >= 0, budget.bytes >= 0 else { return false }
-    return !status.isDirectory || names(in: real).allSatisfy { fits("\(real)/\($0)", &budget) }
+    return !status.isDirectory || names(in: hostSource).allSatisfy { fits("\(hostSource)/\($0)", &budget) }
   }
 
-  private func copy(_ real: String, to path: String) throws -> [NodeDirectory.SavedFile] {
-    guard Self.fits(real, &remainingBudget) else {
+  private func copy(_ hostSource: String, to path: String) throws -> [NodeDirectory.SavedFile] {
+    guard Self.fits(hostSource, &remainingBudget) else {
       throw ProcessError(
         description:
-          "with \(real), each run would copy more than 512 MiB or 50,000 files; make its volume read-only")
+          "copying \(hostSource) would exceed the limit of 512 MiB or 50,000 files per run; make its volume read-only"
+      )
     }
-    return try Self.read(real, as: path)
+    return try Self.read(hostSource, as: path)
   }
 
   /// Reads a host file or directory tree into memory, skipping devices, pipes and sockets.
-  private static func read(_ real: String, as path: String) throws -> [NodeDirectory.SavedFile] {
-    guard let status = FileTree.status(of: real) else { return [] }
+  private static func read(_ hostSource: String, as path: String) throws -> [NodeDirectory.SavedFile] {
+    guard let status = FileTree.status(of: hostSource) else { return [] }
     if status.isDirectory {
-      let inner = try names(in: real).flatMap { try read("\(real)/\($0)", as: "\(path)/\($0)") }
+      let inner = try names(in: hostSource).flatMap { try read("\(hostSource)/\($0)", as: "\(path)/\($0)") }
       return [.init(path, mode: status.st_mode, SparseBytes())] + inner
     }
     guard status.isFile else {
-      return FileTree.target(of: real).map { [.init(path, mode: status.st_mode, SparseBytes(Array($0.utf8)))] }
+      return FileTree.target(of: hostSource).map {
+        [.init(path, mode: status.st_mode, SparseBytes(Array($0.utf8)))]
+      }
         ?? []
     }
-    let file = open(real, O_RDONLY | O_NOFOLLOW | O_CLOEXEC)
+    let file = open(hostSource, O_RDONLY | O_NOFOLLOW | O_CLOEXEC)
     guard file >= 0 else {
-      throw ProcessError(description: "cannot read \(real): \(String(cString: strerror(errno)))")
+      throw ProcessError(description: "cannot read \(hostSource): \(String(cString: strerror(errno)))")
     }
     defer { close(file) }
     var copy = NodeDirectory.SavedFile(path, mode: status.st_mode & ~0o6000, NodeDirectory.content(of: file))
     // Python bytecode is valid only while its source keeps the same modification time.
-    if real.hasSuffix(".py"),
-      FileTree.status(of: (real as NSString).deletingLastPathComponent + "/__pycache__") != nil
+    if hostSource.hasSuffix(".py"),
+      FileTree.status(of: (hostSource as NSString).deletingLastPathComponent + "/__pycache__") != nil
     {
       copy.modified = status.st_mtim.tv_sec
     }

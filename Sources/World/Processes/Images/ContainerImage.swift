@@ -16,8 +16,8 @@ package struct ContainerImage: Hashable, Sendable {
 
   /// The SHA-256 of the image configuration, which includes the layer digests.
   package let digest: String
-  /// The path of a cache file that is named after the image source, and whose SHA-256 is that source's current
-  /// digest.
+  /// The path of the cache file that records which image the source currently refers to. The file's SHA-256 is the
+  /// image digest.
   package let record: String
   let files: FileTree
   package let entrypoint: [String]
@@ -32,7 +32,8 @@ package struct ContainerImage: Hashable, Sendable {
 
   /// Returns the image, fetching and unpacking it if it is not cached.
   ///
-  /// - Parameter source: a reference, or the absolute path of an OCI directory, an archive or a root directory.
+  /// - Parameter source: an image reference, or the absolute path of an OCI directory, an archive or a root
+  ///   directory.
   package static func at(_ source: String) throws(ProcessError) -> ContainerImage {
     try cache.withLock { cache in
       let result =

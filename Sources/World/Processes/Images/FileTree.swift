@@ -53,7 +53,7 @@ package struct FileTree: Hashable, Sendable {
     return count < 0 ? nil : String(decoding: bytes[..<count], as: UTF8.self)
   }
 
-  /// Returns the sorted entry names of a host directory, or none if the path is not a directory.
+  /// Returns the sorted entry names of a host directory, or an empty array if the path is not a directory.
   package static func names(in real: String) -> [String] {
     ((try? FileManager.default.contentsOfDirectory(atPath: real)) ?? []).sorted()
   }

@@ -41,7 +41,7 @@ package struct ImageCache {
       ? .layout : CommandResolver.exists(path + "/.") ? .root : .archive
     // skopeo would truncate the path at the colon, and open a path that was not authorized.
     guard kind == .root || !path.utf8.contains(UInt8(ascii: ":")) else {
-      throw ProcessError(description: "found a colon in the path; expected a path without colons")
+      throw ProcessError(description: "found a colon in the image path; expected a path without colons")
     }
     if kind == .layout {
       do { try ConfinedPath("", below: path).rejectSymlinksRecursively() } catch {
@@ -113,14 +113,14 @@ package struct ImageCache {
     let configuration = try json(blob(manifest["config"]))
     let platform = ["os", "architecture"].map { configuration[$0]?.text ?? "" }.joined(separator: "/")
     guard platform == "linux/amd64" else {
-      throw ProcessError(description: "found platform \(quoted(platform)); expected linux/amd64")
+      throw ProcessError(description: "found image platform \(quoted(platform)); expected linux/amd64")
     }
     // umoci compares each layer of the manifest with its digest in the configuration, but does not notice missing ones.
     let layerCount = manifest["layers"]?.list?.count ?? 0
     let expectedCount = configuration["rootfs"]?["diff_ids"]?.list?.count ?? 0
     guard layerCount == expectedCount else {
       throw ProcessError(
-        description: "found a layer count of \(layerCount); expected \(expectedCount), as in the configuration"
+        description: "manifest layer count is \(layerCount); expected \(expectedCount), as in the image config"
       )
     }
     return try store(blob(manifest["config"])) {
@@ -155,7 +155,7 @@ package struct ImageCache {
       if !names.contains("manifest.json"),
         try tool("tar", "-tvf", source).split(separator: "\n").contains(where: { !"-d".contains($0.prefix(1)) })
       {
-        throw ProcessError(description: "found a link or special file; expected only files and directories")
+        throw ProcessError(description: "the archive has a link or special file; expected files or directories")
       }
       address = (names.contains("manifest.json") ? "docker-archive:" : "oci-archive:") + source
     }
@@ -177,8 +177,9 @@ package struct ImageCache {
 
   /// Stores an unpacked image in the cache, and returns its digest.
   ///
-  /// - Parameter unpack: creates `bundle/rootfs` in the work directory. Unpacking verifies the layers, so it runs
-  ///   even if the image is cached: a configuration alone must not grant access to another source's files.
+  /// - Parameter unpack: creates `bundle/rootfs` in the work directory. It runs even if the image is already
+  ///   cached, because unpacking verifies the layers. Otherwise, an image could gain access to another image's
+  ///   cached files just by copying its configuration.
   private func store(_ configuration: String, unpack: () throws -> Void) throws -> String {
     let digest = try hash(configuration)
     try unpack()

@@ -2,8 +2,8 @@ import CFaultlineVirtualTime
 import FaultlineStorage
 import Foundation
 
-/// A volume shared by several machines. Changes are visible immediately, as with containers that share a page
-/// cache.
+/// A volume shared by several machines. Each machine sees the others' changes immediately, like containers that
+/// share a page cache.
 package final class SharedVolume {
   fileprivate let name: String
   /// The volume's path in the volume store.
@@ -11,7 +11,7 @@ package final class SharedVolume {
   package let disk: HostedDisk
   /// Whether a program synced any file in the volume.
   var hasData = false
-  private var wasSpared = false
+  private var hasSkippedPowerLoss = false
   private var hasLostPower = false
 
   fileprivate init(_ source: String, _ disk: HostedDisk, at location: String) {
@@ -20,17 +20,18 @@ package final class SharedVolume {
     self.disk = disk
   }
 
-  /// Whether the volume had unsynced changes at a power loss, but was spared by every power loss so far.
-  fileprivate var isUntested: Bool { hasData && wasSpared && !hasLostPower }
+  /// Whether the volume's crash safety went untested. This happens if the volume had unsynced changes at a power
+  /// loss, but no power loss was ever applied to it because another machine was still using it.
+  fileprivate var isUntested: Bool { hasData && hasSkippedPowerLoss && !hasLostPower }
 
-  /// Handles a power loss on one of the volume's machines. Returns a description of each loss.
+  /// Handles a power loss on a machine that mounts the volume. Returns a description of each lost change.
   ///
   /// - Parameter isInUse: whether another machine that mounts the volume is still running. If so, the unsynced
   ///   changes are kept, because that machine may have read them.
   package func losePower(keeping survival: Survival, isInUse: Bool, mayLose: ((String) -> Bool)? = nil) -> [String]
   {
     guard !isInUse else {
-      wasSpared = wasSpared || disk.hasUnsyncedChanges
+      hasSkippedPowerLoss = hasSkippedPowerLoss || disk.hasUnsyncedChanges
       return []
     }
     hasLostPower = true
@@ -45,8 +46,8 @@ package final class SharedVolume {
 /// The volumes of a run that are stored outside the machines' root file systems: shared volumes and copies of
 /// read-only volumes.
 package final class RunVolumes {
-  /// The machine whose disk stores the volumes, created on first use. Unlike a host directory, that disk has the
-  /// same size and mount options everywhere, never reuses inode numbers, and is removed however the run ends.
+  /// The machine whose disk stores the volumes, created on first use. Unlike a host directory, its disk behaves
+  /// identically on every host, never reuses inode numbers, and is always removed when the run ends.
   package private(set) var store: VirtualMachine?
   private var shared: [String: SharedVolume] = [:]
   private var directories = 0

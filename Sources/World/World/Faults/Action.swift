@@ -5,9 +5,11 @@ import FaultlinePrimitives
 /// step; its duration serves as a timeout.
 package protocol Action: HostFault {
   var steps: [ActionStep] { get }
-  /// Whether the hosts run the whole sequence one host at a time, instead of running each step together.
+  /// Whether each host completes all steps of the action before the next host starts. If false, all hosts run each
+  /// step together.
   var isRolling: Bool { get }
-  /// Whether the fault stays active for its full duration, keeping stopped servers stopped.
+  /// Whether the fault stays active for its full duration. If so, any servers that it stopped remain stopped until
+  /// it ends.
   var lasts: Bool { get }
 }
 
@@ -46,9 +48,9 @@ package struct ServerStop: Hashable, Sendable {
 
 /// The input that tells a host to run one step of an action.
 package struct ActionCommand: AdministratorCommand {
-  /// The number of the fault occurrence that issued the command.
+  /// The ID of the fault occurrence that issued the command.
   package let number: UInt32
-  /// The first of the action's current target hosts.
+  /// The host that the command is about: the first host in the action's current batch of targets.
   package let subject: NodeID
   /// The task to run; nil cancels the running command with the same `number`.
   package let task: (any AdministratorCommand)?
@@ -68,7 +70,8 @@ struct ActionProgress: Hashable, Sendable {
   var resumesAt = Instant.zero
   /// Whether any host received a command. Even a failed command may have taken effect.
   var hasSentCommand = false
-  /// Whether the action was resumed and is waiting for the servers that it stopped earlier to stop again.
+  /// Whether a resumed action is waiting for servers to stop. Any servers that the action had stopped before it was
+  /// interrupted must be stopped again before it continues.
   var awaitsStop = false
 }
 
@@ -84,11 +87,12 @@ extension Action {
       }
     }
   }
-  /// Whether any step selects its own hosts, which may involve a random choice.
+  /// Whether any step has a host selector, which may involve a random choice.
   package var makesChoices: Bool { steps.contains { $0.hosts != nil } }
   package var preferredTriggers: [FaultTrigger.Event?] { [] }
 
-  /// Keeps the server stopped. This applies only to the hosts whose servers the action stopped.
+  /// Marks the host's server as stopped, so that it is not restarted. This is applied only to hosts on which the
+  /// action stopped the server.
   package func change(_ host: inout HostState) {
     for step in steps { if case .stop(let stop) = step.kind { host.stop = stop } }
   }
@@ -108,15 +112,16 @@ extension Action {
 }
 
 extension FaultRecord.Occurrence {
-  /// Whether no other fault was active at the same time. `all` includes this occurrence.
+  /// Returns true if this fault occurrence did not overlap in time with any other. `all` must list all occurrences,
+  /// including this one.
   func isAlone(among all: [Self]) -> Bool {
     all.count { $0.from <= until ?? .never && from <= $0.until ?? .never } == 1
   }
 }
 
 extension Recording {
-  /// One error message per fault with an action that never succeeded. A repeating fault is exempt if another fault
-  /// was active during every attempt.
+  /// An error message for each fault whose operator action never succeeded. A repeating fault is omitted if every
+  /// attempt overlapped with another fault, because that other fault may have caused the failures.
   package var failedActions: [String] {
     let all = faults.flatMap(\.occurrences)
     return faults.compactMap { fault in

@@ -7,9 +7,9 @@ import FaultlinePrimitives
 /// The state of a host or link is always derived from the currently active faults, so a fault has nothing to undo
 /// when it ends. To add a kind, define a type in its own file and list it in `FaultContext.kinds`.
 package protocol Fault: Hashable, Sendable {
-  /// The key in scenarios, such as `crash`.
+  /// The scenario key that selects this kind of fault, such as `crash`.
   static var key: String { get }
-  /// The initial value that `keys` are parsed into.
+  /// A default instance of the fault. Parsing starts from this instance and applies the values of `keys` to it.
   static var blank: Self { get }
   /// Returns the fault's main scenario key, followed by its optional sibling keys.
   static func keys(_ context: FaultContext) -> [Key<Self>]
@@ -18,7 +18,7 @@ package protocol Fault: Hashable, Sendable {
   /// Rejects a duration that is too short for the fault.
   func check(lasting length: Nanoseconds, _ field: Field, _ context: FaultContext) throws(ScenarioError)
 
-  /// The description in reports, such as `crash leader`.
+  /// Returns the fault's display name for reports, such as `crash leader`.
   func name(_ hosts: Hosts) -> String
   /// Whether reports show all settings of the fault instead of its name.
   static var showsSettings: Bool { get }
@@ -26,12 +26,14 @@ package protocol Fault: Hashable, Sendable {
   var instantName: String? { get }
   /// Whether the fault makes random choices other than selecting its hosts.
   var makesChoices: Bool { get }
-  /// The triggers from which a repeating fault on a real program picks at random. A nil element means no trigger.
+  /// The candidate triggers when this fault is injected repeatedly into a real program. Each occurrence picks one
+  /// at random; a nil element means no trigger.
   var preferredTriggers: [FaultTrigger.Event?] { get }
 
   /// Returns a copy with each selector transformed, or nil if the transform returns nil for a required selector.
   func mapSelectors(_ transform: (Selector) -> Selector?) -> Self?
-  /// Returns a copy with the hosts listed outside of selectors transformed, or nil if too few hosts remain.
+  /// Returns a copy with `transform` applied to each host that the fault lists directly, without a selector.
+  /// Returns nil if too few hosts remain.
   func mapNamedHosts(_ transform: (NodeID) -> NodeID?) -> Self?
   /// Finds the hosts or links that the fault affects now; nil if there are none.
   func resolved(by targets: TargetResolver) -> ResolvedFault?
@@ -42,13 +44,13 @@ package protocol Fault: Hashable, Sendable {
   func endPhase<P, J>(of fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P
   func change(_ host: inout HostState)
   func change(_ link: inout LinkProfile)
-  /// Whether the fault's link changes are applied after those of other faults, regardless of start order.
+  /// Whether the fault modifies link profiles after all other faults, regardless of which fault began first.
   var changesLast: Bool { get }
   /// Whether the fault drops or holds the messages on its links; nil if it only changes the link profile.
   var cut: LinkCut? { get }
   /// A bit mask of the message kinds that the fault affects.
   var messageKinds: UInt16 { get }
-  /// Whether the fault affects only the processes running when it begins, and not their later incarnations.
+  /// Whether the fault stops affecting a process once that process restarts.
   var endsWithProcess: Bool { get }
   /// The effects that are attributed to the fault if they occur on its hosts while it is active.
   var effects: [FaultRecord.Effect] { get }
@@ -159,8 +161,8 @@ package struct ResolvedFault {
     return map(fault)
   }
 
-  /// Returns a copy with each host transformed, dropping hosts that map to nil. Returns nil if no host or partition
-  /// remains.
+  /// Returns a copy of the action with each host replaced by the result of `transform`, dropping hosts that map to
+  /// nil. Returns nil if that leaves the action with no host to target or nothing to partition.
   package func mapHosts(_ transform: (NodeID) -> NodeID?) -> FaultAction? {
     func map<F: Fault>(_ fault: F) -> FaultAction? { fault.mapNamedHosts(transform).map { FaultAction($0) } }
     return map(fault)?.mapSelectors { selector in
@@ -170,7 +172,8 @@ package struct ResolvedFault {
     }
   }
 
-  /// The explicit hosts of each selector; empty for a selector that is resolved when the fault begins.
+  /// The hosts that each of the fault's selectors lists explicitly. The list is empty for a dynamic selector, such
+  /// as `leader`.
   package var sides: [[NodeID]] {
     var sides: [[NodeID]] = []
     _ = mapSelectors { selector in
@@ -180,7 +183,8 @@ package struct ResolvedFault {
     return sides
   }
 
-  /// The candidates for shrinking this action. Each omits one host from a selector that lists several.
+  /// The smaller variants of this fault to try when shrinking. Each variant omits one host from a multi-host
+  /// selector.
   package var smaller: [FaultAction] {
     sides.enumerated().flatMap { side, hosts -> [FaultAction] in
       guard hosts.count > 1 else { return [] }

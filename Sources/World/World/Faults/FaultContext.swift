@@ -4,8 +4,8 @@ import FaultlinePrimitives
 /// The context for parsing a fault: the hosts, links and resources that it may change, and its allowed time range.
 package struct FaultContext: Sendable {
   package let hosts: Hosts
-  /// The profiles of the links that a fault may change. Only `LinkFault` may depend on them, because sweeps reuse
-  /// all other parsed faults.
+  /// The profiles of the links that a fault may change. Only `LinkFault` may use these profiles during parsing,
+  /// because a sweep reuses all other parsed faults even if the profiles differ.
   package let links: [LinkProfile]
   package let resources: ResourceProfile
   package let span: FaultSpan

@@ -9,7 +9,7 @@ package struct HostState: Hashable, Sendable {
   /// The processing time per input; nil if processing is instantaneous.
   package var service: Distribution?
   package var disk = DiskProfile.standard
-  /// The drift of both clocks, in parts per million. `slew` is the wall clock's additional drift.
+  /// The drift of the monotonic and wall clocks, in parts per million. `slew` is the wall clock's additional drift.
   package var drift: Int64 = 0
   package var slew: Int64 = 0
   package var clocksAreFrozen = false
@@ -17,13 +17,13 @@ package struct HostState: Hashable, Sendable {
   package var load: UInt64 = 0
   /// The memory that the process leaks, in bytes per second.
   package var leak: UInt64 = 0
-  /// The false CPU and memory utilization reported to the process, in parts per million; nil reports the true
-  /// value.
+  /// The incorrect CPU and memory utilization that a sensor fault reports to the process, in parts per million. If
+  /// a value is nil, the process sees the actual utilization.
   package var reportedCPU, reportedMemory: UInt64?
-  /// Whether the threads that a fault suspended in a real program stay suspended.
+  /// Whether a fault is keeping threads of a real program suspended.
   package var holdsThreads = false
   package var callErrors: [CallError] = []
-  /// The way to stop a real server; nil if the server should run.
+  /// The signal and grace period with which to stop a real server; nil if the server should keep running.
   package var stop: ServerStop?
   package var isAbsent = false
 
@@ -40,8 +40,8 @@ package struct ActiveFault: Hashable, Sendable {
   package let choiceKey: PlannedFault.ChoiceKey
   package let action: FaultAction
   package internal(set) var hosts: [NodeID]
-  /// The affected incarnation of each host's process, or `none` if it was down when the fault began. Empty unless
-  /// the fault ends with the process.
+  /// For each host, the process incarnation that the fault affects, or `none` if the process was down when the
+  /// fault began. Empty unless the fault's `endsWithProcess` is true.
   var incarnations: [UInt32]
   package internal(set) var links: LinkPattern?
   /// The number of completed phases of a multi-phase fault.
@@ -51,7 +51,7 @@ package struct ActiveFault: Hashable, Sendable {
   var rolling: RollingRestart.Progress?
   /// The progress of a multi-step action; nil for other faults and after the last step.
   var progress: ActionProgress?
-  /// The effects attributed to the fault, as a bit mask indexed by raw value.
+  /// The kinds of effects attributed to the fault, as a bit mask with one bit for each effect's raw value.
   let effects: UInt64
 
   static let none = UInt32.max
@@ -96,14 +96,15 @@ package struct ActiveFault: Hashable, Sendable {
   /// The time before which no new fault may begin.
   var stoppedUntil = Instant.zero
   private var nextNumber: UInt32 = 0
-  /// The last fault that was credited with an effect on a link; -1 for none. Used by the `EventTrace`.
+  /// The index of the last fault to which a link effect was attributed; -1 if there is none. Used by `EventTrace`.
   @usableFromInline var lastCredited: Int32 = -1
   /// The number of times each fault began, including attempts that found no target.
   var begun: [UInt64]
   @usableFromInline var unreadClocks: ContiguousArray<UnreadClock> = []
-  /// For each fault, the hosts whose disks it damaged and the hosts that the disk budget protected.
+  /// For each fault, the hosts whose disks it damaged and the hosts that `DiskBudget` exempted from damage.
   var disks: [(damaged: Set<NodeID>, spared: Set<NodeID>)]
-  /// The hosts of real programs whose files were damaged. The simulator cannot tell whether they were repaired.
+  /// The hosts on which a fault corrupted a real program's files. The simulator cannot tell whether the files were
+  /// repaired.
   var damagedHosts: Set<Int> = []
 
   init(_ planned: [PlannedFault]) {
@@ -115,7 +116,7 @@ package struct ActiveFault: Hashable, Sendable {
     }
   }
 
-  /// Allocates a number for a new fault occurrence.
+  /// Allocates a unique ID for a new fault occurrence.
   mutating func takeNumber() -> UInt32 {
     nextNumber += 1
     return nextNumber - 1
@@ -127,7 +128,7 @@ package struct ActiveFault: Hashable, Sendable {
       || armed.contains { $0.fault.fault == fault }
   }
 
-  /// Drops and counts the waiting faults that did not find a target in time.
+  /// Drops the waiting faults for which `isOver` returns true, and records that they found no target in time.
   mutating func dropWaiting(where isOver: (Waiting) -> Bool) {
     for fault in waiting where isOver(fault) { records[fault.fault].withoutTarget += 1 }
     waiting.removeAll(where: isOver)
@@ -174,8 +175,9 @@ package struct ActiveFault: Hashable, Sendable {
   }
 }
 
-/// Attributes effects to faults. Some effects appear late or never: a changed clock that no program reads, a lost
-/// sync that no crash reveals, or damage that the disk budget prevented.
+/// Attributes observed effects to the faults that caused them. A fault may take effect late or not at all. For
+/// example, a clock change matters only once a program reads the clock, a lost sync matters only after a crash, and
+/// the disk budget may prevent damage entirely.
 extension FaultTracker {
   /// A clock that a fault changed and that the host's program has not used since.
   @usableFromInline typealias UnreadClock = (host: NodeID, fault: Int32, affectsTimers: Bool)
@@ -187,14 +189,14 @@ extension FaultTracker {
 
   // MARK: Hosts
 
-  /// Credits every active fault on this host that causes this effect.
+  /// Attributes `effect` to every active fault on `host` that can cause it.
   @usableFromInline mutating func credit(_ effect: FaultRecord.Effect, on host: NodeID, incarnation: UInt32) {
     for each in active where each.causes(effect) && each.acts(on: host, incarnation: incarnation) {
       credit(effect, fault: Int32(each.index))
     }
   }
 
-  /// Credits every active fault that leaks memory on this host with the bytes that it leaked during `time`.
+  /// Records, for each active memory leak fault on `host`, the number of bytes that it leaked during `time`.
   @usableFromInline mutating func creditLeaks(of host: NodeID, over time: Nanoseconds) {
     for each in active where each.causes(.memoryLeaked) && each.hosts.contains(host) {
       var state = HostState()
@@ -205,8 +207,9 @@ extension FaultTracker {
 
   // MARK: Links
 
-  /// Credits the faults that affect a message on this link. Only the first cut or hold is credited, because further
-  /// ones have no effect. All filter and corruption faults are credited.
+  /// Attributes an effect on a message to the faults that are active on the message's link. If several partitions
+  /// apply, only the first is credited, because the others make no difference. Every matching message filter or
+  /// corruption fault is credited.
   mutating func credit(_ effect: FaultRecord.Effect, from: NodeID, to: NodeID, kind: UInt8 = 0) {
     for each in active {
       let fault = each.action.fault
@@ -219,8 +222,8 @@ extension FaultTracker {
     }
   }
 
-  /// Credits every active fault that changes the behavior of this link for this kind of message. A fault that only
-  /// changes the loss rate is credited only with messages that are lost (`isLost`).
+  /// Increments the affected-message count of each active fault that changes how the link treats messages of this
+  /// kind. If a fault changes only the loss rate, its count is incremented only if `isLost` is true.
   @usableFromInline mutating func creditChanges(
     from: NodeID, to: NodeID, kind: UInt8, isLost: Bool = false, _ network: NetworkPlan
   ) {
@@ -242,7 +245,8 @@ extension FaultTracker {
 
   // MARK: Disks
 
-  /// The last active fault that causes this effect on the host's disk; -1 if the plan's own settings cause it.
+  /// Returns the index of the most recent active fault that causes `effect` on the host's disk, or -1 if the disk's
+  /// base settings cause it.
   func source(of effect: FaultRecord.Effect, on host: NodeID) -> Int32 {
     active.last { $0.causes(effect) && $0.hosts.contains(host) }.map { Int32($0.index) } ?? -1
   }
@@ -274,7 +278,8 @@ extension FaultTracker {
     unreadClocks += hosts.map { ($0, Int32(fault), affectsTimers) }
   }
 
-  /// Credits the faults that changed a clock used by the step that just ran on `host`.
+  /// Records that a step just ran on `host`. If the step read a clock that faults have changed, attributes one
+  /// clock read to each of those faults.
   @usableFromInline mutating func noteStep(on host: NodeID, readsWall: Bool) {
     func isRead(_ clock: UnreadClock) -> Bool { clock.host == host && (readsWall || clock.affectsTimers) }
     guard unreadClocks.contains(where: isRead) else { return }
@@ -282,8 +287,8 @@ extension FaultTracker {
     unreadClocks.removeAll(where: isRead)
   }
 
-  /// Records that a clock fault no longer affects timers. The wall clock keeps its offset, so reading it is still
-  /// credited.
+  /// Records that a clock fault no longer affects timers. The wall clock keeps its offset, so a later read still
+  /// counts as an effect of the fault.
   mutating func endClockChange(by fault: Int) {
     for position in unreadClocks.indices where unreadClocks[position].fault == fault {
       unreadClocks[position].affectsTimers = false

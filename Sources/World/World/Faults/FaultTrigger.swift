@@ -3,12 +3,12 @@ import FaultlinePrimitives
 
 /// An event in a real program that starts a fault, such as "before the third rename on n2".
 package struct FaultTrigger: Hashable, Sendable {
-  /// A category of system call. All except `send` operate on a disk file. The case order must match the native
-  /// host's.
+  /// A category of system call. All categories except `send` operate on a file on disk. The order of the cases must
+  /// match the corresponding C enum in `CVirtualTime`.
   package enum Call: String, CaseIterable, Sendable {
     case write, truncate, sync, create, rename, remove, read, send
 
-    /// The calls that affect the disk state after a power loss.
+    /// The system calls that can change what a disk would contain after a power loss.
     package static let changes: [Call] = [.write, .truncate, .sync, .create, .rename, .remove]
   }
 
@@ -21,14 +21,15 @@ package struct FaultTrigger: Hashable, Sendable {
     case function(String)
   }
 
-  /// The nodes to watch. Their events share one counter.
+  /// The nodes to watch for the event. Matching events on all of these nodes count toward `nth`.
   package var nodes: [NodeID]
   package var event: Event
   /// A glob pattern for the file's path or name; nil matches any file.
   package var path: String?
-  /// Whether an event counts only while the node has unsynced changes.
+  /// Whether the trigger ignores events unless the node has unsynced file changes.
   package var needsUnsynced = false
-  /// The 1-based number of the matching event that fires the trigger, counted across restarts.
+  /// Which matching event fires the trigger: 1 for the first, 2 for the second, and so on. The count continues
+  /// across restarts.
   package var nth: Int
   /// The maximum time to wait for the trigger; nil waits until the end of the run.
   package var timeout: Nanoseconds?
@@ -61,31 +62,38 @@ package struct FaultTrigger: Hashable, Sendable {
     Section("The event in a real program that triggers the fault.", FaultTrigger(.before([]), on: [])) {
       Key(
         "nodes", \.nodes, .nodes(hosts.nodes),
-        "The nodes to watch. If the fault targets `random`, it affects the node that fired the trigger."
+        "The nodes to watch for the event. A fault that targets `random` affects the node where it occurs."
       ).otherwise("the fault's hosts, or all nodes")
       Key<FaultTrigger>(
         "before", .calls,
-        "Fires before a system call: one or more of `write`, `truncate`, `sync`, `create`, `rename`, `remove`, `read` and `send`.",
+        "The system calls before which the fault is triggered: one or more of `write`, `truncate`, `sync`, "
+          + "`create`, `rename`, `remove`, `read` and `send`.",
         get: { if case .before(let calls) = $0.event, !calls.isEmpty { calls } else { nil } },
         set: { $0.event = .before($1) })
       Key<FaultTrigger>(
-        "after", .calls, "Fires immediately after a system call. Accepts the same values as `before`.",
+        "after", .calls, "The system calls after which the fault is triggered. See `before` for the values.",
         get: { if case .after(let calls) = $0.event { calls } else { nil } }, set: { $0.event = .after($1) })
       Key<FaultTrigger>(
-        "line", .text, "Fires after an output line that matches this regular expression.",
+        "line", .text, "A regular expression for the line of program output that triggers the fault.",
         get: { if case .line(let pattern) = $0.event { pattern } else { nil } }, set: { $0.event = .line($1) })
       Key<FaultTrigger>(
         "function", .text,
-        "Fires on entry to the function with this name in an executable or shared library.",
+        "The name of a function, in an executable or shared library, that triggers the fault when called.",
         get: { if case .function(let name) = $0.event { name } else { nil } }, set: { $0.event = .function($1) })
       Key(
-        "path", \.path, .text, "Counts only calls on files whose path or name matches this glob, such as `*.wal`.")
-      Key("unsynced", \.needsUnsynced, .flag, "Whether an event counts only while the node has unsynced changes.")
-        .written { $0.needsUnsynced }
-      Key("nth", \.nth, .integer(1...1_000_000_000), "Fires on the nth matching event, counted from `at`.")
+        "path", \.path, .text,
+        "The files on which a system call triggers the fault, as a glob for the path or name, such as `*.wal`.")
+      Key(
+        "unsynced", \.needsUnsynced, .flag,
+        "Whether the trigger ignores events unless the node has unsynced file changes."
+      )
+      .written { $0.needsUnsynced }
+      Key(
+        "nth", \.nth, .integer(1...1_000_000_000),
+        "Which matching event triggers the fault: 1 is the first event after the fault's `at` time.")
       Key(
         "within", \.timeout, .positiveDuration,
-        "The fault is skipped if the trigger does not fire within this time after `at`.")
+        "How long to wait for the trigger after the fault's `at` time. On timeout, the fault is skipped.")
     } check: { trigger, fields throws(ScenarioError) in
       _ = try fields.exactlyOne(of: ["before", "after", "line", "function"])
       switch trigger.event {

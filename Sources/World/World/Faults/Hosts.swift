@@ -4,13 +4,13 @@ import FaultlinePrimitives
 /// The properties of a program that the scenario parser depends on.
 package struct ProgramTraits: Equatable, Sendable {
   package let name: String
-  /// The selector keywords that match nodes by tag.
+  /// The program's roles, such as `leader`. A scenario uses a role's keyword to select the nodes that have its tag.
   package let roles: [Role]
-  /// The role keywords that only other programs support.
+  /// The role keywords, such as `leader`, that other programs support but this program does not.
   package let otherRoles: [String]
   /// The names of the message kinds, indexed by kind.
   package let messageKinds: [String]
-  /// The purposes for which the program's processes choose random durations.
+  /// The `Purpose` labels of the random choices with which the program's processes pick a duration.
   package let lengths: [Purpose]
   /// Whether the nodes consume simulated CPU time and memory.
   package let usesResources: Bool
@@ -20,7 +20,8 @@ package struct ProgramTraits: Equatable, Sendable {
   package struct Role: Hashable, Sendable {
     package let word: String
     package let tag: String
-    /// Whether the keyword selects all nodes with the tag, instead of only the one with the highest epoch.
+    /// Whether the role selects every node that has its tag. If false, it selects only the tagged node with the
+    /// highest epoch, such as the leader of the latest term.
     package let selectsAll: Bool
 
     package init(_ word: String, tag: String, selectsAll: Bool = false) {
@@ -61,7 +62,7 @@ package struct Hosts: Equatable, Sendable {
   package let clients: Int
   /// The names of the hosts that are neither nodes nor clients.
   package let services: [String]
-  /// The hosts that run only the companion. They come last in `services`.
+  /// The names of the hosts that run only the companion simulation. They come last in `services`.
   package let companions: [String]
   package let program: ProgramTraits
   /// The names of the program's variants. Every node starts with the first variant.
@@ -161,7 +162,8 @@ extension CanonicalYAML {
 }
 
 extension Format where Value == [NodeID] {
-  /// A list of node names, stored as sorted IDs. If `expected` is set, the value must be a non-empty list.
+  /// Returns the format of a list of node names, which are parsed into sorted node IDs. If `expected` is not nil,
+  /// an empty list is rejected, and the error message uses `expected` to describe a valid value.
   package static func nodes(_ names: [String], atLeastOne expected: String? = nil) -> Format {
     Format(
       read: { field throws(ScenarioError) in

@@ -7,8 +7,8 @@ package struct InterruptedAction: Sendable {
   /// The state of the action when it failed.
   let fault: ActiveFault
   let progress: ActionProgress
-  /// Whether the action has several steps and the remaining ones do more than restart a server. Stopped servers
-  /// restart automatically when the action ends.
+  /// Whether the action can be resumed. Only multi-step actions can. An action is not resumed if its remaining
+  /// steps would only restart a server, because stopped servers restart automatically when the action ends.
   let isResumable: Bool
   /// The failure message, such as `“steps on n1” failed on n2: it is down`.
   package let sentence: String

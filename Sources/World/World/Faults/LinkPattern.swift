@@ -1,14 +1,15 @@
 import FaultlinePrimitives
 
-/// The set of directed links that a fault affects, encoded as a rule and one mark per host to avoid per-link
-/// storage.
+/// The set of directed links that a fault affects. To avoid per-link storage, each host has an integer in `marks`,
+/// and a rule matches links by comparing the integers of their two hosts.
 package struct LinkPattern: Hashable, Sendable {
   enum Rule: UInt64, Hashable, Sendable {
-    /// Matches links between hosts with different non-negative marks.
+    /// Matches links between hosts in different groups. `marks` holds each host's group number, or -1 for no group.
     case apart
-    /// Matches links from hosts with mark bit 0 set to other hosts with mark bit 1 set.
+    /// Matches links from senders to receivers. In `marks`, bit 0 flags a sender and bit 1 flags a receiver.
     case directed
-    /// Matches links between hosts whose non-negative marks are not adjacent in a ring.
+    /// Matches links between hosts that are not neighbors in a ring. `marks` holds each host's ring position, or -1
+    /// if the host is not in the ring.
     case notRingNeighbors
   }
 
@@ -16,7 +17,7 @@ package struct LinkPattern: Hashable, Sendable {
   let marks: [Int32]
   /// The number of hosts in the ring.
   let size: Int32
-  /// Optional per-host flags. Links between two flagged hosts are exempt from the fault.
+  /// Per-host exemption flags; nil if no host is exempt. The fault does not affect links between two exempt hosts.
   var spared: ContiguousArray<Bool>?
 
   fileprivate init(_ rule: Rule, marks: [Int32], size: Int = 0) {
@@ -46,7 +47,8 @@ package struct LinkPattern: Hashable, Sendable {
     marks.indices.filter { belongs(marks[$0]) }.map { NodeID(UInt32($0)) }
   }
 
-  /// The partition shape that selects these links, with hosts instead of selectors.
+  /// The partition shape that is equivalent to this link pattern. It names specific hosts instead of using
+  /// selectors.
   var shape: PartitionShape {
     switch rule {
     case .apart:

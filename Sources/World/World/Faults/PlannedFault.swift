@@ -19,15 +19,15 @@ extension Distribution {
     case repeating(Nemesis)
   }
 
-  /// A repeating schedule that injects a weighted random branch at intervals sampled from `every`, within
-  /// `from..<to`.
+  /// A schedule that injects faults repeatedly during `from..<to`. At intervals sampled from `every`, it picks one
+  /// of `branches` at random, according to their weights.
   package struct Nemesis: Hashable, Sendable {
     package var every: Distribution
     package var from: Instant
     package var to: Instant
     package var branches: [Branch]
-    /// Whether each seed disables a random subset of the branches (swarm testing), so that the rest run without
-    /// interference.
+    /// Whether each seed disables a random subset of `branches` (swarm testing). This exposes bugs that appear only
+    /// when certain other faults are absent.
     package var swarms: Bool
     /// Whether an occurrence is skipped while an earlier one is still active or waiting for a target.
     package var oneAtATime: Bool
@@ -48,9 +48,9 @@ extension Distribution {
   package struct Branch: Hashable, Sendable {
     package var action: FaultAction
     package var length: Distribution
-    /// The branch's maximum duration.
+    /// The maximum duration of the fault that this branch injects.
     package var duration: Nanoseconds { length.limit }
-    /// The branch's relative probability; at least 1.
+    /// The relative probability that this branch is chosen; at least 1.
     package var weight: UInt64
 
     package init(action: FaultAction, duration: Nanoseconds, weight: UInt64 = 1) {
@@ -60,7 +60,8 @@ extension Distribution {
     }
   }
 
-  /// The key of a fault occurrence's random choices. Occurrences with equal keys make the same choices.
+  /// The key from which the random choices for one occurrence of a fault are derived. Occurrences with equal keys
+  /// make the same choices.
   @usableFromInline package struct ChoiceKey: Hashable, Sendable {
     package var fault: UInt32
     package var number: UInt32
@@ -72,13 +73,14 @@ extension Distribution {
   }
 
   package var id: UInt32
-  /// The choice key of the occurrence that this fault reproduces, if it was extracted from another fault.
+  /// If this fault replays one occurrence of another fault, the key that identifies the random choices of that
+  /// occurrence; otherwise nil.
   package var choiceKey: ChoiceKey?
   /// The name in reports, such as `partition leader→others at 10s`.
   package var name: String
   package var schedule: Schedule { didSet { length = nil } }
-  /// The duration distribution of a one-time fault; nil if the duration is fixed. `schedule` holds the latest
-  /// possible end.
+  /// The distribution from which a one-time fault's duration is drawn, or nil if the duration is fixed. With a
+  /// random duration, the end time in `schedule` is only an upper bound.
   package var length: Distribution?
   /// The trigger of a one-time fault. It is armed at the scheduled time, and the fault's duration starts when it
   /// fires.
@@ -105,7 +107,7 @@ extension Distribution {
     return fault
   }
 
-  /// The fault's actions, one per branch.
+  /// The actions that the fault can inject. A repeating fault has one action per branch.
   package var actions: [FaultAction] {
     switch schedule {
     case .once(_, _, let action): [action]

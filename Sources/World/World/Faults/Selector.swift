@@ -5,7 +5,7 @@ import FaultlinePrimitives
 package enum Selector: Hashable, Sendable {
   /// An explicit list of nodes or clients.
   case hosts([NodeID])
-  /// The live node that carries the tag at the highest epoch.
+  /// The running node that reports the given status tag. If several do, the one with the highest epoch is selected.
   case tagged(String)
   /// Every live node that carries the tag.
   case allTagged(String)
@@ -16,10 +16,10 @@ package enum Selector: Hashable, Sendable {
   case majority
   /// A random minority of ⌊(n − 1)/2⌋ nodes.
   case minority
-  /// A random number of random nodes, from one to ⌊(n − 1)/2⌋, so that the others still form a quorum.
+  /// Between one and ⌊(n − 1)/2⌋ randomly chosen nodes, so that the remaining nodes still form a quorum.
   case some
   case all
-  /// Every node that the opposite side of the fault does not select.
+  /// In a fault with `from` and `to` selectors, every node that the other selector does not match.
   case others
   case clients
   /// The nodes of a zone or a rack.
@@ -46,11 +46,12 @@ package enum DomainChoice: Hashable, Sendable {
   case number(Int)
   /// A random zone or rack that has a live node.
   case random
-  /// The zone or rack of the live node that has the tag at the highest epoch.
+  /// The zone or rack of the live node with the given tag. If several nodes have the tag, the one with the highest
+  /// epoch is used.
   case ofTagged(String)
 }
 
-/// The nodes of each zone and each rack. A node may belong to none.
+/// The nodes in each zone and each rack. A node does not have to belong to a zone or rack.
 @usableFromInline package struct FailureDomains: Hashable, Sendable {
   package var zones: [[NodeID]]
   package var racks: [[NodeID]]
@@ -195,7 +196,7 @@ extension Hosts {
 
   // MARK: Descriptions
 
-  /// Describes a selector in reports.
+  /// Returns a selector's display name for reports.
   package func name(_ selector: Selector) -> String {
     switch selector {
     case .hosts(let members): name(members)

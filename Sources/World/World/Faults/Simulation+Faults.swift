@@ -71,7 +71,7 @@ extension Simulation {
     queue.push(.faultEnds(fault.number), at: fault.until)
   }
 
-  /// Picks a weighted random branch from those enabled for this seed.
+  /// Picks one of a repeating fault's enabled branches at random, according to their weights.
   private func branch(of nemesis: PlannedFault.Nemesis, _ fault: UInt32, _ occurrence: UInt32) -> Int {
     let weights = nemesis.branches.indices.map { uses($0, of: nemesis, fault) ? nemesis.branches[$0].weight : 0 }
     var remaining = choices.choose(
@@ -83,8 +83,8 @@ extension Simulation {
     preconditionFailure("the random value must be less than the total weight")
   }
 
-  /// Whether this seed enables a branch. With `swarms`, one random branch is always enabled, and each other with
-  /// probability 1/2.
+  /// Whether a branch of a repeating fault is enabled in this run. With swarm testing, one randomly chosen branch
+  /// is always enabled, and every other branch is enabled with probability 1/2.
   private func uses(_ branch: Int, of nemesis: PlannedFault.Nemesis, _ fault: UInt32) -> Bool {
     guard nemesis.swarms else { return true }
     let certain = choices.choose(.swarm, Entities(UInt64(fault)), 0, below: UInt64(nemesis.branches.count))
@@ -259,7 +259,7 @@ extension Simulation {
 
   // MARK: Crashes
 
-  /// Crashes the process if it is up, and credits the fault with the effects.
+  /// Crashes the host's process if it is up, and attributes the crash and any data loss to `fault`.
   mutating func crash(_ host: NodeID, by fault: ActiveFault, losesPower: Bool = false) {
     let index = host.index
     guard processes[index].state != .down else { return }

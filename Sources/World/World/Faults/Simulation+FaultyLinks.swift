@@ -1,7 +1,7 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// Handles messages on cut or held links.
+/// Handles messages on partitioned links, which either drop messages or hold them until the partition ends.
 extension Simulation {
   /// Applies partitions to an outgoing message. Returns false if the message is dropped or held.
   @usableFromInline mutating func passesPartitions(_ delivery: Delivery<P.Message>, kind: UInt8) -> Bool {
@@ -35,7 +35,7 @@ extension Simulation {
     heldDeliveries.append((delivery, wasInFlight, incarnation))
   }
 
-  /// Releases the messages on links that are no longer held, in their original order.
+  /// Delivers, in their original order, the messages that were buffered by partitions that have since ended.
   mutating func releaseHeldDeliveries() {
     guard heldDeliveries.contains(where: { !links.links[Int($0.delivery.link)].isHeld }) else { return }
     var held = ContiguousArray<HeldDelivery<P.Message>>()

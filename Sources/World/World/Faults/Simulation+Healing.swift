@@ -1,7 +1,7 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// How the cluster heals after the faults.
+/// Specifies whether all nodes or only a subset recover when fault injection ends.
 @usableFromInline package enum Healing: Hashable, Sendable {
   /// Each fault ends at its scheduled time.
   case all
@@ -10,9 +10,10 @@ import FaultlinePrimitives
   case core(at: Instant)
 }
 
-/// Heals a core subset of the nodes while the others keep their faults.
+/// Heals a subset of the nodes, called the core, while the remaining nodes stay faulty.
 extension Simulation {
-  /// Whether it is time for the core to heal. From then on, faults no longer end individually.
+  /// Whether the run heals only a core subset of the nodes (`Healing.core`) and the time to do so has come. From
+  /// then on, faults no longer end at their scheduled times.
   var healsCore: Bool {
     if case .core(let moment) = plan.healing { now >= moment } else { false }
   }
@@ -37,8 +38,8 @@ extension Simulation {
     releaseStalledSyncs()
   }
 
-  /// Chooses the core: all clients and a random number of nodes. If possible, it includes a majority of nodes
-  /// without data loss, because otherwise no leader could be elected.
+  /// Chooses the hosts to heal: all clients and a random subset of the nodes. If possible, the subset contains
+  /// enough nodes with intact data to form a majority, so that a leader can be elected.
   private func drawCore() -> ContiguousArray<Bool> {
     let majority = plan.nodes / 2 + 1
     let maximum = max(majority, plan.nodes - 1)
@@ -49,7 +50,8 @@ extension Simulation {
     return ContiguousArray(processes.indices.map { $0 >= plan.nodes || members.contains($0) })
   }
 
-  /// Removes the core's hosts, and the links between them, from a fault. The fault ends if no other hosts remain.
+  /// Exempts the healed hosts, and the links between them, from an active fault. The fault ends if it affects no
+  /// other host.
   private mutating func releaseCore(fromFaultAt position: Int) {
     let fault = faults.active[position]
     advanceLeaks(of: fault)

@@ -1,9 +1,9 @@
 import FaultlineNode
 import FaultlinePrimitives
 
-/// Handles faults that are triggered by an event in a real program. The operating system halts the program at the
-/// trigger, and the fault begins right after that step: the step's packets are sent, but nothing else happens
-/// first.
+/// Handles faults that are triggered by an event in a real program. The simulated operating system halts the
+/// program at the event, which ends the current step. The packets from that step are sent, and then the fault
+/// begins before anything else happens.
 extension Simulation {
   /// Arms a fault so that it begins when its trigger fires.
   mutating func arm(_ fault: FaultTracker.Waiting, at trigger: FaultTrigger) {
@@ -11,9 +11,10 @@ extension Simulation {
     plan.system?.watch(trigger, for: fault.number)
   }
 
-  /// Arms most occurrences of a repeating fault on one of the next system calls, because a random time never falls
-  /// between two consecutive calls. If the trigger does not fire within the minimum interval, the fault begins
-  /// anyway. Returns false if no trigger was armed.
+  /// Tries to defer one occurrence of a repeating fault by arming a trigger on a randomly chosen upcoming system
+  /// call. Without a trigger, a fault at a random time would never strike between two back-to-back calls. If the
+  /// trigger does not fire within the fault's minimum interval, the fault begins anyway. Returns false if no
+  /// trigger was armed.
   mutating func armAtRandom(_ fault: FaultTracker.Waiting, of nemesis: PlannedFault.Nemesis) -> Bool {
     let events = fault.action.fault.preferredTriggers
     guard hasSystem, !events.isEmpty, let found = fault.action.fault.resolved(by: targets(fault.choiceKey)) else {
@@ -32,8 +33,9 @@ extension Simulation {
     return true
   }
 
-  /// Randomly arms an extra occurrence of a repeating fault that crashes a real program during startup, or cuts its
-  /// power right after a disk failure. Both windows are too short to hit with a random time.
+  /// Randomly schedules an extra occurrence of a repeating fault: either a crash during a real program's startup,
+  /// or a power loss right after a disk failure. These windows are so short that a randomly timed fault would
+  /// rarely hit them.
   ///
   /// - Parameter ended: the occurrence that just ended; nil at the start of the run.
   mutating func armFollowUp(of index: Int, after ended: ActiveFault?) {

@@ -5,7 +5,7 @@ import FaultlineStorage
 /// Resolves selectors against the current cluster state. Random choices are keyed by the fault, its occurrence and
 /// the selector's `Role`.
 package struct TargetResolver {
-  /// The nodes, followed by the clients and the services.
+  /// The current state of each process: nodes first, then clients, then services.
   let processes: [(isUp: Bool, status: Status)]
   let nodes: Int
   let clients: Int
@@ -20,8 +20,11 @@ package struct TargetResolver {
 
   package enum Role: UInt64 { case first, second, shape }
 
-  /// Returns the hosts that `selector` currently matches, or nil if there are none. Nodes in `other` are excluded
-  /// from `others` and from random picks for the second side. Hosts in `avoided` are never picked at random.
+  /// Returns the hosts that `selector` currently matches, or nil if there are none.
+  ///
+  /// `other` holds the nodes at the opposite end of a link fault. They are excluded from the `others` selector and,
+  /// unless `role` is `first`, from the `random` and `several` selectors. Hosts in `avoided` are never picked at
+  /// random.
   package func hosts(
     _ selector: Selector, role: Role = .first, besides other: [NodeID] = [], avoiding avoided: [NodeID] = []
   ) -> [NodeID]? {
@@ -73,8 +76,8 @@ package struct TargetResolver {
     }
   }
 
-  /// The hosts on both sides of a fault; nil if there is no link between them. If both sides are the same host by
-  /// chance, one of them is drawn again.
+  /// Resolves a link fault's `from` and `to` selectors to hosts. If both selectors randomly pick the same host, one
+  /// of them picks again. Returns nil if no link connects the resulting hosts.
   package func sides(_ from: Selector, _ to: Selector) -> (from: [NodeID], to: [NodeID])? {
     func linked(_ from: [NodeID]?, _ to: [NodeID]?) -> (from: [NodeID], to: [NodeID])? {
       guard let from, let to, from.contains(where: { one in to.contains { $0 != one } }) else { return nil }
@@ -105,15 +108,15 @@ package struct TargetResolver {
     tags.contains { $0.name.description == tag && processes[node.index].status.has($0.bit) }
   }
 
-  /// Returns the live node with the tag and the highest epoch. A tie violates an invariant, which the checker
-  /// reports.
+  /// Returns the live node with the given tag, choosing the highest epoch if there are several. Ties need no
+  /// special handling here, because the checker reports them as an invariant violation.
   private func leader(tagged tag: String) -> NodeID? {
     let tagged = live.filter { has(tag, $0) }
     let highest = tagged.map { processes[$0.index].status.epoch }.max()
     return tagged.first { processes[$0.index].status.epoch == highest }
   }
 
-  /// The number of nodes that are not excluded.
+  /// The number of nodes that selectors can match.
   var members: Int { nodes - excluded.count }
   private var allNodes: [NodeID] { (0..<nodes).map { NodeID(UInt32($0)) }.filter { !excluded.contains($0) } }
   private var live: [NodeID] { allNodes.filter { processes[$0.index].isUp } }
@@ -131,7 +134,8 @@ package struct TargetResolver {
 }
 
 extension Choices {
-  /// Returns a random permutation of `0..<count` (Fisher–Yates shuffle). `key` provides the key of each choice.
+  /// Returns a random permutation of `0..<count` (Fisher–Yates shuffle). `key` maps each position to the identifier
+  /// of the random choice made for that position.
   func permutation(
     _ count: Int, _ purpose: Purpose, _ occurrence: UInt64, key: (_ last: UInt64) -> Entities
   ) -> [Int] {

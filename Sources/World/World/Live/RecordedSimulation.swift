@@ -6,9 +6,11 @@ import FaultlineTelemetry
 /// A simulation that replays the recordings of real processes in chronological order, without an event queue,
 /// network or disks. The checker, history, telemetry and trace observe each step as in any other run.
 package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
-  /// Matches a received message to its send by content, because recordings do not link the two.
+  /// A key derived from a message's content, used to match a receive event with its send event. Recordings do not
+  /// store which events belong together.
   private struct MessageKey: Hashable {
-    /// The sending node; nil for any client, because a server identifies clients only by connection.
+    /// The node that sent the message, or nil if a client sent it. Clients are not distinguished, because a server
+    /// identifies them only by connection.
     let sender: Int?
     let receiver: Int
     let fingerprint: UInt64
@@ -23,7 +25,7 @@ package struct RecordedSimulation<P: Program, J: Checker> where J.Watched == P {
 
   package private(set) var simulation: Simulation<P, J>
   private var inFlight: [MessageKey: [Sent]] = [:]
-  /// For each process, the client behind each of its connections.
+  /// For each process, a map from a connection's remote endpoint to the index of the client that opened it.
   private var callers: [[Endpoint: Int]]
   private var now = Instant.zero
   private var recorded: Set<Int> = []

@@ -6,7 +6,7 @@ package enum TransmissionOutcome: Hashable, Sendable {
   case arrives(Instant)
   /// The connection is broken.
   case lost
-  /// The bytes are buffered until the link is no longer held.
+  /// The bytes are buffered until the partition on the link ends.
   case held
 }
 
@@ -21,13 +21,14 @@ extension Simulation {
   /// Returns the index of the program variant that a process starts with; 0 is the base program.
   package func variant(of index: Int) -> Int { processes[index].variant }
 
-  /// The current behavior of a link.
+  /// Returns a link's current profile, and whether faults are dropping or holding its messages.
   package mutating func condition(from: NodeID, to: NodeID) -> (profile: LinkProfile, isCut: Bool, isHeld: Bool) {
     let link = links.links[links.find(from: from, to: to) ?? addLink(from: from, to: to)]
     return (link.profile, link.isCut, link.isHeld)
   }
 
-  /// Determines the outcome for bytes that enter a link now, crediting faults as if they were one message.
+  /// Determines whether and when `size` bytes sent over a link now will arrive. The bytes count as one message in
+  /// the fault statistics.
   package mutating func passage(of size: Int, from: NodeID, to: NodeID) -> TransmissionOutcome {
     let number = links.find(from: from, to: to) ?? addLink(from: from, to: to)
     let link = links.links[number]

@@ -45,8 +45,9 @@ package struct ExportedTelemetry: Hashable, Sendable {
     }
   }
 
-  /// The high half of the trace IDs that clients propagate; the low half is the operation number. The run's own
-  /// span IDs depend on the telemetry settings, so they must not be exposed to a program.
+  /// The upper 64 bits of the trace IDs that clients send to servers; the lower 64 bits are the operation number.
+  /// The simulator's span IDs cannot be used, because they depend on telemetry settings, which must not affect a
+  /// program.
   package static let operationTrace = "fa017111e0000000"
 
   /// The scraped series in order of first appearance. Each target has an `up` series.

@@ -24,7 +24,8 @@ struct HeaderTransport: Sendable {
     return baggage.members.isEmpty ? extras : extras.union(.baggage)
   }
 
-  /// Propagates a context and returns what the receiver extracts. Baggage may arrive without a parent.
+  /// Simulates sending a trace context in message headers, and returns what the receiver extracts from them. The
+  /// returned context may be nil even if baggage arrives.
   func carry(_ span: TraceContext, to receiver: Int) -> (context: TraceContext?, TraceContext.Extras) {
     guard !settings.value.headerLoss.includes(avalanche(span.span &+ UInt64(receiver) &+ 1)) else {
       return (nil, [])

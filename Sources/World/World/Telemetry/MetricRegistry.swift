@@ -1,15 +1,16 @@
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// The current value of every series, and its samples so far.
+/// Stores the current value and the past samples of every metric series.
 package struct MetricRegistry: Sendable {
   private(set) var sampled = SampledMetrics()
-  /// The current values, parallel to `sampled.series`. A sample is the cumulative `added` plus the `read` value for
-  /// that sample.
+  /// The current value of each series in `sampled.series`. Each sample is `added + read`. The `added` part
+  /// accumulates counter increments over the whole run, whereas the `read` part is reset after every sample.
   private var current: [(added: Int64, read: Int64, histogram: Histogram?)] = []
-  /// The index of each series, keyed by a hash of its process and key.
+  /// Maps a hash of a process and a metric key to the index of the corresponding series.
   private var seriesIndices = HashTable<Int>()
-  /// For each metric, the number of series and the index of the overflow series, which sums those beyond the limit.
+  /// For each metric, its number of series and the index of its overflow series, which aggregates all series beyond
+  /// the cardinality limit.
   private var families: [(count: Int, overflow: Int?)] = Metric.allCases.map { _ in (0, nil) }
   private let names: [String]
   private let limit: Int
@@ -26,9 +27,9 @@ package struct MetricRegistry: Sendable {
     current[seriesIndex].added &+= count
   }
 
-  /// Records a series' value for the next sample. A series without a value, for example while its process is down,
-  /// is sampled as 0 instead of ending, because monitoring tools keep showing an ended series' last value for
-  /// several minutes.
+  /// Records the value of a series for the next sample. If a series has no value, for example while its process is
+  /// down, it is sampled as 0. Ending the series instead would make monitoring tools show its last value for
+  /// several more minutes.
   package mutating func read(_ key: SeriesKey, _ value: Int64, of process: Int?) {
     let seriesIndex = seriesIndex(of: key, process)
     current[seriesIndex].read &+= value

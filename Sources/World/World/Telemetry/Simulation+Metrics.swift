@@ -4,7 +4,7 @@ import FaultlineTelemetry
 
 /// Samples the metrics periodically.
 extension Simulation {
-  /// Samples every metric at each multiple of the interval up to `time`.
+  /// Samples every metric at each multiple of the sampling interval up to `time`.
   @usableFromInline mutating func sample(upTo time: Instant) {
     guard let interval = plan.telemetry.sampling, var metrics = telemetry.metrics.take() else { return }
     while nextSample <= time {

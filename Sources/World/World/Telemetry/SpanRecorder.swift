@@ -5,7 +5,7 @@ import FaultlineTelemetry
 struct SpanRecorder: Sendable {
   private struct ActiveSpan: Sendable {
     let context: TraceContext
-    /// The index in `traces.spans`, if the span is sampled.
+    /// The span's index in `traces.spans`. Valid only if the span is sampled.
     let spanIndex: Int
     var hasEnded = false
   }
@@ -21,8 +21,8 @@ struct SpanRecorder: Sendable {
   private var ended: [UInt64] = []
   /// The indices of spans whose end was still in the future when they were recorded.
   private var ahead: [Int] = []
-  /// The number of traces started. IDs derive from this and the per-trace counts in `children`, so they do not
-  /// depend on the sampler.
+  /// The number of traces started. Trace and span IDs are derived from this count and from `children`, so they do
+  /// not depend on the sampler.
   private var begun: UInt64 = 0
   private var children = HashTable<UInt64>()
   private let salt: UInt64
@@ -84,8 +84,8 @@ struct SpanRecorder: Sendable {
     ahead.append(span.spanIndex)
   }
 
-  /// Resolves a span reference. Returns nil if the span does not exist, or a nil context if it was lost in
-  /// propagation.
+  /// Resolves a span reference to its trace context. Returns nil if the span does not exist. The result's `context`
+  /// is nil if the trace context was lost during propagation.
   private mutating func resolve(
     _ reference: SpanReference, _ incoming: TraceContext?, in process: Int
   ) -> (context: TraceContext?, TraceContext.Extras)? {
@@ -168,8 +168,8 @@ struct SpanRecorder: Sendable {
     }
   }
 
-  /// Ends the open spans of a process, or of all processes if nil, and truncates spans whose recorded end is in the
-  /// future.
+  /// Ends all open spans of `process` at time `end`, and truncates spans that were recorded with a later end time.
+  /// A nil `process` selects all processes.
   mutating func endAll(of process: Int?, _ status: SpanStatus, at end: Instant) {
     func isIncluded(_ context: TraceContext) -> Bool { process == nil || context.process == process }
     ahead = ahead.filter { traces.spans[$0].end > end }

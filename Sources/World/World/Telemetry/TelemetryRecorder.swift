@@ -2,7 +2,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineTelemetry
 
-/// Records a run's spans and metrics, which never affect programs, digests, the event queue or random choices.
+/// Records a run's spans and metrics. Recording never affects programs, digests, the event queue or random choices.
 @usableFromInline struct TelemetryRecorder: Sendable {
   @usableFromInline let isOn: Bool
   @usableFromInline let measures: Bool
@@ -28,7 +28,8 @@ import FaultlineTelemetry
 
   // MARK: Steps
 
-  /// Records a step's telemetry. Spans that end in the step remain available to its messages until `endStep`.
+  /// Records the telemetry of a step. Spans that end in the step are kept until `endStep`, so that messages sent in
+  /// the same step can still refer to them.
   @usableFromInline mutating func take(
     _ effects: ContiguousArray<TelemetryEffect>, of process: Int, _ incoming: TraceContext?, at now: Instant
   ) {

@@ -97,7 +97,7 @@ struct ComposeTests {
       files: ["in/start": "for file in /a/start /a/new /b; do touch $file || echo say refused; done; sleep 99"])
     let result = try project.run()
     #expect(try project.printedLines() == ["refused", "refused", "refused"])
-    #expect(result.errors.contains("a: programs can write in their copy of /c,"), "\(result.text)")
+    #expect(result.errors.contains("a: programs can write to their copy of /c,"), "\(result.text)")
   }
 
   @Test("A service inherits the keys of the service it extends, and a link adds a host name")
@@ -269,7 +269,7 @@ struct ComposeTests {
       secrets: {word: {file: word}}
       """, files: ["src/start": "echo say $(cat /run/secrets/word); sleep 99", "word": "it\n"])
     #expect(try project.run().status == 0 && project.printedLines() == ["it", "it"])
-    #expect(try project.run().errors.contains("a1, a2: other nodes do not see changes of /app,"))
+    #expect(try project.run().errors.contains("a1, a2: other nodes do not see changes to /app,"))
   }
 
   @Test("A file cannot replace a required system directory")

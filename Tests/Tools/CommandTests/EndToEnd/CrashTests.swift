@@ -6,7 +6,7 @@ struct CrashTests {
   /// The directory in which the stores from `scenarios/servers/crashes` are built.
   private static let stores: String? = {
     let directory = FileManager.default.temporaryDirectory.path + "/faultline-test-stores"
-    let source = URL(fileURLWithPath: #filePath + "/../../../../scenarios/servers/crashes").standardized.path
+    let source = "\(Tool.root)/scenarios/servers/crashes"
     let script = "rm -rf '\(directory)' && cp -r '\(source)' '\(directory)' && sh '\(directory)/build.sh'"
     guard let shell = try? Process.run(URL(fileURLWithPath: "/bin/sh"), arguments: ["-c", script]) else {
       return nil
@@ -203,8 +203,8 @@ struct CrashTests {
       ("{when: {function: store.put}, for: 1s, crash: n1}", "functions run by python3 are not native code"),
       ("{when: {line: '('}, for: 1s, crash: n1}", "expected a regular expression"),
       ("{when: {before: send, path: a}, for: 1s, crash: n1}", "a path applies only to file system calls"),
-      ("{when: {before: sync}, crash: n1}", "expected 'for' with 'when'"),
-      ("{at: 1s, for: 1s, hold_thread: n1}", "expected a 'when' key"),
+      ("{when: {before: sync}, crash: n1}", "'when' requires 'for'"),
+      ("{at: 1s, for: 1s, hold_thread: n1}", "add a 'when' key"),
     ])
   func rejected(fault: String, words: String) throws {
     let run = try ServerRun("", "faults=[\(fault)]")

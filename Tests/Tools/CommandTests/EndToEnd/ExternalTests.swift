@@ -185,7 +185,7 @@ struct ExternalTests {
       ("faults=[{at: 1s, disk: {nodes: n1, misdirected: 1%}}]", "external programs cannot be misdirected"),
       ("disks.misdirected=1%", "writes to the files of external programs cannot be misdirected"),
       ("cluster.program.command=[./missing]", "cannot find the program './missing'"),
-      ("workload.type=lin-kw", "did you mean 'lin-kv'?"), ("workload.sessions=true", "has no such key"),
+      ("workload.type=lin-kw", "did you mean 'lin-kv'?"), ("workload.sessions=true", "does not support this key"),
       ("expect=[linearizable]", "this expectation applies to a key-value store"),
     ])
   func rejections(setting: String, message: String) throws {

@@ -86,7 +86,7 @@ struct HuntFeedbackTests {
     let workspace = try Workspace(
       "nodes: 1, server: {setup: cc /scenario/a.c, command: ./a.out}", files: ["a.c": source])
     let result = try workspace.faultline("hunt", "run.yaml", "--runs", "3")
-    #expect(result.status == 0 && result.errors.contains("as with --independent"), "\(result.text)")
+    #expect(result.status == 0 && result.errors.contains("falls back to --independent"), "\(result.text)")
   }
 
   @Test("A hunt stops immediately if the server does not start")

@@ -168,7 +168,7 @@ struct HuntTests {
   @Test("Raft without a workload is rejected, because no finding would be a valid scenario")
   func withoutWorkload() throws {
     let result = try Tool.run("hunt", "\(Tool.root)/scenarios/papers/wide-area-election.yaml", "--runs", "1")
-    #expect(result.status == 65 && result.errors.contains("expected a workload"), "\(result.text)")
+    #expect(result.status == 65 && result.errors.contains("add a workload"), "\(result.text)")
   }
 
   @Test("Joined keys need one value each")

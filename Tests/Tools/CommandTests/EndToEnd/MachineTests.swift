@@ -140,7 +140,7 @@ struct MachineTests {
   func explanations() throws {
     let run = try ServerRun(
       "print('x509: not yet valid'); sleep(9); print('starting'); print('  [ERROR] no node id'); sys.exit(1)")
-    #expect(run.text.contains("`clocks.start` sets the date") && run.text.contains("no node id"), "\(run.text)")
+    #expect(run.text.contains("date with `clocks.start`") && run.text.contains("no node id"), "\(run.text)")
   }
 
   @Test("Identifiers that differ in their leading zeros are different")

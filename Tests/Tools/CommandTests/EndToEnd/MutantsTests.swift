@@ -152,7 +152,7 @@ struct MutantsTests {
     try Tool.within { (directory: String) throws -> Void in
       let toy = try ToyPackage(in: directory, verdicts: "x) ;;")
       let none = try toy.mutants("\(directory)/bin")
-      #expect(none.status == 65 && none.errors.contains("\(directory)/bin: found a directory without *.patch"))
+      #expect(none.status == 65 && none.errors.contains("\(directory)/bin: found no *.patch files"))
       let unknown = try toy.mutants("--only", "other")
       #expect(unknown.status == 65 && unknown.errors.contains("no other.patch; expected one of toy"))
       try Data("let four = 4\n".utf8).write(to: URL(fileURLWithPath: "\(directory)/Sources/Protocols/Raft/A.swift"))

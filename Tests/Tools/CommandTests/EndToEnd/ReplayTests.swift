@@ -177,7 +177,7 @@ struct ReplayTests {
       process.waitUntilExit()
       #expect(process.terminationStatus == 74)
       let errors = try String(contentsOfFile: "\(directory)/errors", encoding: .utf8)
-      #expect(errors == "error: standard output: cannot write\n")
+      #expect(errors == "error: cannot write to standard output\n")
     }
   }
 }

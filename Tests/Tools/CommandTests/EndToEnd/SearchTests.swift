@@ -51,7 +51,7 @@ struct SearchCommandTests {
     let result = try Tool.run(
       "coverage", Tool.leaderCrash, "--seeds", "1..2", "--set", "expect.2.recovers.within=1us", "--quiet")
     #expect(result.status == 1)
-    #expect(result.errors.contains("did not pass, the first: ./faultline run"))
+    #expect(result.errors.contains("did not pass; to reproduce the first: ./faultline run"))
     #expect(result.errors.contains("--seed 1 --set expect.2.recovers.within=1us"))
   }
 

@@ -33,7 +33,7 @@ struct SettleTests {
   @Test("A run waits minutes for a slow recovery, unless the scenario sets a lower limit")
   func slowRecovery() throws {
     let workspace = try Workspace(Self.cluster(onRestart: "sleep 200"), Self.workload, Self.crash)
-    expect(try workspace.run("expect=[linearizable]"), exits: 0, saying: "settled in 3 min", "2 final reads")
+    expect(try workspace.run("expect=[linearizable]"), exits: 0, saying: "settled in 3 min", "4 final reads")
     #expect(try workspace.file("summary.json").contains("“crash” at 2"))
     expect(try workspace.run("settle.within=1m"), exits: 1, saying: "service-recovers violated")
   }
@@ -165,7 +165,7 @@ struct SettleTests {
   @Test("Refusing to start with damaged files is not a violation")
   func damage() throws {
     let workspace = try Workspace(
-      Self.cluster(onRestart: "exec sleep 9999"), Self.workload,
+      Self.cluster(onRestart: "exec sleep 9999"), Self.workload, "disks: {budget: unlimited}",
       "faults: [{at: 4s, damage: {nodes: n1, path: '*.aof', how: truncate}}, {at: 5s, for: 1s, crash: n1}]")
     expect(try workspace.run(), exits: 2, saying: "a fault had damaged the files of n1")
   }

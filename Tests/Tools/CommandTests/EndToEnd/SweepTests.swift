@@ -57,7 +57,7 @@ struct SweepTests {
       let part = try Tool.run("merge", "\(directory)/1", "\(directory)/2", "--out", "\(directory)/part", "--quiet")
       #expect(part.status == 2 && part.errors.contains("runs have results"), "what is missing may have failed")
       let again = try Tool.run("merge", "\(directory)/1", "\(directory)/merged", "--out", "\(directory)/none")
-      #expect(again.status == 65 && again.errors.contains("expected shards that share no seed"))
+      #expect(again.status == 65 && again.errors.contains("merge only shards that have no seeds in common"))
     }
   }
 

@@ -92,7 +92,7 @@ struct WorkloadTests {
       let bank = try Tool.run(["check", "--model", "bank", path] + option)
       #expect(bank.status == 0, "\(bank.text)")
       let counter = try Tool.run(["check", "--model", "counter", path] + option)
-      #expect(counter.status == 64 && counter.text.contains("\(option[0]) applies to a bank"), "\(counter.text)")
+      #expect(counter.status == 64 && counter.text.contains("\(option[0]) applies to the bank"), "\(counter.text)")
     }
   }
 

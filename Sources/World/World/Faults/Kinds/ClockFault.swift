@@ -25,19 +25,19 @@ package struct ClockFault: HostFault {
       "The time by which the wall clock jumps, such as `5s`, or `-5s` to jump back. The jump is permanent.",
       get: { if case .step(let distance) = $0.change { distance } else { nil } }, set: { $0.change = .step($1) })
     Key(
-      "slew", .clockError, "The wall clock runs fast by this percentage.",
+      "slew", .clockError, "The percentage by which the wall clock runs fast.",
       get: { if case .slew(let error) = $0.change { error } else { nil } }, set: { $0.change = .slew($1) })
     Key(
       "fast", .clockError,
-      "The wall and monotonic clocks run fast by this percentage, replacing their normal drift.",
+      "The percentage by which the wall and monotonic clocks run fast. Replaces their normal drift.",
       get: { if case .drift(let drift) = $0.change, drift >= 0 { drift } else { nil } },
       set: { $0.change = .drift($1) })
     Key(
-      "slow", .clockError, "The wall and monotonic clocks run slow by this percentage.",
+      "slow", .clockError, "The percentage by which the wall and monotonic clocks run slow.",
       get: { if case .drift(let drift) = $0.change, drift < 0 { -drift } else { nil } },
       set: { $0.change = .drift(-$1) })
     Key(
-      "freeze", .freeze, "The wall and monotonic clocks stop. No timer fires, but messages are still handled.",
+      "freeze", .freeze, "Stops the wall and monotonic clocks. No timer fires, but messages are still handled.",
       get: { $0.change == .freeze ? true : nil }, set: { fault, _ in fault.change = .freeze })
   }
 

@@ -11,7 +11,7 @@ package struct Crash: HostFault {
 
   package static func keys(_ context: FaultContext) -> [Key<Crash>] {
     onlyHosts(
-      "Crashes the processes and restarts them when the fault ends. Unsynced writes may be lost.",
+      "Crashes the selected processes and restarts them when the fault ends. Unsynced writes may be lost.",
       context)
   }
 
@@ -33,7 +33,7 @@ package struct PowerLoss: HostFault {
   package static let key = "power"
   package static let blank = PowerLoss(hosts: .random)
   package var hosts: Selector
-  /// The unsynced changes that survive in a real program; nil to choose them from the seed.
+  /// Specifies which of a real program's unsynced file changes survive the power loss; nil chooses randomly.
   package var survival: Survival?
   package var scope: FaultScope { .both }
 
@@ -42,11 +42,13 @@ package struct PowerLoss: HostFault {
       try context.requireRealPrograms(field)
     }
     return onlyHosts(
-      "Cuts power to the hosts simultaneously. Like `crash`, but simulated programs lose all unsynced writes, and real programs lose a subset.",
+      "Cuts power to the selected hosts simultaneously and restarts them when the fault ends. Simulated "
+        + "programs lose all unsynced writes; real programs lose a subset.",
       context) + [
         Key(
           "keeps", \.survival, format,
-          "With `power`: which unsynced changes of real programs survive. One of `nothing`, `everything`, or a number that selects an intermediate state."
+          "Which of a real program's unsynced file changes survive a `power` fault: `nothing`, `everything`, "
+            + "or a number that selects a subset."
         ).otherwise("chosen from the seed").page("how-to/crashes.md")
       ]
   }
@@ -96,7 +98,7 @@ package struct Wipe: HostFault {
   package var hosts: Selector
 
   package static func keys(_ context: FaultContext) -> [Key<Wipe>] {
-    onlyHosts("Crashes the processes and restarts them with empty disks when the fault ends.", context)
+    onlyHosts("Crashes the selected processes and restarts them with empty disks when the fault ends.", context)
   }
 
   package func change(_ host: inout HostState) { host.isDown = true }
@@ -117,7 +119,7 @@ extension Simulation {
     faults.records[fault.index].occurrences[fault.occurrence].losses += losses.map { "\(plan.names[index]): \($0)" }
   }
 
-  /// Crashes a process and replaces its disk with an empty one, if the budget allows it.
+  /// Crashes a process and, if the `DiskBudget` allows the data loss, replaces its disk with an empty one.
   fileprivate mutating func wipe(_ host: NodeID, by fault: ActiveFault) {
     let index = host.index
     let wipes = mayImpair(index)

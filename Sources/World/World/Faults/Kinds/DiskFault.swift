@@ -49,10 +49,12 @@ package struct Damage: HostFault {
     let section = Section("The target hosts and the number of records to corrupt on each.", blank) {
       nodes("The hosts whose records are corrupted.", context)
       Key("records", \.records, .integer(1...1_000_000), "The number of records to corrupt on each host.")
-      Key("path", \.path, .text, "For real programs: a glob for the file paths or names, such as `*.wal`.")
+      Key(
+        "path", \.path, .text,
+        "The files of a real program to corrupt, as a glob for the path or name, such as `*.wal`.")
       Key(
         "how", \.kind, .word,
-        "For real programs: `flip` a bit, `zero` a sector, `truncate` the file, or `remove` it."
+        "How a real program's file is corrupted: `flip` a bit, `zero` a sector, `truncate` it, or `remove` it."
       ).otherwise("`flip`")
     } check: { _, fields throws(ScenarioError) in
       if let field = fields.optional("path") ?? fields.optional("how") { try context.requireRealPrograms(field) }

@@ -2,8 +2,8 @@ import FaultlineLanguage
 import FaultlineNode
 import FaultlinePrimitives
 
-/// A graceful shutdown: nodes are notified, stopped after a grace period, and restarted when the fault ends.
-/// Programs that support this list it among their own fault kinds.
+/// A fault that shuts nodes down gracefully: they are notified, stopped after a grace period, and restarted when
+/// the fault ends. It is available only to programs that list it as a program-specific fault kind.
 package struct Leave: HostFault {
   /// The shutdown notification sent to the processes.
   package struct Notice: AdministratorCommand {
@@ -17,8 +17,8 @@ package struct Leave: HostFault {
   package var notice = Nanoseconds.seconds(5)
 
   package static func keys(_ context: FaultContext) -> [Key<Leave>] {
-    settings("Mesh nodes hand over their keys and shut down. They rejoin when the fault ends.") {
-      nodes("The nodes that leave.", context)
+    settings("Shuts down mesh nodes gracefully. They hand over their keys and rejoin when the fault ends.") {
+      nodes("The nodes that leave the mesh.", context)
       Key("notice", \.notice, .positiveDuration, "The grace period before the nodes are stopped.")
     }
   }
@@ -26,11 +26,12 @@ package struct Leave: HostFault {
   package func check(lasting length: Nanoseconds, _ field: Field, _ context: FaultContext) throws(ScenarioError) {
     guard notice >= length else { return }
     throw field.error(
-      "found a notice of \(Units.text(notice)) in a fault of \(Units.text(length)); expected the fault to last longer"
+      "found a notice period of \(Units.text(notice)) in a fault that lasts \(Units.text(length)); "
+        + "make the fault last longer"
     )
   }
 
-  /// Keeps the host down. This applies only after the grace period.
+  /// Keeps the host down once the grace period has expired.
   package func change(_ host: inout HostState) { host.isDown = true }
 
   package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {

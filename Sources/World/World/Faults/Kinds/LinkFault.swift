@@ -34,7 +34,7 @@ extension SidedFault {
 }
 
 extension FieldReader {
-  /// Rejects `others` on one side if the opposite side is `others` or `all`.
+  /// Validates the `from` and `to` selectors. Throws if `others` is paired with `others` or `all`.
   func checkSides(_ from: Selector, _ to: Selector) throws(ScenarioError) {
     guard let field = optional("to") else { return }
     if from == .others, to == .others {
@@ -73,7 +73,7 @@ package struct LinkFault: SidedFault {
       where fields.optional("kinds") != nil {
         guard let field = fields.optional(key) else { continue }
         throw ScenarioError(
-          at: field.keyLocation, "\(field.name) applies to the whole link; expected either '\(key)' or 'kinds'")
+          at: field.keyLocation, "\(field.name) applies to the whole link; use either '\(key)' or 'kinds'")
       }
       try change.rejectContradiction(fields, over: context.links)
     }

@@ -16,10 +16,11 @@ package struct Load: HostFault {
   package static func keys(_ context: FaultContext) -> [Key<Load>] {
     settings("Adds background CPU load.") {
       nodes("The hosts to put under load.", context)
-      Key("cpu", \.share, .threshold, "The CPU time that the load consumes, from 1% to 99%.").required
+      Key("cpu", \.share, .threshold, "The share of CPU time that the load consumes, from 1% to 99%.").required
       Key(
         "of", \.owner, .word,
-        "With `process`, the load ends when the process exits. With `host`, it continues until the fault ends.")
+        "What the load is attached to. With `process`, the load ends when the process exits. With `host`, it "
+          + "continues until the fault ends.")
     }
   }
 
@@ -46,7 +47,7 @@ package struct Leak: HostFault {
 
   package static func keys(_ context: FaultContext) -> [Key<Leak>] {
     settings(
-      "Makes the processes leak memory, even after a restart. A process is killed at the limit in `resources`."
+      "Makes processes leak memory, even after a restart. A process that reaches its memory limit is killed."
     ) {
       nodes("The hosts whose processes leak memory.", context)
       Key("rate", \.rate, .bandwidth, "The rate at which each process leaks memory, such as `10MB/s`.").required

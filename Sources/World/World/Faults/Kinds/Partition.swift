@@ -6,11 +6,12 @@ import FaultlinePrimitives
 package enum PartitionShape: Hashable, Sendable {
   /// Separates ⌊n/2⌋ random nodes from the other nodes.
   case halves
-  /// Separates the selected nodes from all other nodes, in both directions. They stay connected to each other.
+  /// Separates the selected nodes from all other nodes, in both directions. The selected nodes can still reach each
+  /// other.
   case isolate(Selector)
   /// Cuts the links from `from` to `to`, but not the reverse direction.
   case oneWay(from: Selector, to: Selector)
-  /// Separates two random halves of the nodes, except for one node that both can reach.
+  /// Splits the nodes into two random halves and one bridge node that both halves can reach.
   case bridge
   /// Arranges the nodes in a random ring in which each can reach only its two neighbors.
   case ring
@@ -22,8 +23,8 @@ package enum PartitionShape: Hashable, Sendable {
   case domains(FailureDomain)
 }
 
-/// The durations of the alternating phases of flapping links, starting with down. Each phase's duration is sampled
-/// separately.
+/// The durations for which flapping links are alternately down and up. The links start down, and each phase's
+/// duration is sampled separately.
 package struct Flap: Hashable, Sendable {
   package var up: Distribution
   package var down: Distribution
@@ -54,11 +55,12 @@ package struct Partition: Fault {
       ).page("reference/scenarios.md#partitions"),
       Key(
         "hold", \.holds, .flag,
-        "With `partition`: messages on a cut link, including those in flight, are delivered after the partition heals instead of being dropped."
+        "Whether a `partition` delays messages until it heals instead of dropping them. Also applies to "
+          + "messages already in flight."
       ),
       Key(
         "flap", \.flap, Flap.keys.format,
-        "With `partition`: the links alternate between down and up until the fault ends."
+        "Makes the links cut by a `partition` alternate between down and up until the fault ends."
       ).listing(Flap.keys),
     ]
   }
@@ -166,11 +168,14 @@ extension Flap {
     "The durations of the alternating up and down phases.",
     Flap(up: .constant(.milliseconds(1)), down: .constant(.milliseconds(1)))
   ) {
-    Key("up", \.up, turn, "The duration of each up phase, at least 1 ms.").required
-    Key("down", \.down, turn, "The duration of each down phase, at least 1 ms. The links start down.").required
+    Key("up", \.up, turn, "How long the flapping links stay up each time; at least 1 ms.").required
+    Key(
+      "down", \.down, turn, "How long the flapping links stay down each time; at least 1 ms. The links start down."
+    ).required
   }
 
-  /// The format of a phase duration, which must be at least 1 ms so that virtual time advances.
+  /// The format of the up and down durations of a flapping link. Each must be at least 1 ms so that virtual time
+  /// advances.
   private static let turn = Format<Distribution>.distribution.checked { distribution, field throws(ScenarioError) in
     guard distribution.minimum < .milliseconds(1) else { return }
     throw field.error("the shortest phase is \(Units.text(distribution.minimum)); expected at least 1ms")
@@ -178,7 +183,7 @@ extension Flap {
 }
 
 extension Format<PartitionShape> {
-  /// The shapes that have a keyword, with their minimum node counts.
+  /// The partition shapes that a scenario can select by keyword, with the minimum number of nodes for each.
   private static let words: [(word: String, shape: PartitionShape, nodes: Int)] = [
     ("halves", .halves, 2), ("bridge", .bridge, 3), ("ring", .ring, 4), ("zones", .domains(.zone), 0),
     ("racks", .domains(.rack), 0),
@@ -250,7 +255,7 @@ extension Format<PartitionShape> {
       "anyOf": [
         [
           "enum": .words(words.map(\.word)),
-          "description": "The partition: random halves, halves that share one node, a ring, zones, or racks.",
+          "description": "The partition shape: random halves, halves that share one node, a ring, zones, or racks.",
         ],
         ScenarioSchema.map(
           "Separates some nodes from all others, in both directions.", required: ["isolate"],
@@ -258,7 +263,7 @@ extension Format<PartitionShape> {
         ScenarioSchema.map(
           "Cuts the links in one direction.", required: ["from", "to"], [("from", selector), ("to", selector)]),
         ScenarioSchema.map(
-          "Each node reaches only its two neighbors in this ring of all nodes.", required: ["ring"],
+          "Arranges all nodes in a ring in which each node can reach only its two neighbors.", required: ["ring"],
           [("ring", names)]),
         ScenarioSchema.map(
           "Separates hosts of different groups. An unlisted host keeps all its links.", required: ["groups"],

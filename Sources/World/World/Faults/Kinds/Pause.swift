@@ -9,7 +9,7 @@ package struct Pause: HostFault {
   package var scope: FaultScope { .both }
 
   package static func keys(_ context: FaultContext) -> [Key<Pause>] {
-    onlyHosts("Pauses the processes and queues their inputs.", context)
+    onlyHosts("Pauses the selected processes and queues their inputs.", context)
   }
 
   package var endsWithProcess: Bool { true }
@@ -32,7 +32,7 @@ package struct Slow: HostFault {
   package var scope: FaultScope { .both }
 
   package static func keys(_ context: FaultContext) -> [Key<Slow>] {
-    settings("Each message, timer and completed write keeps a process busy while other inputs queue.") {
+    settings("Slows down processes by adding processing time to each message, timer and completed write.") {
       nodes("The hosts whose processes become slow.", context)
       Key("each", \.each, .distribution, "How long each input keeps the process busy.").required
     }

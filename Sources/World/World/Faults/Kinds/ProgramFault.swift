@@ -1,7 +1,7 @@
 import FaultlineLanguage
 import FaultlinePrimitives
 
-/// A fault that suspends the thread of a real program that fires the trigger.
+/// A fault that suspends one thread of a real program: the thread that fired the fault's trigger.
 package struct HoldThread: HostFault {
   package static let key = "hold_thread"
   package static let blank = HoldThread(hosts: .random)
@@ -9,7 +9,8 @@ package struct HoldThread: HostFault {
 
   package static func keys(_ context: FaultContext) -> [Key<HoldThread>] {
     onlyHosts(
-      "Suspends the thread or goroutine of a real program that fires the `when` trigger, while the others keep running. A repeating fault chooses its own trigger.",
+      "Suspends the thread or goroutine that fires the `when` trigger in a real program. All other threads "
+        + "keep running. A repeating fault chooses a trigger at random.",
       context
     ).map { $0.page("how-to/crashes.md#triggers") }
   }
@@ -48,16 +49,20 @@ package struct CallError: HostFault {
 
   package static func keys(_ context: FaultContext) -> [Key<CallError>] {
     settings("Makes a real program's file system calls fail.") {
-      nodes("The hosts whose calls fail.", context)
+      nodes("The hosts on which file system calls fail.", context)
       Key(
         "calls", \.calls, .calls,
-        "One or more of `write`, `truncate`, `sync`, `create`, `rename`, `remove` and `read`.")
-      Key("path", \.path, .text, "Fails only calls on files whose path or name matches this glob, such as `*.wal`.")
-      Key("error", \.outcome, .word, "`EIO`, `ENOSPC`, or `short` to write only half of the bytes.")
+        "The system calls that fail: any of `write`, `truncate`, `sync`, `create`, `rename`, `remove` and `read`.")
+      Key(
+        "path", \.path, .text,
+        "The files on which system calls fail, as a glob for the path or name, such as `*.wal`.")
+      Key(
+        "error", \.outcome, .word,
+        "How the system calls fail: `EIO`, `ENOSPC`, or `short` to write only half of the bytes.")
     } check: { fault, fields throws(ScenarioError) in
       if fault.calls.contains(.send) { throw try fields.required("calls").mismatch(expected: "file system calls") }
       guard fault.outcome == .short, fault.calls != [.write] else { return }
-      throw try fields.required("calls").mismatch(expected: "only `write`, because no other call can be short")
+      throw try fields.required("calls").mismatch(expected: "only `write`, because `short` applies only to writes")
     }
   }
 

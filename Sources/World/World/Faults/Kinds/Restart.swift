@@ -9,7 +9,7 @@ package struct Restart: HostFault {
   package var scope: FaultScope { .both }
 
   package static func keys(_ context: FaultContext) -> [Key<Restart>] {
-    onlyHosts("Crashes the processes and restarts them immediately.", context)
+    onlyHosts("Crashes the selected processes and restarts them immediately.", context)
   }
 
   package var instantName: String? { "a restart" }
@@ -29,15 +29,15 @@ package struct Reconfiguration: HostFault {
   package static func keys(_ context: FaultContext) -> [Key<Reconfiguration>] {
     let nodes = Format<Selector>.selector(context).checked { selector, field throws(ScenarioError) in
       guard context.hosts.hasClients(selector) else { return }
-      throw field.mismatch(expected: "nodes: clients have no settings")
+      throw field.mismatch(expected: "only nodes, because clients have no settings")
     }
     return settings(
-      "Crashes the processes and immediately restarts them with another variant. The change is permanent."
+      "Crashes processes and immediately restarts them with another program variant. The change is permanent."
     ) {
       Key("nodes", \.hosts, nodes, "The nodes whose processes restart.").required
       Key(
         "variant", \.variant, .variant(context),
-        "The name of the variant in `cluster.variants`, or `base` for the original settings."
+        "The program variant to switch to: a name from `cluster.variants`, or `base` for the original settings."
       ).required
     }
   }
@@ -66,13 +66,13 @@ extension Hosts {
 }
 
 extension Format<Int> {
-  /// The name of a cluster variant, stored as its index.
+  /// Returns a format that parses the name of a cluster variant into the variant's index.
   package static func variant(_ context: FaultContext) -> Format {
     let variants = context.hosts.variants
     return Format(
       read: { field throws(ScenarioError) in
         guard variants.count > 1 else {
-          throw field.keyError("the cluster has no variants; expected at least one in 'cluster.variants'")
+          throw field.keyError("the cluster has no variants; define at least one in 'cluster.variants'")
         }
         return variants.firstIndex(of: try field.word(of: variants)) ?? 0
       },

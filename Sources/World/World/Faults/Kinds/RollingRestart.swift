@@ -2,8 +2,8 @@ import FaultlineLanguage
 import FaultlineNode
 import FaultlinePrimitives
 
-/// A fault that restarts processes one at a time. Each is down for `each`, and must then stay up for `between`
-/// before the next goes down.
+/// A fault that restarts processes one at a time. A process is down for the duration `each`, and must then stay up
+/// for the duration `between` before the next process is stopped.
 package struct RollingRestart: HostFault {
   package static let key = "rolling_restart"
   package static let blank = RollingRestart(hosts: .random, each: .zero, between: .zero)
@@ -18,14 +18,15 @@ package struct RollingRestart: HostFault {
     var done = 0
     /// Whether the current host is in its down phase, as opposed to the waiting period after its restart.
     var isDown = false
-    /// The incarnation that must stay up; nil while another fault keeps the process down.
+    /// The incarnation of the process that was just restarted, or nil while another fault keeps the process down.
+    /// This incarnation must stay up for a while before the next host is restarted.
     var incarnation: UInt32?
-    /// The time at which the incarnation will have been up for `between`.
+    /// The time at which the restarted process will have been up long enough for the next restart to begin.
     var isDoneAt = Instant.zero
   }
 
   package static func keys(_ context: FaultContext) -> [Key<RollingRestart>] {
-    settings("Restarts the processes one at a time. The fault ends after the last one.") {
+    settings("Restarts the selected processes one at a time. The fault ends after the last restart.") {
       nodes("The nodes whose processes restart.", context)
       Key("each", \.each, .positiveDuration, "How long each process is down.").required
       Key("between", \.between, .positiveDuration, "How long a process must stay up before the next one restarts.")
@@ -44,14 +45,14 @@ package struct RollingRestart: HostFault {
     let subject = maximum == 1 ? "a process" : "up to \(maximum) processes"
     throw field.error(
       "\(subject), down for \(Units.text(each)) and then up for \(Units.text(between)), "
-        + "cannot finish restarting within \(Units.text(length)); expected the fault to last longer")
+        + "cannot finish restarting within \(Units.text(length)); make the fault last longer")
   }
 
   package func name(_ hosts: Hosts) -> String {
     "rolling restart of \(hosts.name(self.hosts))" + (variant.map { " as \(hosts.variants[$0])" } ?? "")
   }
 
-  /// Keeps the host down. This applies only to the current host during its down phase.
+  /// Marks the host as down. It is called only for the host that is currently being restarted.
   package func change(_ host: inout HostState) { host.isDown = true }
 
   package func begin<P, J>(_ fault: ActiveFault, in simulation: inout Simulation<P, J>) where J.Watched == P {
@@ -64,7 +65,8 @@ package struct RollingRestart: HostFault {
 }
 
 extension Simulation {
-  /// Starts the current process if it is down. Once it has been up for long enough, takes the next one down.
+  /// Advances a rolling restart. Starts the current process if it is down, or stops the next process if the current
+  /// one has been up long enough.
   fileprivate mutating func continueRolling(_ roll: RollingRestart, _ fault: ActiveFault) {
     // After a core of the cluster is healed, the fault keeps its last host down permanently.
     guard core.isEmpty, var progress = fault.rolling else { return }
@@ -90,8 +92,8 @@ extension Simulation {
     }
   }
 
-  /// Called when a process starts. Any rolling restart that is waiting on the process restarts its `between` period
-  /// for the new incarnation.
+  /// Notifies rolling restarts that a process started. If a rolling restart is waiting for this process, its
+  /// `between` delay starts over.
   mutating func watchStart(of index: Int) {
     // The process may have exited in its first step.
     guard processes[index].state != .down else { return }
