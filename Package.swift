@@ -41,7 +41,7 @@ func name(of path: String) -> String {
 
 /// The modules that do no work per event or operation. The optimizer would take four fifths of their build time.
 let unoptimized = [
-  "Experiments/ScenarioLanguage", "Library/Artifacts", "Library/CommandCore", "Library/Command",
+  "Library/Artifacts", "Library/CommandCore", "Library/Command",
   "Tools/Transcripts",
   "Tools/Mutants", "Tools/ReferenceExperiments",
 ]
@@ -313,11 +313,13 @@ func selected(from targets: [Target]) -> [Target] {
 
 /// Turns off the optimizer for all modules that the starter executable does not need.
 ///
-/// The launcher asks for this if the default tests run before the complete executable was ever needed. The tests then
-/// reuse the modules that are built, and compile the others four times as fast.
+/// The launcher asks for this until the complete executable is first needed. The default tests then reuse the starter's
+/// modules, and compile the others four times as fast.
 func optimizeOnlyStarter(in targets: [Target]) {
   let starter = targets.filter { $0.name == module("Starter") }
-  let optimized = Set(starter.map(\.name) + starter.flatMap(dependencyNames))
+  var optimized = Set(starter.flatMap(dependencyNames))
+  // `run` parses each scenario only once, unlike sweeps and hunts.
+  optimized.remove(module("ScenarioLanguage"))
   for target in targets where target.swiftSettings != nil && !optimized.contains(target.name) {
     target.swiftSettings = settings + [.unsafeFlags(["-Onone"])]
   }

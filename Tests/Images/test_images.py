@@ -256,4 +256,4 @@ def test_symlinks_in_a_layout_or_its_archive_are_rejected(tmp_path):
     (tmp_path / "image/blobs").symlink_to(tmp_path / "elsewhere")
     succeed("tar", "-cf", tmp_path / "image.tar", "-C", tmp_path / "image", ".")
     assert "is a symlink" in refusal(*scenario(tmp_path, {"image": "./image"}))
-    assert "found a link" in refusal(*scenario(tmp_path, {"image": "image.tar"}))
+    assert "has a link" in refusal(*scenario(tmp_path, {"image": "image.tar"}))

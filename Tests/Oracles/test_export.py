@@ -27,7 +27,7 @@ Request = collections.namedtuple("Request", "path headers body at")
 
 @pytest.fixture
 def receiver():
-    """An OTLP receiver that first returns the queued `queued_responses`, and then accepts every request.
+    """An OTLP receiver that first returns the `queued_responses`, and then accepts every request.
 
     Each entry is (status, headers, body), or None to close the connection.
     """
@@ -72,7 +72,7 @@ def directory(tmp_path_factory):
 
 @pytest.mark.parametrize("compression", ["gzip", "none"])
 def test_exported_telemetry_matches_the_run_artifacts(receiver, directory, tmp_path, compression):
-    directories = [directory, run(tmp_path, "field/failing/leader-queued_responses-by-itself", "telemetry.tail={}")]
+    directories = [directory, run(tmp_path, "field/failing/leader-answers-by-itself", "telemetry.tail={}")]
     token = secrets.token_hex()
     variables = {"OTEL_EXPORTER_OTLP_HEADERS": f"authorization=Bearer%20{token}"}
     done = receiver.export(

@@ -88,7 +88,7 @@ package enum TapeFile {
           line.fingerprint != nil
         else { throw damaged("a header line with tape, version, scenario, seed and fingerprint") }
         guard tape == format else {
-          throw ScenarioError(at: place, "found a tape of format \(tape); expected format \(format)")
+          throw ScenarioError(at: place, "unsupported replay file version \(tape); expected version \(format)")
         }
         header = line
       } else if let choice = line.choice {

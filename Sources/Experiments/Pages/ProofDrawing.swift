@@ -24,7 +24,8 @@ package struct ProofDrawing {
       html.element("h2", proof.name)
       html.element("p", proof.sentence.prefix(1).uppercased() + proof.sentence.dropFirst() + ".")
       html.element("div class=\"scroll\"") { $0 += drawing }
-      html.note("Time goes to the right, and is not to scale. A pale bar is an operation with no known end.")
+      html.note(
+        "Time runs from left to right, and is not to scale. A pale bar is an operation that never completed.")
       html.table(rows: proof.operations.map { [.text($0.label), .text($0.text)] })
       if !proof.edges.isEmpty {
         html.element("h4", proof.cycleHeading)

@@ -227,7 +227,7 @@ package struct RunPage {
   }
 
   private static let messagesLegend: Markup = """
-    <div class="legend"><span>Time goes to the right. Each arrow is a message from sender to receiver.</span>
+    <div class="legend"><span>Time runs from left to right. Each arrow is a message from sender to receiver.</span>
     <span><svg width="30" height="10"><path class="stroke lost" d="M0 5h24"/><path class="cross" d="M22 2l6 6m0 -6l-6 6"/></svg>lost</span>
     <span><svg width="30" height="10"><path class="stroke held" d="M0 5h28"/></svg>held back</span>
     <span><svg width="30" height="10"><path class="stroke affected" d="M0 5h28"/></svg>affected by a fault</span>

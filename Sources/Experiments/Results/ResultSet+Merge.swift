@@ -119,6 +119,7 @@ extension ResultSet {
       many > 1 ? " and \(many - 1) more that are in an earlier shard too" : ", which is in an earlier shard too"
     let differing = same ? "" : ", and not all with the same digest"
     throw ResultError.bad(
-      path: part.directory, "contains \(pointName)\(others)\(differing); merge only shards that have no seeds in common")
+      path: part.directory,
+      "contains \(pointName)\(others)\(differing); merge only shards that have no seeds in common")
   }
 }

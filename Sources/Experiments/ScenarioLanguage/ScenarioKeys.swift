@@ -130,7 +130,7 @@ extension Scenario {
 extension Format<String> {
   fileprivate static let name = Format(
     read: { field throws(ScenarioError) in
-      let expected = "a name of a to z, 0 to 9 and '-', not beginning with '-', of at most 64 characters"
+      let expected = "at most 64 lowercase letters, digits and hyphens, with no leading hyphen"
       let name = try field.text(expected)
       guard ScenarioReader.isName(name, limit: 64) else { throw field.mismatch(expected: expected) }
       return name

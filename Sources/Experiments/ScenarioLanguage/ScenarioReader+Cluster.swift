@@ -100,7 +100,7 @@ extension ScenarioReader {
     for (name, role) in roles {
       guard isName(name, limit: 28), Hosts.role(of: name) == name, !Grammar.reservedRoles.contains(name) else {
         throw role.keyError(
-          "expected a name of a to z, 0 to 9 and '-' that does not end with a digit, and is not "
+          "expected a name of lowercase letters, digits and hyphens that does not end with a digit, and is not "
             + alternatives(Grammar.reservedRoles))
       }
       let sections = Grammar.node.dropFirst(2)
@@ -115,7 +115,7 @@ extension ScenarioReader {
   }
 
   private static func nodeName(_ field: Field) throws(ScenarioError) -> String {
-    let expected = "a name of a to z, 0 to 9 and '-', not beginning with '-', of at most 32 characters"
+    let expected = "at most 32 lowercase letters, digits and hyphens, with no leading hyphen"
     let name = try field.text(expected)
     guard isName(name, limit: 32) else { throw field.mismatch(expected: expected) }
     if name.utf8.first == UInt8(ascii: "c"), name.utf8.count > 1,

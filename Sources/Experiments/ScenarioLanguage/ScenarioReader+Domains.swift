@@ -19,8 +19,8 @@ extension ScenarioReader {
       guard isName(entry.key, limit: 32) else {
         throw ScenarioError(
           at: entry.location,
-          "\(field.name): found the name \(quoted(entry.key)); expected a name of a to z, 0 to 9 and '-', "
-            + "not beginning with '-', of at most 32 characters")
+          "\(field.name): found the name \(quoted(entry.key)); expected at most 32 lowercase letters, "
+            + "digits and hyphens, with no leading hyphen")
       }
       guard !Grammar.domainWords.contains(entry.key) else {
         throw ScenarioError(

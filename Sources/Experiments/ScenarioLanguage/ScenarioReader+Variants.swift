@@ -17,8 +17,8 @@ extension ScenarioReader {
       guard isName(entry.key, limit: 32), entry.key != Scenario.baseVariant else {
         throw ScenarioError(
           at: entry.location,
-          "\(field.name): found the name \(quoted(entry.key)); expected a name of a to z, 0 to 9 and '-', not beginning "
-            + "with '-', of at most 32 characters, and not 'base', which is the initial variant")
+          "\(field.name): found the name \(quoted(entry.key)); expected at most 32 lowercase letters, "
+            + "digits and hyphens, with no leading hyphen, and not 'base', which is the initial variant")
       }
       let fields = try FieldReader(entry.value, name: "\(field.name).\(entry.key)", keys: [section])
       try settings.read(fields.required(section), ofVariant: entry.key)

@@ -80,7 +80,8 @@ extension Tree {
       guard let index = Int(step.key), elements.indices.contains(index) else {
         throw ScenarioError(
           at: step.location,
-          "\(quoted(step.key)) is not an index into this list of \(elements.count); expected a zero-based index")
+          "\(quoted(step.key)) is not a valid index for a list of length \(elements.count); expected a zero-based index"
+        )
       }
       try elements[index].replace(rest, with: value)
       content = .list(elements)

@@ -164,7 +164,8 @@ struct GuestHost<N: Node>: Sendable {
         checks[kind, default: 0] += 1
         let back = try ValueDecoder.decode(Value.self, from: bytes)
         guard try ValueEncoder.encode(back) == bytes, Self.isSame(value, back) else {
-          reportUsageError("the \(what) \(value) became \(back) after encoding and decoding; check its Codable conformance")
+          reportUsageError(
+            "the \(what) \(value) became \(back) after encoding and decoding; check its Codable conformance")
           return nil
         }
       }

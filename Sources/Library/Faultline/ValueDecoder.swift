@@ -84,7 +84,9 @@ package struct ValueDecoder: Decoder {
         switch major {
         case 2, 3: position = try slice(from: end, value).endIndex
         case 4, 5:
-          guard value <= UInt64(bytes.count) else { throw corruption(at: position, "the encoded length exceeds the size of the input") }
+          guard value <= UInt64(bytes.count) else {
+            throw corruption(at: position, "the encoded length exceeds the size of the input")
+          }
           open += major == 4 ? value : 2 * value
         default: break
         }

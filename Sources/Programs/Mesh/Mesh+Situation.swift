@@ -107,7 +107,7 @@ extension Mesh {
     return situation[.cpu] > healing.settings.loop.limits.cpu ?? .max
   }
 
-  /// How much more degraded this node's links are than its neighbors' links, in percent. See
+  /// The median degradation of this node's links minus twice that of its neighbors, in percentage points. See
   /// `Situation.Quantity.linkExcess`.
   private var linkExcess: Int {
     let own = linkMonitor.damage(timeout: settings.value.timeout)

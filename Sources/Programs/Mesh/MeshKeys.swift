@@ -149,7 +149,8 @@ extension MeshSettings {
       throw field.keyError("'requests' is also set; remove one of the two keys")
     }
     if let field = fields.optional("traffic"), !(1...1_000_000_000).contains(rate ?? 0) {
-      throw field.keyError("no valid base rate; set 'requests' or 'requests_per_node', or use a trace of up to 1000000/s")
+      throw field.keyError(
+        "no valid base rate; set 'requests' or 'requests_per_node', or use a trace of up to 1000000/s")
     }
     if let field = fields.optional("traffic"), traffic.reduce(1, { $0 * $1.highestFactor }) > 1_000 {
       throw field.keyError("the combined peak traffic multiplier is above 1000; reduce the multipliers")

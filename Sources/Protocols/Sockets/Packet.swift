@@ -5,7 +5,7 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
 
   package static let any: UInt32 = 0
   package static let loopback: UInt32 = 0x7F00_0001
-  /// The placeholder for `::1`, which is a host's only IPv6 address.
+  /// The sentinel that represents `::1` in 32-bit address fields. Hosts have no other IPv6 address.
   package static let ipv6Loopback: UInt32 = 1
 
   /// Whether the address is in the cluster's subnet, 10.0.0.0/8.

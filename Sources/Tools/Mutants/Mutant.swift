@@ -55,7 +55,8 @@ package struct Mutant: Sendable {
       guard (required + optional).contains(key), line.dropFirst(key.count).hasPrefix(": "), header[key] == nil
       else {
         let keys = (required + optional).joined(separator: ", ")
-        throw MutantError("\(path):\(index + 1): found '\(line)'; expected 'key: value' with an unused key from \(keys)")
+        throw MutantError(
+          "\(path):\(index + 1): found '\(line)'; expected 'key: value' with an unused key from \(keys)")
       }
       header[key] = String(line.dropFirst(key.count + 2))
     }

@@ -47,7 +47,8 @@ package struct Regression: Hashable, Sendable {
     let onCore = try state(of: core)
     guard !isInterrupted() else { return nil }
     if let alarm = onCore.detections.first {
-      return "\(path): the unmodified program fails this regression scenario: \(alarm.checker) with seed \(alarm.seed)"
+      return
+        "\(path): the unmodified program fails this regression scenario: \(alarm.checker) with seed \(alarm.seed)"
     }
     if onCore.inconclusive > 0 { return "\(path): inconclusive on the unmodified program" }
     if let other = failures.first(where: { $0.checker.components(separatedBy: " of ")[0] != checker }) {
@@ -57,7 +58,8 @@ package struct Regression: Hashable, Sendable {
       let passed = (firstSeed..<(firstSeed + UInt64(Self.seeds))).filter { seed in
         !failures.contains { $0.seed == seed }
       }
-      return "\(path): \(mutant) passes this regression scenario with seed \(passed[0]); expected it to violate \(checker)"
+      return
+        "\(path): \(mutant) passes this regression scenario with seed \(passed[0]); expected it to violate \(checker)"
     }
     return nil
   }

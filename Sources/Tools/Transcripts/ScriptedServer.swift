@@ -66,7 +66,8 @@ struct ScriptedServer: Sendable {
   // MARK: Disk
 
   mutating func append(first: LogIndex, count: Int) {
-    precondition(first == volatile.first + LogIndex(volatile.entries.count), "an append must start at the log's end")
+    precondition(
+      first == volatile.first + LogIndex(volatile.entries.count), "an append must start at the log's end")
     volatile.entries += raft.log.slice(from: first, limit: count)
   }
 

@@ -88,7 +88,8 @@ package struct Queue: Workload {
     let unknown = takes.filter { $0.end == .max && (!isAtLeastOnce || $0.operation.function == .drain) }
     guard !unknown.contains(where: { $0.operation.function == .drain }) else {
       return .inconclusive(
-        "\(HumanFormat.count(UInt64(lost.count), "element")) may have been taken by a drain whose outcome is unknown")
+        "\(HumanFormat.count(UInt64(lost.count), "element")) may have been taken by a drain whose outcome is unknown"
+      )
     }
     guard lost.count > unknown.count else {
       return .passed("\(delivered); dequeues with an unknown outcome may have taken \(lost.count) more")

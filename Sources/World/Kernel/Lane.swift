@@ -1,6 +1,7 @@
 /// An event that a scheduler can reorder relative to the events of other lanes (see `Lane`).
 @usableFromInline package protocol Schedulable {
-  /// The event's lane; nil for an event that must run exactly at its scheduled time, such as a fault.
+  /// The group of events that the scheduler delays together with this one, or nil if the event must run exactly
+  /// at its scheduled time, as a fault does.
   var lane: Lane? { get }
 }
 

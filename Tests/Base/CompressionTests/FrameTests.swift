@@ -1,4 +1,5 @@
 import FaultlineCompression
+import FaultlineTestTraits
 import Testing
 
 @Suite("Compressed frames")
@@ -8,7 +9,7 @@ struct FrameTests {
     (0..<70_000).map { UInt8(truncatingIfNeeded: $0 &* 2_654_435_761 >> 13) },
   ]
 
-  @Test("Unwrapping a frame returns the original content", arguments: contents, [0, 1, 9])
+  @Test("Unwrapping a frame returns the original content", .slow, arguments: contents, [0, 1, 9])
   func roundTrip(_ content: [UInt8], level: Int) throws {
     let frame = Frame.wrap(content, as: "TEST", level: level)
     #expect(try Frame.unwrap(frame, as: "TEST", limit: 1 << 20) == content)

@@ -1,10 +1,11 @@
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 @Suite("The store's hash table")
 struct HashTableTests {
   @Test(
-    "A hash table behaves like a dictionary, even if many hashes collide",
+    "A hash table behaves like a dictionary, even if many hashes collide", .slow,
     arguments: [1, 16, 1 << 40] as [UInt64], 0..<20 as Range<UInt64>)
   func model(stride: UInt64, seed: UInt64) {
     var state = seed << 32

@@ -1,10 +1,11 @@
 import FaultlineExperiments
 import FaultlineSystem
+import FaultlineTestTraits
 import Testing
 
 @Suite("Child processes")
 struct ChildProcessTests {
-  @Test("Waiting for a child process with no output does not busy-loop")
+  @Test("Waiting for a child process with no output does not busy-loop", .slow)
   func waiting() throws {
     let child = try ChildProcess(["/bin/sleep", "0.5"], errors: .output)
     var wakeups = 0

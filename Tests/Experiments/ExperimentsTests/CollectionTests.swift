@@ -2,6 +2,7 @@ import FaultlineExperiments
 import FaultlineHistories
 import FaultlinePrimitives
 import FaultlineReports
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
@@ -27,7 +28,9 @@ struct CollectionTests {
 
   private static let crashes = "[{every: 1s..2s, between: [2s, 9s], one_of: [{crash: leader, for: 1s}]}]"
 
-  @Test("An append that is applied twice violates linearizability; sessions prevent it", arguments: [true, false])
+  @Test(
+    "An append that is applied twice violates linearizability; sessions prevent it", .slow,
+    arguments: [true, false])
   func repeatedAppends(sessions: Bool) throws {
     let outcomes = try (1...4 as ClosedRange<UInt64>).map { seed in
       try Self.run(

@@ -2,6 +2,7 @@ import FaultlineExperiments
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineScenarios
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
@@ -87,7 +88,7 @@ struct CoverageTests {
   }
 
   @Test(
-    "Measuring coverage does not change a run", arguments: ["raft/nemesis.yaml", "gossip/spread.yaml"])
+    "Measuring coverage does not change a run", .slow, arguments: ["raft/nemesis.yaml", "gossip/spread.yaml"])
   func watching(_ path: String) throws {
     let scenario = try Repository.read(path)
     let plain = try Run(scenario, telemetry: .off).perform()
@@ -98,7 +99,7 @@ struct CoverageTests {
     #expect(zip(watched.states, watched.states.dropFirst()).allSatisfy { $0 < $1 })
   }
 
-  @Test("Coverage treats servers as interchangeable: a cluster without faults reaches few states")
+  @Test("Coverage treats servers as interchangeable: a cluster without faults reaches few states", .slow)
   func symmetry() throws {
     let text = try scenario(VerdictTests.text("[safety]"))
     var leaders: Set<String> = []
@@ -119,7 +120,7 @@ struct RunScheduleTests {
     "pct", "{pct: {depth: 12, window: 60ms, priorities: processes}}", "{delays: {bound: 40, by: 200ms}}", "mixed",
   ]
 
-  @Test("Safety and linearizability hold under every schedule", arguments: schedules)
+  @Test("Safety and linearizability hold under every schedule", .slow, arguments: schedules)
   func holds(_ schedule: String) throws {
     for path in [
       "raft/leader-crash.yaml", "raft/nemesis.yaml", "raft/reads-of-every-kind.yaml", "raft/damaged-disks.yaml",
@@ -134,7 +135,7 @@ struct RunScheduleTests {
     }
   }
 
-  @Test("A run with a schedule is deterministic and differs from the default run", arguments: schedules)
+  @Test("A run with a schedule is deterministic and differs from the default run", .slow, arguments: schedules)
   func digests(_ schedule: String) throws {
     let baseline = try Run(Repository.read("raft/nemesis.yaml"), seed: 3, telemetry: .off).perform()
     let scenario = try Repository.read("raft/nemesis.yaml", ("schedule", schedule))
@@ -143,7 +144,7 @@ struct RunScheduleTests {
     if schedule != "mixed" { #expect(first.digest != baseline.digest) }
   }
 
-  @Test("A fork of a run with a schedule reaches the same digest as the original", arguments: schedules)
+  @Test("A fork of a run with a schedule reaches the same digest as the original", .slow, arguments: schedules)
   func forks(_ schedule: String) throws {
     let scenario = try Repository.read("raft/nemesis.yaml", ("schedule", schedule))
     guard let raft = scenario.cluster.raft else { throw CancellationError() }

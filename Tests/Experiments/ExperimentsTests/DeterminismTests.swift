@@ -1,5 +1,6 @@
 import FaultlineExperiments
 import FaultlinePrimitives
+import FaultlineTestTraits
 import FaultlineWorld
 import Foundation
 import Testing
@@ -13,7 +14,7 @@ struct DeterminismTests {
     golden = try JSONDecoder().decode([String: String].self, from: data)
   }
 
-  @Test("Every scenario reaches its golden digest with its own seed", arguments: Repository.paths)
+  @Test("Every scenario reaches its golden digest with its own seed", .slow, arguments: Repository.paths)
   func digest(path: String) throws {
     let scenario = try Repository.read(path)
     let digest = try Run(scenario, telemetry: .off).perform().digest.hexadecimal
@@ -26,7 +27,7 @@ struct DeterminismTests {
     #expect(Repository.paths.count >= 7)
   }
 
-  @Test("Recording spans and metrics does not change a run's digest", arguments: Repository.paths)
+  @Test("Recording spans and metrics does not change a run's digest", .slow, arguments: Repository.paths)
   func telemetry(path: String) throws {
     let scenario = try Repository.read(path)
     let plans = [
@@ -47,14 +48,14 @@ struct DeterminismTests {
     #expect(typed.digest == wire.digest)
   }
 
-  @Test("Different seeds give different runs")
+  @Test("Different seeds give different runs", .slow)
   func seeds() throws {
     let scenario = try Repository.read("raft/leader-crash.yaml")
     let digests = try (1...20).map { try Run(scenario, seed: $0, telemetry: .off).perform().digest }
     #expect(Set(digests).count == 20)
   }
 
-  @Test("Every scenario passes if simultaneous events are shuffled", arguments: Repository.paths)
+  @Test("Every scenario passes if simultaneous events are shuffled", .slow, arguments: Repository.paths)
   func ties(path: String) throws {
     let shuffled = try Run(Repository.read(path, ("ties", "seeded")), telemetry: .off).perform()
     #expect(shuffled.verdict == .pass, "\(shuffled.findings) \(shuffled.violations)")

@@ -2,6 +2,7 @@ import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSearch
+import FaultlineTestTraits
 import FaultlineWorld
 import Foundation
 import Testing
@@ -74,7 +75,7 @@ struct FaultPatternTests {
     return (1...100).map { point.scenario(of: corpus.job($0).trial) }
   }
 
-  @Test("Some runs shorten the timeout of real clients and skip the recovery check")
+  @Test("Some runs shorten the timeout of real clients and skip the recovery check", .slow)
   func shortTimeouts() throws {
     let runs = try runs(expecting: "[linearizable, {recovers: {within: 2s}}]")
     let changed = runs.filter { $0.workload?.timeout != .seconds(2) }

@@ -2,6 +2,7 @@ import FaultlineExperiments
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
@@ -16,7 +17,7 @@ struct ForkTests {
   }
 
   @Test(
-    "A fork reaches the same digest as the original",
+    "A fork reaches the same digest as the original", .slow,
     arguments: [1, 2, 3] as [UInt64])
   func same(seed: UInt64) throws {
     var original = try Self.busy(seed: seed)
@@ -35,7 +36,7 @@ struct ForkTests {
     #expect(original.recording().history == straight.recording().history)
   }
 
-  @Test("Running a fork does not change the original")
+  @Test("Running a fork does not change the original", .slow)
   func independence() throws {
     var original = try Self.busy(seed: 5)
     _ = original.run(until: .zero + .seconds(10))

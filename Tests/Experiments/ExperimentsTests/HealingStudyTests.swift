@@ -4,6 +4,7 @@ import FaultlineMeshProgram
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineScenarios
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
@@ -259,7 +260,7 @@ struct HealingStudyTests {
   // MARK: Runs
 
   @Test(
-    "A mesh with healing recovers from a crash without wrong actions or false alarms",
+    "A mesh with healing recovers from a crash without wrong actions or false alarms", .slow,
     arguments: [1, 3] as [UInt64])
   func heals(seed: UInt64) throws {
     let result = try Run(Repository.read("mesh/heal-crash.yaml"), seed: seed, telemetry: .off).perform()
@@ -272,7 +273,7 @@ struct HealingStudyTests {
     #expect(value(.diagnosisTime).map { $0 > 0 && $0 < 40e9 } == true)
   }
 
-  @Test("A mesh without healing does not recover from a crash, and its heal rate is 0")
+  @Test("A mesh without healing does not recover from a crash, and its heal rate is 0", .slow)
   func healsNothing() throws {
     let result = try Run(
       Repository.read("mesh/heal-crash.yaml", ("cluster.mesh.healing", "off")), telemetry: .off

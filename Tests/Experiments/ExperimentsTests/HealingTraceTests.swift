@@ -1,12 +1,13 @@
 import FaultlineExperiments
 import FaultlinePrimitives
 import FaultlineTelemetry
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
 @Suite("Spans of healing incidents")
 struct HealingTraceTests {
-  @Test("Actions are child spans of their incident; an action interrupted by a restart has an error")
+  @Test("Actions are child spans of their incident; an action interrupted by a restart has an error", .slow)
   func spans() throws {
     let plan = try scenario(
       """
@@ -44,7 +45,7 @@ struct HealingTraceTests {
   }
 
   @Test(
-    "A supervisor has separate spans for incidents of different nodes, even if their IDs are equal")
+    "A supervisor has separate spans for incidents of different nodes, even if their IDs are equal", .slow)
   func supervisor() throws {
     let result = try Run(
       Repository.read("mesh/heal-name-service.yaml", ("cluster.mesh.healing.arrangement", "central"))

@@ -3,6 +3,7 @@ import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSearch
+import FaultlineTestTraits
 import FaultlineWorkloads
 import FaultlineWorld
 import Foundation
@@ -40,7 +41,7 @@ struct HuntRunTests {
   }
 
   @Test(
-    "Each run can be written as a scenario, so that a finding can be shrunk and replayed",
+    "Each run can be written as a scenario, so that a finding can be shrunk and replayed", .slow,
     arguments: Repository.paths)
   func valid(path: String) throws {
     let point = HuntPoint(try ScenarioReader.read(path: "\(Repository.root)/scenarios/\(path)"), settings: "")
@@ -50,7 +51,7 @@ struct HuntRunTests {
     #expect((1...3).filter { corpus.job($0).run(budget: 1).scenario.validated == nil } == [])
   }
 
-  @Test("Clock faults use exactly the maximum drift that the scenario allows")
+  @Test("Clock faults use exactly the maximum drift that the scenario allows", .slow)
   func drift() throws {
     func speeds(_ runs: [Scenario]) -> Set<Substring> {
       Set(runs.flatMap { ScenarioWriter.yaml($0).matches(of: /(?:fast|slow): [\d.]+%/) }.map(\.output))
@@ -59,14 +60,14 @@ struct HuntRunTests {
     #expect(try speeds(runs()).isEmpty)
   }
 
-  @Test("Many runs duplicate datagrams throughout, unless the scenario excludes link faults")
+  @Test("Many runs duplicate datagrams throughout, unless the scenario excludes link faults", .slow)
   func datagrams() throws {
     func count(_ runs: [Scenario]) -> Int { runs.count { !$0.network.base.duplication.isZero } }
     #expect(try count(runs(("network.transport", "datagram"))) > 50)
     #expect(try count(runs(("network.transport", "datagram"), ("hunt.without", "[link]"))) == 0)
   }
 
-  @Test("Some runs use a single key, and no run adds keys or operations to the workload")
+  @Test("Some runs use a single key, and no run adds keys or operations to the workload", .slow)
   func workloads() throws {
     func registers(_ mix: String) throws -> Set<Register> {
       let runs = try runs(("workload.mix", mix), ("workload.keys", "8"))
@@ -80,7 +81,7 @@ struct HuntRunTests {
     #expect(try registers("{put: 100%}").count == 1)
   }
 
-  @Test("In a minority-only hunt, leader faults start at the same time and exclude faults on other nodes")
+  @Test("In a minority-only hunt, leader faults start at the same time and exclude faults on other nodes", .slow)
   func minority() throws {
     let ofLeader = try runs(("hunt.nodes", "minority")).filter { $0.faults.contains { $0.name.contains("leader") } }
     #expect(ofLeader.count >= 10)
@@ -91,7 +92,7 @@ struct HuntRunTests {
     }
   }
 
-  @Test("The recovery timeout starts after the latest possible arrival of a delayed message")
+  @Test("The recovery timeout starts after the latest possible arrival of a delayed message", .slow)
   func delays() throws {
     for run in try runs(("hunt.without", "[partition, link, slow, crash, power, disk, clock]")) {
       let delays = run.faults.compactMap { fault -> (times: Range<Instant>, added: Nanoseconds)? in
@@ -121,7 +122,7 @@ struct HuntShareTests {
     return try JSONDecoder().decode(RunFeedback.self, from: Data(text.utf8))
   }
 
-  @Test("A point where 10 % of the runs failed gets about 10 % of the time of a point without failures")
+  @Test("A point where 10 % of the runs failed gets about 10 % of the time of a point without failures", .slow)
   func findings() throws {
     var corpus = try corpus(points: 2)
     for number in 1...200 {
@@ -131,7 +132,7 @@ struct HuntShareTests {
     #expect((50...150).contains((10..<1_010).count { corpus.job($0).trial.point == 0 }))
   }
 
-  @Test("The share of runs that target sites decreases over time, even if untried sites remain")
+  @Test("The share of runs that target sites decreases over time, even if untried sites remain", .slow)
   func sites() throws {
     var corpus = try corpus(points: 1)
     let moments = #"[{"node": "n1", "at": 3000000000, "since": 0, "nth": 1}]"#

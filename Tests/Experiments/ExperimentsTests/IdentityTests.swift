@@ -4,6 +4,7 @@ import FaultlineIdentityProgram
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarios
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
@@ -43,7 +44,7 @@ struct AuthenticatedLinkTests {
   }
 
   @Test(
-    "A verifier that ignores a rule fails a scenario",
+    "A verifier that ignores a rule fails a scenario", .slow,
     arguments: [
       (VerificationError.Rule.expired, "authority-cut-off"), (.notYetValid, "skew-at-expiry"),
       (.signature, "foreign-authority"),
@@ -61,7 +62,7 @@ struct AuthenticatedLinkTests {
   }
 
   @Test(
-    "Hunts detect a verifier that still trusts a retired root, a revoked SVID or a stale statement",
+    "Hunts detect a verifier that still trusts a retired root, a revoked SVID or a stale statement", .slow,
     arguments: [
       (VerificationError.Rule.unknownIssuer, "crl"), (.unknownIssuer, "stapled"), (.revoked, "crl"),
       (.revoked, "ocsp"),
@@ -79,7 +80,7 @@ struct AuthenticatedLinkTests {
   }
 
   @Test(
-    "With ten minutes of clock skew, no node loses service regardless of when an outage starts",
+    "With ten minutes of clock skew, no node loses service regardless of when an outage starts", .slow,
     arguments: ["n1", "[n1, spire1, spire2, spire3]"], ["10m", "-10m"])
   func worstSkew(hosts: String, step: String) throws {
     func rejected(renewingAt share: String) throws -> Double {
@@ -96,18 +97,18 @@ struct AuthenticatedLinkTests {
   }
 
   @Test(
-    "A node that missed a root rotation stays locked out if any part of the remediation is disabled",
+    "A node that missed a root rotation stays locked out if any part of the remediation is disabled", .slow,
     arguments: [("loop", "false"), ("rebootstrap", "false"), ("attestation", "join_token")])
   func remediation(key: String, value: String) throws {
     #expect(try run("root-rotation-partitioned", ("identity.\(key)", value)).greatest("lockout_time") > 3_600e9)
   }
 
-  @Test("Renewal time includes waiting for the renewal of the agent's own SVID")
+  @Test("Renewal time includes waiting for the renewal of the agent's own SVID", .slow)
   func waitingRenewal() throws {
     #expect(try run("authority-down", ("ties", "sequence"), ("seed", "35")).greatest("renewal_time") > 120e9)
   }
 
-  @Test("Jitter prevents agents from renewing simultaneously")
+  @Test("Jitter prevents agents from renewing simultaneously", .slow)
   func jitter() throws {
     #expect(
       try run("renewal-storm", ("faults", "[]"), ("identity", "{svid_ttl: 30m, jitter: 0%}")).greatest(
@@ -116,14 +117,15 @@ struct AuthenticatedLinkTests {
       try run("renewal-storm", ("faults", "[]"), ("identity", "{svid_ttl: 30m}")).greatest("renewal_peak") < 12)
   }
 
-  @Test("A revocation that no server commits has no effect")
+  @Test("A revocation that no server commits has no effect", .slow)
   func lostRevocation() throws {
     let faults = "[{at: 1m, for: 2m, crash: [spire1, spire2, spire3]}, {at: 2m, revoke: {nodes: n1}}]"
     #expect(try run("root-overlap", ("faults", faults)).verdict == .inconclusive)
   }
 
   @Test(
-    "A host that restarts during an outage has service only if it has stored its SVID", arguments: [true, false])
+    "A host that restarts during an outage has service only if it has stored its SVID", .slow,
+    arguments: [true, false])
   func restart(stores: Bool) throws {
     let faults = "[{at: 1m, for: 5m, crash: [spire1, spire2, spire3]}, {at: 2m, restart: n1}]"
     #expect(
@@ -132,14 +134,14 @@ struct AuthenticatedLinkTests {
         == 0) == stores)
   }
 
-  @Test("Agents back off if the servers reject newly issued SVIDs")
+  @Test("Agents back off if the servers reject newly issued SVIDs", .slow)
   func serversBeforeTheirRoot() throws {
     let result = try run(
       "root-overlap", ("faults", "[{at: 1s, clock: {nodes: [spire1, spire2, spire3], step: -5m}}]"))
     #expect(try result.events < run("root-overlap", ("faults", "[]")).events * 3 / 2)
   }
 
-  @Test("A stolen key that is never revoked is exposed until its SVID expires")
+  @Test("A stolen key that is never revoked is exposed until its SVID expires", .slow)
   func theft() throws {
     let result = try run("root-overlap", ("faults", "[{at: 10m, for: 1h, impersonate: {nodes: n2, with: key}}]"))
     #expect((2_980e9...3_001e9).contains(result.greatest("exposure_time")))
@@ -159,14 +161,14 @@ struct AuthenticatedLinkTests {
   }
 
   @Test(
-    "Wire encoding does not change the digest",
+    "Wire encoding does not change the digest", .slow,
     arguments: ["stolen-key", "revoked-leader", "root-rotation-partitioned"])
   func wire(name: String) throws {
     #expect(try run(name, ("network.codec", "wire")).digest == run(name, ("seed", "1")).digest)
   }
 
   @Test(
-    "Enabling `identity` without identity faults does not change a program's history",
+    "Enabling `identity` without identity faults does not change a program's history", .slow,
     arguments: ["raft/leader-crash", "crdt/restarts", "mesh/heal-crash", "gossip/spread"])
   func anyProgram(name: String) throws {
     let plain = try Run(Repository.read("\(name).yaml"), telemetry: .off).perform()

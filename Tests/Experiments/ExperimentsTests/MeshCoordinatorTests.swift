@@ -3,6 +3,7 @@ import FaultlineExperiments
 import FaultlineMeshProgram
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
@@ -47,14 +48,14 @@ struct MeshCouncilTests {
     Set((0..<5).filter { simulation.isUp($0) }.map { simulation.program($0).registry.version })
   }
 
-  @Test("Without faults, the coordinator group has one leader and changes nothing", arguments: 1...5)
+  @Test("Without faults, the coordinator group has one leader and changes nothing", arguments: sampled(1...5))
   func quiet(seed: UInt64) throws {
     let simulation = try Self.mesh("[]", seed: seed, until: 30)
     #expect(Self.leaders(simulation).count == 1)
     #expect(Self.versions(simulation) == [0] && simulation.checker.healingEvents.isEmpty)
   }
 
-  @Test("A crashed node loses ownership of its keys, and serves again after it restarts")
+  @Test("A crashed node loses ownership of its keys, and serves again after it restarts", .slow)
   func failover() throws {
     let faults = "[{at: 20s, for: 60s, crash: n5}]"
     var simulation = try Self.mesh(faults, until: 60)
@@ -73,7 +74,7 @@ struct MeshCouncilTests {
   }
 
   @Test(
-    "If the lead coordinator crashes, its successor takes the crashed node out of service",
+    "If the lead coordinator crashes, its successor takes the crashed node out of service", .slow,
     arguments: [1, 2, 3] as [UInt64])
   func leader(seed: UInt64) throws {
     let leader = try #require(try Self.leaders(Self.mesh("[]", seed: seed, until: 20)).first)
@@ -83,7 +84,7 @@ struct MeshCouncilTests {
     #expect(next.count == 1 && next != [leader] && simulation.checker.violations.isEmpty)
   }
 
-  @Test("A side without a majority of coordinators changes nothing and catches up after the partition")
+  @Test("A side without a majority of coordinators changes nothing and catches up after the partition", .slow)
   func minority() throws {
     let faults = "[{at: 20s, for: 60s, partition: {groups: [[n1, n5], [n2, n3, n4]]}}]"
     var simulation = try Self.mesh(faults, until: 75)
@@ -150,7 +151,7 @@ struct MeshCouncilTests {
   }
 
   @Test(
-    "An overloaded coordinator restarts itself and rejoins the group", arguments: [1, 2, 3] as [UInt64])
+    "An overloaded coordinator restarts itself and rejoins the group", .slow, arguments: [1, 2, 3] as [UInt64])
   func restart(seed: UInt64) throws {
     var simulation = try Self.working("[{at: 20s, for: 170s, load: {nodes: n1, cpu: 95%}}]", seed: seed)
     _ = simulation.run(until: .zero + .seconds(150))
@@ -160,7 +161,7 @@ struct MeshCouncilTests {
     #expect(simulation.recording().faults[0].hadEffect)
   }
 
-  @Test("A node that leaks memory restarts before it is killed; without remediation it is killed")
+  @Test("A node that leaks memory restarts before it is killed; without remediation it is killed", .slow)
   func leak() throws {
     let faults = "[{at: 20s, for: 150s, leak: {nodes: n4, rate: 5MB/s}}]"
     var simulation = try Self.working(faults)
@@ -176,7 +177,7 @@ struct MeshCouncilTests {
     #expect(killed(unremediated) >= 2 && unremediated.recording().incidents.exits == 0)
   }
 
-  @Test("The other nodes restart a hung node and take it out of service meanwhile")
+  @Test("The other nodes restart a hung node and take it out of service meanwhile", .slow)
   func hang() throws {
     var simulation = try Self.working("[{at: 20s, for: 170s, pause: n5}]")
     _ = simulation.run(until: .zero + .seconds(150))
@@ -185,7 +186,7 @@ struct MeshCouncilTests {
     #expect(Self.versions(simulation).map { $0 >= 2 } == [true])
   }
 
-  @Test("A crash loses the node's open incidents, and its next incarnation does not resume them")
+  @Test("A crash loses the node's open incidents, and its next incarnation does not resume them", .slow)
   func lost() throws {
     let faults = "[{at: 20s, for: 60s, load: {nodes: n4, cpu: 95%, of: host}}, {at: 26s, for: 20s, crash: n4}]"
     var simulation = try Self.working(faults)
@@ -207,7 +208,7 @@ struct MeshCouncilTests {
     #expect(simulation.checker.lessonsMissing(Array(0..<5)) == 0 && simulation.checker.violations.isEmpty)
   }
 
-  @Test("A fork of a mesh with healing continues like the original", arguments: [30, 60] as [Int64])
+  @Test("A fork of a mesh with healing continues like the original", .slow, arguments: [30, 60] as [Int64])
   func forks(moment: Int64) throws {
     var original = try Self.mesh("[{at: 20s, for: 30s, crash: n5}]", until: moment)
     var fork = original.fork()

@@ -3,6 +3,7 @@ import FaultlineExperiments
 import FaultlineMeshProgram
 import FaultlinePrimitives
 import FaultlineScenarios
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
@@ -15,13 +16,13 @@ struct MeshHealingTests {
     return { measure in result.figures.first { $0.measure == measure }?.value(.max) ?? 0 }
   }
 
-  @Test("A leaving node hands over its keys, even if the control loops apply no remediation")
+  @Test("A leaving node hands over its keys, even if the control loops apply no remediation", .slow)
   func leave() throws {
     let value = try run(Repository.read("mesh/churn.yaml", ("cluster.mesh.healing.policy", "none")))
     #expect(value(.availability) > 95 && value(.remedies) == 0)
   }
 
-  @Test("Requests use upstream nodes round-robin, even if each request needs a name lookup")
+  @Test("Requests use upstream nodes round-robin, even if each request needs a name lookup", .slow)
   func upstream() throws {
     let value = try run(
       Repository.read(
@@ -31,7 +32,7 @@ struct MeshHealingTests {
     #expect((52...59).contains(value(.availability)))
   }
 
-  @Test("A response that lacks both upstream data and a log record counts as degraded only once")
+  @Test("A response that lacks both upstream data and a log record counts as degraded only once", .slow)
   func degraded() throws {
     let value = try run(
       Repository.read(
@@ -44,7 +45,7 @@ struct MeshHealingTests {
     #expect(value(.degradedAnswers) > value(.operationsOK) * 0.7 && value(.degradedAnswers) <= value(.operationsOK))
   }
 
-  @Test("A node with an unresponsive advisor switches to the next one long before declaring it dead")
+  @Test("A node with an unresponsive advisor switches to the next one long before declaring it dead", .slow)
   func advisor() throws {
     let value = try run(
       Repository.read(
@@ -55,7 +56,7 @@ struct MeshHealingTests {
   }
 
   @Test(
-    "The arrangement determines which node diagnoses a fault on n7, and every arrangement heals it",
+    "The arrangement determines which node diagnoses a fault on n7, and every arrangement heals it", .slow,
     arguments: [("node", "n7"), ("hierarchy", "n7"), ("region", "n5"), ("central", "n3")])
   func arrangements(arrangement: String, host: String) throws {
     // n1, the first coordinator, is down.
@@ -71,7 +72,7 @@ struct MeshHealingTests {
   }
 
   @Test(
-    "A central loop meets the expectations of scenarios that were written for a loop in each node",
+    "A central loop meets the expectations of scenarios that were written for a loop in each node", .slow,
     arguments: ["lossy-node", "partition", "limit", "scale", "cache", "upstream"])
   func central(fault: String) throws {
     let scenario = try Repository.read("mesh/heal-\(fault).yaml", ("cluster.mesh.healing.arrangement", "central"))
@@ -79,7 +80,7 @@ struct MeshHealingTests {
   }
 
   @Test(
-    "A central loop respects the restart limit if restarts are slow or another supervisor requested them",
+    "A central loop respects the restart limit if restarts are slow or another supervisor requested them", .slow,
     arguments: [("35s", ""), ("5s", ", {at: 20s, for: 110s, partition: {isolate: n1}}")])
   func centralLimit(restart: String, fault: String) throws {
     let scenario = try Repository.read(
@@ -91,7 +92,7 @@ struct MeshHealingTests {
     #expect(incidents.contains { $0.handedOver != nil })
   }
 
-  @Test("A mesh that is large enough for prefetching serves requests while a node crashes")
+  @Test("A mesh that is large enough for prefetching serves requests while a node crashes", .slow)
   func large() throws {
     let value = try run(
       scenario(

@@ -5,6 +5,7 @@ import FaultlinePrimitives
 import FaultlineRaftKVProgram
 import FaultlineScenarioLanguage
 import FaultlineScenarios
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
@@ -40,7 +41,7 @@ struct MetamorphicTests {
     return (SafetyResults(result), result.digest)
   }
 
-  @Test("The sample includes runs that violate safety and runs that do not")
+  @Test("The sample includes runs that violate safety and runs that do not", .slow)
   func both() throws {
     let doomed = try Self.seeds.map { try Self.found(Self.doomed.0, Self.doomed.1, $0).0 }
     #expect(doomed.contains { !$0.invariants.isEmpty || $0.outcomes.contains(.violated) })
@@ -48,7 +49,7 @@ struct MetamorphicTests {
       try Self.seeds.allSatisfy { try Self.found("raft/nemesis.yaml", [], $0).0.outcomes == [.passed, .passed] })
   }
 
-  @Test("Renaming the nodes does not change the safety results", arguments: 0..<3)
+  @Test("Renaming the nodes does not change the safety results", .slow, arguments: 0..<3)
   func names(number: Int) throws {
     let (path, settings) = Self.cases[number]
     let count = try Self.read(path, settings).cluster.nodes.count
@@ -61,7 +62,8 @@ struct MetamorphicTests {
     }
   }
 
-  @Test("A larger budget for the linearizability checker does not change the safety results", arguments: 0..<3)
+  @Test(
+    "A larger budget for the linearizability checker does not change the safety results", .slow, arguments: 0..<3)
   func budget(number: Int) throws {
     let (path, settings) = Self.cases[number]
     let index = try #require(
@@ -74,7 +76,7 @@ struct MetamorphicTests {
     }
   }
 
-  @Test("An additional idle client does not change the history or the violations", arguments: 0..<3)
+  @Test("An additional idle client does not change the history or the violations", .slow, arguments: 0..<3)
   func idleClient(number: Int) throws {
     let (path, settings) = Self.cases[number]
     let scenario = try Self.read(path, settings)

@@ -3,6 +3,7 @@ import FaultlinePrimitives
 import FaultlineScenarioLanguage
 import FaultlineScenarios
 import FaultlineSearch
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
@@ -40,7 +41,7 @@ struct ShrinkTests {
         }))
   }
 
-  @Test("Shrinking removes what the failure does not need, and the result fails the same way")
+  @Test("Shrinking removes what the failure does not need, and the result fails the same way", .slow)
   func smaller() throws {
     var shrinker = try shrinker(Self.text)
     shrinker.shrink()
@@ -55,7 +56,7 @@ struct ShrinkTests {
     #expect(again.digest == shrinker.best.digest)
   }
 
-  @Test("The result has the final reads that its workload needs, so that it can pass")
+  @Test("The result has the final reads that its workload needs, so that it can pass", .slow)
   func finalReads() throws {
     var shrinker = try shrinker(
       """
@@ -76,7 +77,7 @@ struct ShrinkTests {
   }
 
   @Test(
-    "The final reads of a shrunk scenario wait for messages and syncs delayed by a fault",
+    "The final reads of a shrunk scenario wait for messages and syncs delayed by a fault", .slow,
     arguments: ["latency: {from: all, to: all, add: 25s}", "disk: {nodes: all, sync: 25s}"])
   func delayedFinalReads(fault: String) throws {
     var shrinker = try shrinker(
@@ -109,7 +110,7 @@ struct ShrinkTests {
   }
 
   @Test(
-    "If no other seed reproduces a failure, faults are removed before candidates are run with many seeds",
+    "If no other seed reproduces a failure, faults are removed before candidates are run with many seeds", .slow,
     arguments: [("5s", "faults"), ("1ms", "start time")])
   func rare(bound: String, firstStage: String) throws {
     // With seed 288, all three initial election timeouts are close to the maximum.
@@ -132,7 +133,7 @@ struct ShrinkTests {
   }
 
   @Test(
-    "A pinned scenario fails the same way with other seeds",
+    "A pinned scenario fails the same way with other seeds", .slow,
     arguments: [
       "network: {latency: {uniform: [1ms, 5ms]}, loss: 0.1%}",
       "network: {transport: datagram, latency: {exponential: {min: 1ms, mean: 4ms}}, loss: 1%}\n"
@@ -151,7 +152,7 @@ struct ShrinkTests {
     }
   }
 
-  @Test("The number of parallel jobs does not change the result")
+  @Test("The number of parallel jobs does not change the result", .slow)
   func jobs() throws {
     var one = try shrinker(Self.text, jobs: 1)
     var three = try shrinker(Self.text, jobs: 3)
@@ -168,7 +169,7 @@ struct ShrinkTests {
     #expect(shrinker.best.fingerprint == shrinker.target)
   }
 
-  @Test("A search that is stopped before removing any operation writes no operation list")
+  @Test("A search that is stopped before removing any operation writes no operation list", .slow)
   func endedAmongOperations() throws {
     var hasListed = false
     let shrinker = Shrinker(
@@ -198,7 +199,7 @@ struct ShrinkTests {
     #expect(settled.recording.history == result.recording.history)
   }
 
-  @Test("The brief form of a scenario reads back as the same scenario", arguments: Repository.paths)
+  @Test("The brief form of a scenario reads back as the same scenario", .slow, arguments: Repository.paths)
   func brief(path: String) throws {
     let scenario = try Repository.read(path)
     let text = ScenarioWriter.brief(scenario, comments: ["one", "", "two"])

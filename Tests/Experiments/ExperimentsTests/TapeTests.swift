@@ -2,6 +2,7 @@ import FaultlineExperiments
 import FaultlineLanguage
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
+import FaultlineTestTraits
 import FaultlineWorld
 import Foundation
 import Testing
@@ -59,7 +60,7 @@ struct TapeTests {
     #expect(free.digest != fixed.digest)
   }
 
-  @Test("The tape of a long run has a limited number of evenly spaced checkpoints")
+  @Test("The tape of a long run has a limited number of evenly spaced checkpoints", .slow)
   func spacing() throws {
     let result = try Self.run(("duration", "1200s"), ("workload.stop", "1199s"))
     #expect(result.checkpoints.count <= 512 && result.checkpoints.count > 200)
@@ -81,7 +82,7 @@ struct TapeTests {
     (
       "another format",
       { ["{\"tape\":2,\"version\":\"v\",\"scenario\":\"s\",\"seed\":1,\"fingerprint\":\"f\"}"] + $0.dropFirst() },
-      "t:1:1: found a tape of format 2; expected format 1"
+      "t:1:1: unsupported replay file version 2; expected version 1"
     ),
     (
       "rubbish", { [$0[0], "\u{0}\u{1}"] + $0.dropFirst() },
@@ -98,7 +99,7 @@ struct TapeTests {
     ("more behind its end", { $0 + [$0[1]] }, "t:15:1: the tape is corrupt; expected no data after the end line"),
   ]
 
-  @Test("A damaged tape is rejected with the line number", arguments: damages.indices)
+  @Test("A damaged tape is rejected with the line number", .slow, arguments: damages.indices)
   func damaged(_ index: Int) throws {
     let damage = Self.damages[index]
     let text = String(decoding: Self.lines(try Self.run()), as: UTF8.self)

@@ -1,6 +1,7 @@
 import FaultlineExperiments
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
@@ -21,7 +22,7 @@ struct TraceTests {
     return (trace, result)
   }
 
-  @Test("A trace has every event, and every message with its outcome", arguments: paths)
+  @Test("A trace has every event, and every message with its outcome", .slow, arguments: paths)
   func complete(path: String) throws {
     let (trace, result) = try Self.trace(path)
     let counts = result.recording.messages
@@ -54,7 +55,8 @@ struct TraceTests {
   }
 
   @Test(
-    "A cause precedes its event, and a message arrives at its destination after it was sent", arguments: paths
+    "A cause precedes its event, and a message arrives at its destination after it was sent", .slow,
+    arguments: paths
   )
   func causes(path: String) throws {
     let (trace, _) = try Self.trace(path)
@@ -70,7 +72,7 @@ struct TraceTests {
   }
 
   @Test(
-    "A scene of the trace shows the same state as an inspection at that time",
+    "A scene of the trace shows the same state as an inspection at that time", .slow,
     arguments: [("raft/leader-crash.yaml", 6_500), ("crdt/restarts.yaml", 9_000), ("mesh/heal-crash.yaml", 40_000)])
   func scenes(path: String, milliseconds: Int64) throws {
     let scenario = try Repository.read(path)
@@ -87,7 +89,7 @@ struct TraceTests {
     }
   }
 
-  @Test("A message lost in a partition refers to the fault that dropped it")
+  @Test("A message lost in a partition refers to the fault that dropped it", .slow)
   func blame() throws {
     let (trace, result) = try Self.trace("raft/majority-minority.yaml")
     let lost = trace.messages.filter { $0.outcome == .lost(.cut) }

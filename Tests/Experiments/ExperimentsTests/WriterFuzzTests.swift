@@ -4,6 +4,7 @@ import FaultlinePrimitives
 import FaultlineReports
 import FaultlineResults
 import FaultlineScenarioLanguage
+import FaultlineTestTraits
 import Foundation
 import FoundationXML
 import Testing
@@ -28,7 +29,7 @@ struct WriterFuzzTests {
     return fragments + sequences
   }
 
-  @Test("A scenario round-trips regardless of the content of its strings and comments")
+  @Test("A scenario round-trips regardless of the content of its strings and comments", .slow)
   func yaml() throws {
     for text in strings(150) {
       let string = CanonicalYAML.quoted("x" + text)
@@ -47,7 +48,7 @@ struct WriterFuzzTests {
     }
   }
 
-  @Test("Terminal text has no control characters or workflow commands, even after wrapping")
+  @Test("Terminal text has no control characters or workflow commands, even after wrapping", .slow)
   func terminal() {
     for text in strings(2_000) {
       var wrapped = TerminalText(style: .plain, width: 20)

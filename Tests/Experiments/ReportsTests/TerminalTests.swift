@@ -1,6 +1,7 @@
 import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineReports
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
@@ -31,7 +32,7 @@ struct TerminalTests {
   }
 
   @Test(
-    "No line is wider than the terminal, except commands and paths", arguments: [40, 59, 60, 80, 200])
+    "No line is wider than the terminal, except commands and paths", .slow, arguments: [40, 59, 60, 80, 200])
   func widths(width: Int) {
     for page in pages(.plain, width) {
       for line in page.split(separator: "\n") {
@@ -131,7 +132,8 @@ struct TerminalTests {
     spared.faults[0].effects[FaultRecord.Effect.disksSpared.rawValue] = 1
     #expect(
       spared.sentence.hasSuffix(
-        "the disk budget kept “wipe n1 at 10s” from harming 1\u{A0}disk; 'disks.budget: unlimited' removes this limit"))
+        "the disk budget kept “wipe n1 at 10s” from harming 1\u{A0}disk; 'disks.budget: unlimited' removes this limit"
+      ))
     #expect(
       spared.faults[0].inWords
         == "1\u{A0}process crashed, 60\u{A0}records spared, 1\u{A0}disk spared by the disk budget ('disks.budget: unlimited' removes this limit)"

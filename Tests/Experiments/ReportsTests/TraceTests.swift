@@ -1,6 +1,7 @@
 import FaultlinePrimitives
 import FaultlineReports
 import FaultlineTelemetry
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
@@ -64,7 +65,7 @@ struct TraceTests {
     #expect(attributes.map { $0["value"]?["intValue"]?.string } == ["2", "3"])
   }
 
-  @Test("A line has at most 512 spans of one process, and no span is missing")
+  @Test("A line has at most 512 spans of one process, and no span is missing", .slow)
   mutating func manySpans() throws {
     #expect(lines.isEmpty)
     for id in 1...UInt64(1_500) { add(id, process: Int(id % 2), .ok, .attribute("text", .text("\u{1B}\"\\"))) }

@@ -2,6 +2,7 @@ import FaultlineOutcomes
 import FaultlinePrimitives
 import FaultlineReports
 import FaultlineResults
+import FaultlineTestTraits
 import Testing
 
 @Suite("Comparing two sweeps")
@@ -52,7 +53,7 @@ struct ComparisonTests {
   }
 
   @Test(
-    "A threshold passes within its bound and fails beyond it",
+    "A threshold passes within its bound and fails beyond it", .slow,
     arguments: [
       ("client_latency.p99=+5%", 0.1, false), ("client_latency.p99=+15%", 0.1, true),
       ("client_latency=+5%", 0.1, false),

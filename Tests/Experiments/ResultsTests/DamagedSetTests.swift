@@ -1,6 +1,7 @@
 import FaultlineReports
 import FaultlineResults
 import FaultlineSQL
+import FaultlineTestTraits
 import Foundation
 import Testing
 
@@ -30,7 +31,7 @@ struct DamagedSetTests {
   }
 
   @Test(
-    "An invalid database is rejected with an error that names the problem",
+    "An invalid database is rejected with an error that names the problem", .slow,
     arguments: [
       ("UPDATE sets SET first_seed = 'x'", "sets.first_seed holds 'x'; expected a non-negative integer"),
       (
@@ -65,7 +66,7 @@ struct DamagedSetTests {
     }
   }
 
-  @Test("A value of the wrong type is rejected in every column of every table")
+  @Test("A value of the wrong type is rejected in every column of every table", .slow)
   func everyColumn() throws {
     try Sets.within { (directory: String) throws -> Void in
       try Self.make("\(directory)/whole")

@@ -14,7 +14,7 @@ private func read(_ cluster: String, _ more: String = "", set: [(key: String, va
 @Suite struct DeprecationTests {
   @Test(arguments: [
     ("randomise", "randomize", "nodes: 3, raft: {KEY: true}"),
-    ("piece", "chunk_size", "nodes: 3, variants: {small: {raft: {snapshots: {KEY: 64B}}}}"),
+    ("piece", "chunk_size", "nodes: 3, raft: {snapshots: {KEY: 64B}}"),
     ("rumours", "rumors", "nodes: 3, program: gossip, gossip: {KEY: 7}"),
     ("ready", "builtin", "nodes: 1, program: server, server: {command: sleep 9, client: {KEY: redis}}"),
     (

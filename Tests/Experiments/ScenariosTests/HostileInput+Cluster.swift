@@ -185,7 +185,7 @@ extension HostileInput {
     .init(
       "a variant called base",
       cluster("{nodes: 3, variants: {base: {raft: {batch: 1}}}}"),
-      "4:32: cluster.variants: found the name 'base'; expected a name of a to z, 0 to 9 and '-', not beginning with '-', of at most 32 characters, and not 'base', which is the initial variant"
+      "4:32: cluster.variants: found the name 'base'; expected at most 32 lowercase letters, digits and hyphens, with no leading hyphen, and not 'base', which is the initial variant"
     ),
     .init(
       "a variant whose heartbeat is too slow for the rest",
@@ -232,7 +232,7 @@ extension HostileInput {
     .init(
       "a zone in capitals",
       cluster("{nodes: 3, zones: {East: n1}}"),
-      "4:29: cluster.zones: found the name 'East'; expected a name of a to z, 0 to 9 and '-', not beginning with '-', of at most 32 characters"
+      "4:29: cluster.zones: found the name 'East'; expected at most 32 lowercase letters, digits and hyphens, with no leading hyphen"
     ),
     .init(
       "a rack in two zones",

@@ -172,22 +172,22 @@ extension HostileInput {
     .init(
       "a name with a slash",
       "faultline: 1\nname: ../a\n",
-      "2:7: name: found '../a'; expected a name of a to z, 0 to 9 and '-', not beginning with '-', of at most 64 characters"
+      "2:7: name: found '../a'; expected at most 64 lowercase letters, digits and hyphens, with no leading hyphen"
     ),
     .init(
       "a name of 65 characters",
       "faultline: 1\nname: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa\n",
-      "2:7: name: found 'aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa…'; expected a name of a to z, 0 to 9 and '-', not beginning with '-', of at most 64 characters"
+      "2:7: name: found 'aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa…'; expected at most 64 lowercase letters, digits and hyphens, with no leading hyphen"
     ),
     .init(
       "a map as the name",
       "faultline: 1\nname: {a: b}\n",
-      "2:7: name: found a map; expected a name of a to z, 0 to 9 and '-', not beginning with '-', of at most 64 characters"
+      "2:7: name: found a map; expected at most 64 lowercase letters, digits and hyphens, with no leading hyphen"
     ),
     .init(
       "nothing as the name",
       "faultline: 1\nname:\nduration: 4s\n",
-      "2:6: name: found nothing; expected a name of a to z, 0 to 9 and '-', not beginning with '-', of at most 64 characters"
+      "2:6: name: found nothing; expected at most 64 lowercase letters, digits and hyphens, with no leading hyphen"
     ),
     .init(
       "a duration without a unit",

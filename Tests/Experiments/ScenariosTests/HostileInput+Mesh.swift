@@ -49,7 +49,8 @@ extension HostileInput {
     .init(
       "a probe that is waited for longer than the period lasts",
       cluster("{nodes: 3, program: mesh, mesh: {period: 1s, probe_timeout: 1s}}"),
-      "4:70: cluster.mesh: found a probe timeout of 1s and a period of 1s; the period must be longer than the probe timeout"),
+      "4:70: cluster.mesh: found a probe timeout of 1s and a period of 1s; the period must be longer than the probe timeout"
+    ),
     .init(
       "requests that wait longer than the run lasts",
       cluster("{nodes: 3, program: mesh, mesh: {requests: 5/s, timeout: 100h}}"),

@@ -1,5 +1,6 @@
 import FaultlineLanguage
 import FaultlineScenarioLanguage
+import FaultlineTestTraits
 import Foundation
 import Testing
 
@@ -12,10 +13,12 @@ import Testing
     #expect(diagnostic?.description == "a.yaml:" + input.diagnostic)
   }
 
-  @Test(arguments: [
-    "- ", "? ", "[", "{", "{a: [", "[a: ", "{? ", "- ? ", "&a [", "!!seq [", "!", "&", "*", "'", "\"", "%", "|",
-    "> ",
-  ])
+  @Test(
+    .slow,
+    arguments: [
+      "- ", "? ", "[", "{", "{a: [", "[a: ", "{? ", "- ? ", "&a [", "!!seq [", "!", "&", "*", "'", "\"", "%", "|",
+      "> ",
+    ])
   func `a token repeated a hundred thousand times is rejected without a crash`(_ part: String) {
     let text = String(repeating: part, count: 100_000)
     #expect(throws: ScenarioError.self) { try ScenarioReader.read(text: text, file: "a.yaml") }
@@ -74,7 +77,7 @@ import Testing
     #expect(throws: ScenarioError.self) { try ScenarioReader.read(path: "") }
   }
 
-  @Test func `a file of one mebibyte is accepted`() throws {
+  @Test(.slow) func `a file of one mebibyte is accepted`() throws {
     let filling = [UInt8](repeating: UInt8(ascii: "#"), count: (1 << 20) - Texts.smallest.utf8.count)
     #expect(try diagnostic(about: Array(Texts.smallest.utf8) + filling) == nil)
   }

@@ -1,5 +1,6 @@
 import FaultlinePrimitives
 import FaultlineScenarioLanguage
+import FaultlineTestTraits
 import Testing
 
 /// Random numbers for mutations, from the project's own generator.
@@ -59,7 +60,7 @@ private struct Draws {
     return bytes
   }
 
-  @Test(arguments: Texts.readable.indices, 0..<4)
+  @Test(.slow, arguments: Texts.readable.indices, 0..<4)
   func `a mutated scenario never causes a crash, and a valid one is unchanged after writing and reading`(
     _ index: Int, _ round: Int
   )
@@ -79,14 +80,16 @@ private struct Draws {
     #expect(read > 10)
   }
 
-  @Test(arguments: [
-    "seed", "duration", "heal_at", "cluster.nodes", "cluster.raft", "cluster.raft.heartbeat", "network",
-    "network.latency",
-    "network.loss", "network.bandwidth", "network.links.0.to", "workload.rate", "workload.mix", "workload.keys",
-    "workload.keys.zipf",
-    "workload.value_size", "faults", "faults.0", "faults.0.at", "faults.0.partition", "faults.1.every", "expect",
-    "expect.2.at_most",
-  ])
+  @Test(
+    .slow,
+    arguments: [
+      "seed", "duration", "heal_at", "cluster.nodes", "cluster.raft", "cluster.raft.heartbeat", "network",
+      "network.latency",
+      "network.loss", "network.bandwidth", "network.links.0.to", "workload.rate", "workload.mix", "workload.keys",
+      "workload.keys.zipf",
+      "workload.value_size", "faults", "faults.0", "faults.0.at", "faults.0.partition", "faults.1.every", "expect",
+      "expect.2.at_most",
+    ])
   func `no setting causes a crash`(_ key: String) throws {
     for (index, first) in Self.pieces.enumerated() {
       // Each piece is combined with a fifth of all pieces.

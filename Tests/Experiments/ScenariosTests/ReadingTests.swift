@@ -4,6 +4,7 @@ import FaultlineRaft
 import FaultlineRaftKVProgram
 import FaultlineScenarioLanguage
 import FaultlineScenarios
+import FaultlineTestTraits
 import FaultlineWorkloads
 import FaultlineWorld
 import Foundation
@@ -387,8 +388,13 @@ struct FaultKindReadingTests {
     ("seed", "x", "--set:1:6: seed: found 'x'; expected a whole number from 0 to 18446744073709551615"),
     ("seed", "", "--set:1:6: seed: found nothing; expected a whole number from 0 to 18446744073709551615"),
     ("seed.more", "1", "--set:1:6: 'more' cannot be set: found '7'; expected a map"),
-    ("faults.2.at", "1s", "--set:1:8: '2' is not an index into this list of 2; expected a zero-based index"),
-    ("faults.-1.at", "1s", "--set:1:8: '-1' is not an index into this list of 2; expected a zero-based index"),
+    (
+      "faults.2.at", "1s", "--set:1:8: '2' is not a valid index for a list of length 2; expected a zero-based index"
+    ),
+    (
+      "faults.-1.at", "1s",
+      "--set:1:8: '-1' is not a valid index for a list of length 2; expected a zero-based index"
+    ),
     ("", "1", "--set:1:1: found ''; expected dot-separated keys, such as cluster.nodes"),
     ("a..b", "1", "--set:1:3: found 'a..b'; expected dot-separated keys, such as cluster.nodes"),
     ("seed", "[", "--set:1:7: invalid YAML: while parsing a flow node, did not find expected node content"),
@@ -405,7 +411,7 @@ struct FaultKindReadingTests {
     #expect(diagnostic?.description == expected)
   }
 
-  @Test func `a path of a hundred thousand keys is rejected`() {
+  @Test(.slow) func `a path of a hundred thousand keys is rejected`() {
     let path = Array(repeating: "a", count: 100_000).joined(separator: ".")
     let diagnostic = #expect(throws: ScenarioError.self) { _ = try read((path, "1")) }
     #expect(diagnostic?.message == "the path has more than 64 keys")

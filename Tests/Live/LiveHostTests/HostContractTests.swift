@@ -4,6 +4,7 @@ import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineRaftHosting
 import FaultlineRaftKVProgram
+import FaultlineTestTraits
 import FaultlineWorld
 import Foundation
 import Synchronization
@@ -122,7 +123,7 @@ struct HostContractTests {
     #expect(try await run(script, on: host).texts == ["started", "found [8], [3, 6] from 2"])
   }
 
-  @Test("A program takes other steps while its work is in progress", arguments: Host.allCases)
+  @Test("A program takes other steps while its work is in progress", .slow, arguments: Host.allCases)
   func work(host: Host) async throws {
     let script: [Effect<RaftKV>] = [
       .work(WorkID(1), Demand(time: .seconds(1), memory: 0)), .setTimer(TimerID(1), after: .milliseconds(1)),

@@ -3,6 +3,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineRaftHosting
+import FaultlineTestTraits
 import Foundation
 import Testing
 
@@ -86,7 +87,7 @@ struct StorageTests {
     #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path + "/files").count < terms.count + 5)
   }
 
-  @Test("A write torn at any byte is discarded, and the log continues after its last complete record")
+  @Test("A write torn at any byte is discarded, and the log continues after its last complete record", .slow)
   func torn() throws {
     let bytes = try write([[1], [2, 3]])
     for length in bytes.count / 3..<bytes.count {

@@ -1,6 +1,7 @@
 import FaultlineGossipProgram
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 @Suite("The gossip checker")
@@ -133,7 +134,7 @@ struct GossipCheckerTests {
     #expect(fixture.violatedNames == [])
   }
 
-  @Test("A gossip cluster on correct hosts causes no violation", arguments: 0..<20)
+  @Test("A gossip cluster on correct hosts causes no violation", arguments: sampled(0..<20))
   func noFalsePositives(_ seed: UInt64) {
     let settings = GossipSettings(nodes: 5, interval: .milliseconds(20), fanout: 2)
     var cluster = Cluster(
@@ -144,7 +145,7 @@ struct GossipCheckerTests {
     #expect(cluster.checker.rumors.contains { $0.spread.time(to: Array(0..<5)) != nil })
   }
 
-  @Test("The checker detects a disk that loses rumors")
+  @Test("The checker detects a disk that loses rumors", .slow)
   func lossyDisks() {
     let settings = GossipSettings(nodes: 5, interval: .milliseconds(20), fanout: 2)
     var cluster = Cluster(

@@ -2,6 +2,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineRaftKVProgram
+import FaultlineTestTraits
 import FaultlineWorkloads
 import Testing
 
@@ -52,7 +53,7 @@ struct RandomScheduleTests {
     return missing
   }
 
-  @Test("A cluster on correct hosts causes no violation", arguments: 0..<50)
+  @Test("A cluster on correct hosts causes no violation", .slow, arguments: 0..<50)
   func noFalsePositives(_ seed: UInt64) {
     var cluster = Self.cluster(seed: seed)
     cluster.run(steps: 20_000)
@@ -63,7 +64,7 @@ struct RandomScheduleTests {
     #expect(cluster.processes.contains { $0.restarts > 1 })
   }
 
-  @Test("The checker detects a disk that loses term and vote")
+  @Test("The checker detects a disk that loses term and vote", .slow)
   func disksLoseVotes() {
     let missing = Self.unviolated(["recovered-state", "one-vote-per-term"]) {
       $0.damage = { disk, _ in
@@ -74,7 +75,7 @@ struct RandomScheduleTests {
     #expect(missing.isEmpty)
   }
 
-  @Test("The checker detects a disk that loses entries")
+  @Test("The checker detects a disk that loses entries", .slow)
   func disksLoseEntries() {
     let missing = Self.unviolated(["recovered-state", "leader-completeness", "state-machine-safety"]) {
       $0.damage = { disk, _ in disk.durable[1] = [] }
@@ -125,7 +126,7 @@ struct RandomScheduleTests {
     #expect(missing.isEmpty)
   }
 
-  @Test("A copy of a run and its checker continues independently")
+  @Test("A copy of a run and its checker continues independently", .slow)
   func forks() {
     var cluster = Self.cluster(seed: 3)
     cluster.run(steps: 2_000)

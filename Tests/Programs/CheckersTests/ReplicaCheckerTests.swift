@@ -2,6 +2,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineReplicaProgram
 import FaultlineReplication
+import FaultlineTestTraits
 import Testing
 
 @Suite("The replica checker")
@@ -324,7 +325,7 @@ struct ReplicaCheckerTests {
     #expect(fixture.checker.lostChanges == expected && fixture.violatedNames == [])
   }
 
-  @Test("Replicas on correct hosts cause no violation", arguments: 0..<20)
+  @Test("Replicas on correct hosts cause no violation", arguments: sampled(0..<20))
   func noFalsePositives(_ seed: UInt64) {
     let settings = ReplicaSettings(nodes: 4, interval: .milliseconds(20), fanout: 1, deltas: 4)
     var cluster = Cluster(
@@ -336,7 +337,7 @@ struct ReplicaCheckerTests {
     #expect(cluster.checker.spreads.contains { $0.time(to: Array(0..<4)) != nil })
   }
 
-  @Test("The checker detects a disk that loses changes")
+  @Test("The checker detects a disk that loses changes", .slow)
   func lossyDisks() {
     let settings = ReplicaSettings(nodes: 4, interval: .milliseconds(20), fanout: 1, deltas: 4)
     var cluster = Cluster(

@@ -2,6 +2,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineRaftKVProgram
+import FaultlineTestTraits
 import Testing
 
 @Suite("Wire version checker")
@@ -69,7 +70,8 @@ struct MixedVersionTests {
   }
 
   @Test(
-    "Servers with versions 1 and 2 elect leaders and replicate entries together", arguments: 0..<20 as Range<UInt64>
+    "Servers with versions 1 and 2 elect leaders and replicate entries together", .slow,
+    arguments: 0..<20 as Range<UInt64>
   )
   func mixed(_ seed: UInt64) {
     let (checker, last) = Self.runMixed(seed, always: false)
@@ -78,7 +80,8 @@ struct MixedVersionTests {
   }
 
   @Test(
-    "If all servers always write version 2, a version 1 server receives no entries", arguments: [0, 1] as [UInt64])
+    "If all servers always write version 2, a version 1 server receives no entries", .slow,
+    arguments: [0, 1] as [UInt64])
   func always(_ seed: UInt64) {
     let (checker, last) = Self.runMixed(seed, always: true)
     #expect(last == 0)

@@ -3,6 +3,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaft
 import FaultlineRaftKVProgram
+import FaultlineTestTraits
 import Testing
 
 @Suite("Message encoding")
@@ -85,7 +86,7 @@ struct CodecTests {
   }
 
   @Test(
-    "Every message round-trips through encoding, and has the declared size",
+    "Every message round-trips through encoding, and has the declared size", .slow,
     arguments: 0..<messages.count)
   func roundTrip(_ number: Int) throws {
     let message = Self.messages[number]
@@ -100,7 +101,7 @@ struct CodecTests {
   @Test("Different messages have different digests")
   func digests() { #expect(Set(Self.messages.map(Self.digest)).count == Self.messages.count) }
 
-  @Test("A message with missing or extra bytes is rejected", arguments: 0..<messages.count)
+  @Test("A message with missing or extra bytes is rejected", .slow, arguments: 0..<messages.count)
   func truncated(_ number: Int) {
     let bytes = Self.encoded(Self.messages[number])
     for count in 0..<bytes.count {
@@ -109,7 +110,7 @@ struct CodecTests {
     #expect(throws: WireError.self) { try Self.decoded(bytes + [0], as: KVMessage.self) }
   }
 
-  @Test("Damaged and random bytes are either decoded or rejected, without a crash")
+  @Test("Damaged and random bytes are either decoded or rejected, without a crash", .slow)
   func hostile() {
     var rng = SeededRandom(seed: 1)
     for round in 0..<20_000 {
@@ -124,7 +125,7 @@ struct CodecTests {
     }
   }
 
-  @Test("A server survives any message that can be decoded", arguments: 0..<8)
+  @Test("A server survives any message that can be decoded", arguments: sampled(0..<8))
   func hostileToServers(_ seed: UInt64) {
     var rng = SeededRandom(seed: seed)
     let version = WireVersion(rawValue: UInt8(1 + seed % 2))

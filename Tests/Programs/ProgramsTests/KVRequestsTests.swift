@@ -1,6 +1,7 @@
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
+import FaultlineTestTraits
 import FaultlineWorkloads
 import Testing
 
@@ -26,7 +27,7 @@ struct KVRequestsTests {
     for (count, expected) in zip(counts, [10_000, 8_000, 500, 1_500]) { #expect(abs(count - expected) < 354) }
   }
 
-  @Test("Keys follow Zipf's law", arguments: [0, 990, 1_500])
+  @Test("Keys follow Zipf's law", .slow, arguments: [0, 990, 1_500])
   func zipf(_ exponent: Int) {
     let workload = KVRequests(
       Generator(Register(weights: [100_000], keys: .zipf(count: 4, exponentThousandths: exponent))))

@@ -5,6 +5,7 @@ import FaultlineMeshProgram
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRouting
+import FaultlineTestTraits
 import Testing
 
 @Suite("Encoding of mesh messages")
@@ -92,7 +93,7 @@ struct MeshCodecTests {
   }
 
   @Test(
-    "Every message round-trips through encoding, and has the declared size",
+    "Every message round-trips through encoding, and has the declared size", .slow,
     arguments: messages.indices)
   func roundTrip(_ number: Int) throws {
     let message = Self.messages[number]
@@ -121,7 +122,7 @@ struct MeshCodecTests {
     }
   }
 
-  @Test("Damaged and random bytes are either decoded or rejected, without a crash")
+  @Test("Damaged and random bytes are either decoded or rejected, without a crash", .slow)
   func hostile() {
     var rng = SeededRandom(seed: 2)
     for round in 0..<20_000 {

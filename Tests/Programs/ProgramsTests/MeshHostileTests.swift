@@ -2,6 +2,7 @@ import FaultlineControlLoop
 import FaultlineMeshProgram
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 @Suite("A healing mesh node that receives invalid messages")
@@ -94,7 +95,7 @@ struct MeshHostileTests {
       MeshPacket(from: NodeID(UInt32(rng.below(5))), to: NodeID(1), hops: packet.hops, packet.content))
   }
 
-  @Test("A node survives any decodable message, whether or not it is a coordinator", arguments: 0..<8)
+  @Test("A node survives any decodable message, whether or not it is a coordinator", .slow, arguments: 0..<8)
   func survives(seed: UInt64) throws {
     var rng = SeededRandom(seed: seed)
     var node = try Hosted(coordinators: seed % 2 == 0 ? [0, 1, 2] : [0])

@@ -2,6 +2,7 @@ import FaultlineMeshProgram
 import FaultlineNode
 import FaultlinePrimitives
 import FaultlineRouting
+import FaultlineTestTraits
 import Testing
 
 @Suite("A mesh node whose requests take processing time")
@@ -157,7 +158,7 @@ struct MeshServingTests {
     #expect(outcomes == [works && isFull ? .overloaded : .served(by: NodeID(0))])
   }
 
-  @Test("A node without healing ignores experience, acknowledgements, proposals and coordinator messages")
+  @Test("A node without healing ignores experience, acknowledgements, proposals and coordinator messages", .slow)
   func noHealing() throws {
     var node = try Self.node(1)
     for message in MeshCodecTests.messages where [9, 10, 13, 14].contains(message.kind) {

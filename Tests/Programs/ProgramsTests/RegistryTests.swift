@@ -1,5 +1,6 @@
 import FaultlineMeshProgram
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 @Suite("The mesh registry")
@@ -22,7 +23,7 @@ struct RegistryTests {
     return writer.bytes
   }
 
-  @Test("A node out of service owns no keys, and only its keys move", arguments: 3...9)
+  @Test("A node out of service owns no keys, and only its keys move", .slow, arguments: 3...9)
   func moves(nodes: Int) {
     let before = Self.owners(Registry(), nodes: nodes)
     var decisions: [(UInt32, Registry.ServiceState)] = []

@@ -2,6 +2,7 @@ import FaultlineNode
 import FaultlinePrimitives
 import FaultlineReplicaProgram
 import FaultlineReplication
+import FaultlineTestTraits
 import Testing
 
 @Suite("A replica of shared objects")
@@ -217,7 +218,7 @@ struct ReplicaTests {
     #expect(objects.tombstones == counts.reduce(0, +))
   }
 
-  @Test("A message round-trips through encoding, and truncated bytes are rejected", arguments: 0..<30)
+  @Test("A message round-trips through encoding, and truncated bytes are rejected", arguments: sampled(0..<30))
   func codec(seed: UInt64) throws {
     var node = Self.node()
     node.start()

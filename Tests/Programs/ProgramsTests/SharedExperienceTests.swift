@@ -2,6 +2,7 @@ import FaultlineCRDT
 import FaultlineControlLoop
 import FaultlineMeshProgram
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 @Suite("Shared experience of mesh nodes")
@@ -76,7 +77,7 @@ struct SharedExperienceTests {
 
   @Test(
     "Shared experience is a semilattice, and merging all deltas in any order gives the full state",
-    arguments: 1...20)
+    arguments: sampled(1...20))
   func laws(seed: UInt64) {
     var rng = SeededRandom(seed: seed)
     var learnerGroup = LearnerGroup(2 + Int(seed % 3))
@@ -265,7 +266,7 @@ struct ExperienceReplicaTests {
 
   @Test(
     "Nodes with the same updates have the same state, despite faulty links and restarts",
-    arguments: 1...30)
+    arguments: sampled(1...30))
   func agreement(seed: UInt64) {
     var rng = SeededRandom(seed: seed)
     var incarnations: [UInt32] = [0, 0, 0, 0]

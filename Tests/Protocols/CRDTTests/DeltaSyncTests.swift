@@ -1,5 +1,6 @@
 import FaultlineCRDT
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 @Suite("Delta synchronization")
@@ -148,7 +149,7 @@ struct DeltaSyncTests {
 
   @Test(
     "No replica receives a change before earlier ones, despite network faults and restarts",
-    arguments: 1...200)
+    arguments: sampled(1...200))
   func noGaps(seed: Int) {
     var numbers = SeededRandom(seed)
     var knowers = (0..<3).map { TrackingReplica($0, incarnation: 0) }

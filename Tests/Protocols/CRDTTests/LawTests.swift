@@ -1,5 +1,6 @@
 import FaultlineCRDT
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 @Suite("The laws of conflict-free replicated data types")
@@ -73,7 +74,7 @@ struct LawTests {
     checkDeltas(replicaGroup, &numbers)
   }
 
-  @Test("The laws hold in random histories of two to four replicas", arguments: 1...60)
+  @Test("The laws hold in random histories of two to four replicas", .slow, arguments: 1...60)
   func random(seed: Int) {
     for subject in subjects { random(subject, seed: seed) }
   }
@@ -95,7 +96,7 @@ struct LawTests {
     go(ReplicaGroup(2), length)
   }
 
-  @Test("The laws hold in every history of two replicas and a few changes", arguments: subjects.indices)
+  @Test("The laws hold in every history of two replicas and a few changes", .slow, arguments: subjects.indices)
   func exhaustive(subject: Int) {
     exhaustive(
       subjects[subject], length: subjects[subject].changes == 1 ? 5 : subjects[subject].changes <= 4 ? 4 : 3)
@@ -126,7 +127,8 @@ struct LawTests {
     }
   }
 
-  @Test("Values survive encoding, and damaged bytes are rejected or decode to a valid value", arguments: 1...20)
+  @Test(
+    "Values survive encoding, and damaged bytes are rejected or decode to a valid value", .slow, arguments: 1...20)
   func codec(seed: Int) throws {
     for subject in subjects { try survives(subject, seed: seed) }
   }

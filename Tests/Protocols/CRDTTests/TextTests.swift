@@ -1,11 +1,12 @@
 import FaultlineCRDT
+import FaultlineTestTraits
 import Testing
 
 @Suite("Replicated text")
 struct TextTests {
   let a = ReplicaID(NodeID(0)), b = ReplicaID(NodeID(1))
 
-  @Test("Local edits behave like array edits, regardless of earlier remote edits", arguments: 1...200)
+  @Test("Local edits behave like array edits, regardless of earlier remote edits", arguments: sampled(1...200))
   func edits(seed: Int) throws {
     var numbers = SeededRandom(seed)
     var (texts, deltas): ([Text], [Text]) = ([Text(), Text(), Text()], [])

@@ -1,5 +1,6 @@
 import FaultlineCRDT
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 @Suite("Replicated data types")
@@ -79,7 +80,7 @@ struct TypeTests {
     #expect(copy == source)
   }
 
-  @Test("In every history of two replicas, an element exists if an addition of it was not removed")
+  @Test("In every history of two replicas, an element exists if an addition of it was not removed", .slow)
   func specification() {
     // Each replica can add, remove, or merge the other's state.
     struct World {

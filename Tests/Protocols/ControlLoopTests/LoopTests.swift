@@ -1,5 +1,6 @@
 import FaultlineControlLoop
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 @Suite("The control loop")
@@ -120,7 +121,7 @@ struct LoopTests {
     #expect(Array(loopEffects) == [.setTimer(after: s(29))])
   }
 
-  @Test("A cycle without new samples changes nothing")
+  @Test("A cycle without new samples changes nothing", .slow)
   func repeated() {
     var harness = DefaultHarness()
     harness.levels = [cpu: 950_000, ownCPU: 900_000, loss(1): 500_000, loss(2): 0, loss(3): 0]

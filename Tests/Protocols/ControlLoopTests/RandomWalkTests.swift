@@ -1,5 +1,6 @@
 import FaultlineControlLoop
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 /// Checks the invariants that a control loop's effects must satisfy.
@@ -162,7 +163,7 @@ private struct Walk {
 @Suite("Random event sequences")
 struct RandomWalkTests {
   @Test(
-    "No action runs twice at once, every action ends once, and every wait has a timer",
+    "No action runs twice at once, every action ends once, and every wait has a timer", .slow,
     arguments: 1...8)
   func walk(seed: Int) {
     var walk = Walk(seed: UInt64(seed))
@@ -173,7 +174,7 @@ struct RandomWalkTests {
     #expect(walk.audit.open.isEmpty && walk.audit.running.isEmpty && walk.audit.inForce.isEmpty)
   }
 
-  @Test("The same seed produces the same run")
+  @Test("The same seed produces the same run", .slow)
   func deterministic() {
     var one = Walk(seed: 3)
     var other = Walk(seed: 3)

@@ -1,5 +1,6 @@
 import FaultlineMembership
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 @Suite("Membership message encoding")
@@ -37,7 +38,7 @@ struct CodecTests {
     #expect(Int(message.kind) < Membership.Message.kinds.count)
   }
 
-  @Test("Decoding fails for a truncated message and for one with an extra byte", arguments: messages)
+  @Test("Decoding fails for a truncated message and for one with an extra byte", .slow, arguments: messages)
   func truncated(message: Membership.Message) {
     let bytes = Self.bytes(message)
     for count in bytes.indices {
@@ -48,7 +49,8 @@ struct CodecTests {
   }
 
   @Test(
-    "Decoding damaged bytes fails or returns another message, which a member handles safely", arguments: messages)
+    "Decoding damaged bytes fails or returns another message, which a member handles safely", .slow,
+    arguments: messages)
   func damaged(message: Membership.Message) {
     let bytes = Self.bytes(message)
     for position in bytes.indices {

@@ -1,5 +1,6 @@
 import FaultlineMembership
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 private let selections = Membership.TargetSelection.allCases
@@ -23,7 +24,7 @@ struct DetectionTests {
   }
 
   @Test(
-    "All surviving members declare a crashed member dead, and no other one",
+    "All surviving members declare a crashed member dead, and no other one", .slow,
     arguments: [2, 3, 10, 50, 200], selections)
   func crash(count: Int, selection: Membership.TargetSelection) throws {
     let settings = settings(selection)
@@ -126,7 +127,7 @@ struct DetectionTests {
     }
   }
 
-  @Test("If many members crash at once, exactly those are declared dead", arguments: selections)
+  @Test("If many members crash at once, exactly those are declared dead", .slow, arguments: selections)
   func many(selection: Membership.TargetSelection) throws {
     var cluster = Cluster(60, seed: 9, settings(selection))
     cluster.run(for: .seconds(3))

@@ -1,5 +1,6 @@
 import FaultlineMembership
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 @Suite("Determinism, settings and memory")
@@ -16,14 +17,14 @@ struct DeterminismTests {
   }
 
   @Test(
-    "The same seed produces the same run, and another seed a different one",
+    "The same seed produces the same run, and another seed a different one", .slow,
     arguments: Membership.TargetSelection.allCases)
   func sameDraws(selection: Membership.TargetSelection) throws {
     #expect(try Self.digest(seed: 1, selection) == Self.digest(seed: 1, selection))
     #expect(try Self.digest(seed: 1, selection) != Self.digest(seed: 2, selection))
   }
 
-  @Test("Each of ten thousand members takes less than half a kilobyte if all members are alive")
+  @Test("Each of ten thousand members takes less than half a kilobyte if all members are alive", .slow)
   func memory() throws {
     #expect(MemoryLayout<Membership>.stride < 512)
     var cluster = Cluster(10_000, seed: 1)

@@ -1,5 +1,6 @@
 import FaultlineMembership
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 /// The time to the first detection of a crash (section 3.1 and the analysis before it), for groups of finite size.
@@ -44,7 +45,7 @@ struct FirstDetectionTests {
   }
 
   @Test(
-    "With random targets the mean time to detection matches the theory for the group's size",
+    "With random targets the mean time to detection matches the theory for the group's size", .slow,
     arguments: [(10, 10_000), (100, 10_000), (1_000, 400)])
   func mean(members: Int, trials: Int) throws {
     let periods = try Self.periods(trials, members: members, .random, seed: 17).map(Double.init)
@@ -62,7 +63,7 @@ struct FirstDetectionTests {
     #expect(abs(late - tail) <= 4 * (tail * (1 - tail) / count).squareRoot(), "\(late), expected \(tail)")
   }
 
-  @Test("With round-robin targets a crash is detected within 2n − 1 periods", arguments: [2, 3, 5, 10])
+  @Test("With round-robin targets a crash is detected within 2n − 1 periods", .slow, arguments: [2, 3, 5, 10])
   func bound(members: Int) throws {
     let periods = try Self.periods(1_000, members: members, .roundRobin, seed: 18)
     #expect(periods.min()! >= 1)

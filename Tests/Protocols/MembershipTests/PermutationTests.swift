@@ -1,10 +1,11 @@
 import FaultlineMembership
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 @Suite("Permutations")
 struct PermutationTests {
-  @Test("A permutation has each value exactly once, for all sizes")
+  @Test("A permutation has each value exactly once, for all sizes", .slow)
   func bijection() {
     for count in UInt32(1)...200 {
       for key in UInt64(0)..<20 {
@@ -19,7 +20,7 @@ struct PermutationTests {
   }
 
   /// Chi-square over 9 × 9 cells with 64 degrees of freedom: above 104.7 with a probability of 0.001.
-  @Test("Over all keys, each value is equally likely at each position")
+  @Test("Over all keys, each value is equally likely at each position", .slow)
   func uniform() {
     let count = 9
     let keys = 20_000

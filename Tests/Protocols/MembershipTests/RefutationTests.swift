@@ -1,10 +1,11 @@
 import FaultlineMembership
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 @Suite("Suspicion, refutation and rejoining (section 4.2)")
 struct RefutationTests {
-  @Test("Message loss causes suspicions, but no member is declared dead", arguments: UInt64(1)...5)
+  @Test("Message loss causes suspicions, but no member is declared dead", .slow, arguments: UInt64(1)...5)
   func loss(seed: UInt64) throws {
     var cluster = Cluster(20, seed: seed)
     cluster.lossPerThousand = 100

@@ -1,5 +1,6 @@
 import FaultlineMembership
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 @Suite("Selection of probe targets (sections 3.1 and 4.3)")
@@ -32,7 +33,7 @@ struct TargetTests {
   }
 
   @Test(
-    "With round-robin each member is probed once per pass, at most 2n − 1 periods apart",
+    "With round-robin each member is probed once per pass, at most 2n − 1 periods apart", .slow,
     arguments: [2, 3, 4, 7, 16, 17, 50])
   func roundRobin(members: Int) throws {
     var longest = 0

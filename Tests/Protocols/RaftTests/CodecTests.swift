@@ -1,5 +1,6 @@
 import FaultlinePrimitives
 import FaultlineRaft
+import FaultlineTestTraits
 import Testing
 
 @Suite("Raft message encoding")
@@ -59,7 +60,7 @@ struct CodecTests {
     try reader.end()
   }
 
-  @Test("Decoding fails for a truncated message and for one with an extra byte", arguments: messages)
+  @Test("Decoding fails for a truncated message and for one with an extra byte", .slow, arguments: messages)
   func truncated(message: Message) {
     let bytes = Self.bytes(message)
     for count in bytes.indices {

@@ -1,5 +1,6 @@
 import FaultlinePrimitives
 import FaultlineRaft
+import FaultlineTestTraits
 import Testing
 
 /// Message loss, duplication and reordering, slow disks and crashes, all chosen at random from a seed.
@@ -112,7 +113,7 @@ struct RandomScheduleTests {
   }
 
   @Test(
-    "Each term has one leader, committed entries persist, and no read misses one", arguments: [1, 2, 3, 5],
+    "Each term has one leader, committed entries persist, and no read misses one", .slow, arguments: [1, 2, 3, 5],
     0..<40 as Range<UInt64>)
   func safety(size: Int, seed: UInt64) {
     let outcome = Self.run(size: size, seed: seed)
@@ -140,7 +141,7 @@ struct RandomScheduleTests {
     #expect(cluster.servers.allSatisfy { $0.raft.commit == index && $0.raft.log == cluster[best].log })
   }
 
-  @Test("Random schedules cause leader changes, commits and confirmed reads")
+  @Test("Random schedules cause leader changes, commits and confirmed reads", .slow)
   func coverage() {
     let runs = (0..<20).map { Self.run(size: 3, seed: $0) }
     #expect(runs.map(\.leaders.count).reduce(0, +) > 100)
@@ -148,13 +149,14 @@ struct RandomScheduleTests {
     #expect(runs.map(\.confirmed).reduce(0, +) > 50)
   }
 
-  @Test("Safety also holds with pre-vote and check quorum", arguments: [1, 3, 5], 100..<140 as Range<UInt64>)
+  @Test(
+    "Safety also holds with pre-vote and check quorum", .slow, arguments: [1, 3, 5], 100..<140 as Range<UInt64>)
   func withEveryRule(size: Int, seed: UInt64) {
     let outcome = Self.run(size: size, seed: seed, rules: .standard)
     #expect(outcome.cluster.servers.contains { $0.raft.term > 0 })
   }
 
-  @Test("With all rules enabled, leaders still change, entries commit and reads are confirmed")
+  @Test("With all rules enabled, leaders still change, entries commit and reads are confirmed", .slow)
   func coverageWithEveryRule() {
     let runs = (100..<120).map { Self.run(size: 3, seed: $0, rules: .standard) }
     #expect(runs.map(\.leaders.count).reduce(0, +) > 40)

@@ -1,5 +1,6 @@
 import FaultlinePrimitives
 import FaultlineRaft
+import FaultlineTestTraits
 import FaultlineTranscripts
 import Foundation
 import Testing
@@ -14,7 +15,7 @@ struct TranscriptTests {
     .filter { $0.hasSuffix(".txt") }.sorted()
 
   /// With `FAULTLINE_REWRITE=1` the test replaces the expected output with the actual one; git shows the difference.
-  @Test("A transcript's commands produce its expected output", arguments: names)
+  @Test("A transcript's commands produce its expected output", .slow, arguments: names)
   func conversation(name: String) throws {
     let index = Self.directory.appendingPathComponent(name)
     let (text, differences) = Transcript(try String(contentsOf: index, encoding: .utf8)).run()
@@ -137,7 +138,7 @@ struct TranscriptTests {
     #expect(error?.description.contains(message) == true, "\(error?.description ?? "")")
   }
 
-  @Test("Random commands never trap", arguments: 0..<40)
+  @Test("Random commands never trap", .slow, arguments: 0..<40)
   func noise(seed: UInt64) {
     var state = seed &* 0x9E37_79B9_7F4A_7C15 &+ 1
     func draw(_ bound: Int) -> Int {

@@ -1,5 +1,6 @@
 import FaultlinePrimitives
 import FaultlineRouting
+import FaultlineTestTraits
 import Testing
 
 @Suite("Routing message encoding")
@@ -41,7 +42,7 @@ struct CodecTests {
     #expect(Int(message.kind) < Message.kinds.count)
   }
 
-  @Test("Decoding fails for a truncated message and for one with an extra byte", arguments: messages)
+  @Test("Decoding fails for a truncated message and for one with an extra byte", .slow, arguments: messages)
   func truncated(message: Message) {
     let bytes = Self.bytes(message)
     for count in bytes.indices {
@@ -51,7 +52,7 @@ struct CodecTests {
   }
 
   @Test(
-    "Decoding damaged bytes fails or returns another message, which a node handles without trapping",
+    "Decoding damaged bytes fails or returns another message, which a node handles without trapping", .slow,
     arguments: messages)
   func damaged(message: Message) throws {
     let bytes = Self.bytes(message)
@@ -75,7 +76,7 @@ struct CodecTests {
     }
   }
 
-  @Test("Decoding arbitrary bytes never traps", arguments: 1...20)
+  @Test("Decoding arbitrary bytes never traps", arguments: sampled(1...20))
   func arbitrary(seed: Int) {
     var draws = SeededRandom(UInt64(seed))
     for _ in 0..<500 {

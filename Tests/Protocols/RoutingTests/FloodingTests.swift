@@ -1,5 +1,6 @@
 import FaultlinePrimitives
 import FaultlineRouting
+import FaultlineTestTraits
 import Testing
 
 @Suite("Flooding of link states")
@@ -128,7 +129,7 @@ struct FloodingTests {
   }
 
   @Test(
-    "After any cuts and repairs, connected nodes agree and packets arrive wherever a path exists",
+    "After any cuts and repairs, connected nodes agree and packets arrive wherever a path exists", .slow,
     arguments: 1...8)
   func convergence(seed: Int) throws {
     var draws = SeededRandom(UInt64(seed))
@@ -167,7 +168,7 @@ struct FloodingTests {
     #expect(mesh.misroutedPairs().isEmpty)
   }
 
-  @Test("All views agree eventually, despite any rate of message loss", arguments: [1, 30, 60])
+  @Test("All views agree eventually, despite any rate of message loss", .slow, arguments: [1, 30, 60])
   func loss(percent: Int) throws {
     var draws = SeededRandom(UInt64(percent))
     for (nodes, shape) in Self.shapes where nodes > 2 {
@@ -200,7 +201,7 @@ struct FloodingTests {
     #expect(mesh.sent == quiet + 2 * 8 + 2 * 2)
   }
 
-  @Test("The same events produce the same state and messages, and other events do not")
+  @Test("The same events produce the same state and messages, and other events do not", .slow)
   func determinism() throws {
     func run(_ percent: Int) throws -> Digest {
       var mesh = try Mesh(30, .randomGeometric(meanDegree: 4, seed: 3))

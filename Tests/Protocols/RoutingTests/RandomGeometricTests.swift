@@ -1,5 +1,6 @@
 import FaultlinePrimitives
 import FaultlineRouting
+import FaultlineTestTraits
 import Testing
 
 @Suite("Random geometric graphs")
@@ -44,7 +45,7 @@ struct RandomGeometricTests {
   }
 
   @Test(
-    "The links are the closest pairs of nodes, and the shortest ones that connect the graph",
+    "The links are the closest pairs of nodes, and the shortest ones that connect the graph", .slow,
     arguments: [1, 2, 3, 5, 12, 40, 90])
   func nearestPairs(nodes: Int) throws {
     for degree in [0, 1, 2, 5, 8, nodes - 1] where degree < nodes {
@@ -56,7 +57,8 @@ struct RandomGeometricTests {
   }
 
   @Test(
-    "The graph is connected, with the requested number of links and few extra ones", arguments: [2, 10, 100, 1_000])
+    "The graph is connected, with the requested number of links and few extra ones", .slow,
+    arguments: [2, 10, 100, 1_000])
   func counts(nodes: Int) throws {
     for degree in [1, 4, 8, 12] where degree < nodes {
       for seed: UInt64 in 1...5 {
@@ -84,7 +86,7 @@ struct RandomGeometricTests {
     }
   }
 
-  @Test("A graph of ten thousand nodes is connected, without too many links", arguments: [0, 2, 8, 64])
+  @Test("A graph of ten thousand nodes is connected, without too many links", .slow, arguments: [0, 2, 8, 64])
   func large(degree: Int) throws {
     let graph = try Self.build(10_000, degree, seed: 7)
     #expect(graph.isConnected)

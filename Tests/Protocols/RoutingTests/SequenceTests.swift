@@ -1,5 +1,6 @@
 import FaultlinePrimitives
 import FaultlineRouting
+import FaultlineTestTraits
 import Testing
 
 @Suite("Sequence numbers")
@@ -75,7 +76,8 @@ struct SequenceTests {
     #expect(Self.heard(&state, old, from: 1).isEmpty)
   }
 
-  @Test("Nodes that restart repeatedly recover their sequence numbers, and all views agree", arguments: 1...6)
+  @Test(
+    "Nodes that restart repeatedly recover their sequence numbers, and all views agree", .slow, arguments: 1...6)
   func restarts(seed: Int) throws {
     var draws = SeededRandom(UInt64(seed))
     var mesh = try Mesh(24, .randomGeometric(meanDegree: 5, seed: UInt64(seed)))

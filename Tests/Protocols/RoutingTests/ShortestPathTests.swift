@@ -1,5 +1,6 @@
 import FaultlinePrimitives
 import FaultlineRouting
+import FaultlineTestTraits
 import Testing
 
 @Suite("Shortest paths")
@@ -72,7 +73,7 @@ struct ShortestPathTests {
     return faults
   }
 
-  @Test("Routes are shortest paths on every graph of up to four nodes with missing or changed links")
+  @Test("Routes are shortest paths on every graph of up to four nodes with missing or changed links", .slow)
   func exhaustive() throws {
     for nodes in 1...4 {
       let pairs = (0..<nodes).flatMap { first in (first + 1..<max(nodes, first + 1)).map { [first, $0] } }
@@ -168,7 +169,7 @@ struct ShortestPathTests {
     }
   }
 
-  @Test("In a full mesh of ten thousand nodes, routes avoid the links that are down")
+  @Test("In a full mesh of ten thousand nodes, routes avoid the links that are down", .slow)
   func largeFull() throws {
     let topology = try Topology(nodes: 10_000, shape: .full)
     var adverts = [[LinkReport]](repeating: [], count: 10_000)

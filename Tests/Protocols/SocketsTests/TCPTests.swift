@@ -1,5 +1,6 @@
 import FaultlinePrimitives
 import FaultlineSockets
+import FaultlineTestTraits
 import Testing
 
 /// Two hosts that are 5 ms apart, with a connection from the first to the second.
@@ -74,7 +75,9 @@ private struct Pair {
 struct TCPTests {
   private static let long = (0..<700_000).map { UInt8($0 % 251) }
 
-  @Test("Both streams arrive intact despite packet loss, duplication and reordering", arguments: UInt64(1)...30)
+  @Test(
+    "Both streams arrive intact despite packet loss, duplication and reordering", arguments: sampled(UInt64(1)...30)
+  )
   func badNetwork(seed: UInt64) throws {
     var pair = try Pair()
     var digest = Digest()

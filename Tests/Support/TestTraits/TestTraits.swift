@@ -5,7 +5,7 @@ import Testing
 private let isQuick = ProcessInfo.processInfo.environment["FAULTLINE_TESTS"] == "quick"
 
 extension Trait where Self == ConditionTrait {
-  /// Leaves a test or a suite out of the default suite. Use it for anything that takes more than about half a second.
+  /// Leaves a test or a suite out of the default suite. Use it for anything that takes more than about a second without the optimizer.
   package static var slow: Self { .disabled(if: isQuick, "needs --all") }
 }
 

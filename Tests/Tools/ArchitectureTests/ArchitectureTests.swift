@@ -1,3 +1,4 @@
+import FaultlineTestTraits
 import Foundation
 import Testing
 
@@ -120,7 +121,8 @@ struct ArchitectureTests {
       try Self.architecture().contains(picture + "```"), "docs/internals/architecture.md should have:\n\(picture)")
   }
 
-  @Test("Code below the experiments uses no real time, randomness, concurrency or Foundation", arguments: pure)
+  @Test(
+    "Code below the experiments uses no real time, randomness, concurrency or Foundation", .slow, arguments: pure)
   func nothingAmbient(target: String) throws {
     let banned = [
       "import Foundation", "import Glibc", "import Dispatch", "import Synchronization", "Date(", ".now", ".random(",

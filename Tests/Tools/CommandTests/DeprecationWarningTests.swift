@@ -5,7 +5,8 @@ import Testing
   @Test func `an old key in a base file warns once, with its location`() throws {
     try Tool.within { (directory: String) throws -> Void in
       let files = [
-        "base": "faultline: 1\nduration: 1s\nexpect: [{measure: leader_changes, at_least: 1}]\ncluster: {nodes: 3, raft: {randomise: true}}",
+        "base":
+          "faultline: 1\nduration: 1s\nexpect: [{measure: leader_changes, at_least: 1}]\ncluster: {nodes: 3, raft: {randomise: true}}",
         "a": "faultline: 1\nname: a\nextends: base.yaml\nsweep: {vary: {cluster.nodes: [3, 5]}}",
       ]
       for (name, text) in files {

@@ -1,9 +1,10 @@
+import FaultlineTestTraits
 import Foundation
 import Testing
 
 @Suite("Other commands")
 struct OtherCommandTests {
-  @Test("Every scenario is valid and unchanged after being written and read again")
+  @Test("Every scenario is valid and unchanged after being written and read again", .slow)
   func validate() throws {
     let subjects = [
       "raft", "gossip", "crdt", "mesh", "regressions", "hunt", "hunt-mesh", "hunt-identity", "identity", "field",
@@ -27,7 +28,7 @@ struct OtherCommandTests {
     #expect((schema["properties"] as? [String: Any])?["cluster"] != nil)
   }
 
-  @Test("`list` names the scenarios, and exits with 65 if there are none")
+  @Test("`list` names the scenarios, and exits with 65 if there are none", .slow)
   func list() throws {
     let result = try Tool.run("list", in: Tool.root)
     #expect(result.status == 0)

@@ -1,4 +1,5 @@
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Foundation
 import Testing
 
@@ -21,7 +22,7 @@ struct VersionTests {
       """)
   }
 
-  @Test("Replaying a run from another version reports the versions, not nondeterminism")
+  @Test("Replaying a run from another version reports the versions, not nondeterminism", .slow)
   func replay() throws {
     try Tool.within { (directory: String) throws -> Void in
       let result = try Tool.run("run", Tool.leaderCrash, "--out", directory, "--format", "json", "--quiet")

@@ -1,4 +1,5 @@
 import FaultlineMutants
+import FaultlineTestTraits
 import Foundation
 import Testing
 
@@ -35,7 +36,7 @@ enum Package {
 @Suite("The repository's mutants")
 struct OwnMutantTests {
   @Test(
-    "Every patch is complete and applies to the current sources",
+    "Every patch is complete and applies to the current sources", .slow,
     arguments: Package.ids + Package.others.map(\.1) + Package.tested)
   func applies(id: String) throws {
     let mutant = try Package.read(id)

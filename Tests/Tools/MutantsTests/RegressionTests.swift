@@ -96,8 +96,11 @@ struct RegressionTests {
         isInterrupted: { false })
     }
     #expect(try problem(matching, broken, sound) == nil)
-    #expect(try problem(matching, sound, sound)?.contains("D02 passes this regression scenario with seed 3") == true)
-    #expect(try problem(matching, broken, broken)?.contains("the unmodified program fails this regression scenario") == true)
+    #expect(
+      try problem(matching, sound, sound)?.contains("D02 passes this regression scenario with seed 3") == true)
+    #expect(
+      try problem(matching, broken, broken)?.contains("the unmodified program fails this regression scenario")
+        == true)
     #expect(try problem(matching, broken, idle)?.contains("inconclusive on") == true)
     let other = try #require(Regression(path: "D02-election-safety-1.yaml"))
     #expect(try problem(other, broken, sound)?.contains("found log-matching with seed 3") == true)

@@ -2,6 +2,7 @@ import FaultlineExperiments
 import FaultlinePrimitives
 import FaultlineRaftKVProgram
 import FaultlineScenarioLanguage
+import FaultlineTestTraits
 import Testing
 
 @Suite("Measured elections")
@@ -64,7 +65,7 @@ struct ElectionTests {
     #expect(elections.contains { $0.terms > 2 })
   }
 
-  @Test("With `backoff`, rejected candidates wait longer, and elections take fewer terms")
+  @Test("With `backoff`, rejected candidates wait longer, and elections take fewer terms", .slow)
   func backoff() throws {
     let plain = try elections("refloated-election", 1...200, ("cluster.raft.election_timeout", "150ms..151ms"))
     let patient = try elections(
@@ -77,7 +78,7 @@ struct ElectionTests {
     #expect(mean(patient) * 3 < mean(plain))
   }
 
-  @Test("Pre-votes between two campaigns do not reset a candidate's backoff")
+  @Test("Pre-votes between two campaigns do not reset a candidate's backoff", .slow)
   func backoffWithPreVote() throws {
     func terms(_ backoff: String) throws -> Double {
       let elections = try elections(

@@ -3,6 +3,7 @@ import FaultlinePrimitives
 import FaultlineReferenceExperiments
 import FaultlineScenarioLanguage
 import FaultlineSearch
+import FaultlineTestTraits
 import Foundation
 import Testing
 
@@ -98,7 +99,7 @@ struct ReferenceExperimentTests {
     #expect(found?.file == "--set")
   }
 
-  @Test("A plain scenario is compared with the formula, and fails if the formula does not apply")
+  @Test("A plain scenario is compared with the formula, and fails if the formula does not apply", .slow)
   func scenarioAlone() throws {
     func checked(_ name: String, _ settings: (key: String, value: String)...) throws -> ReferenceComparison {
       let experiment = try ReferenceExperimentReader.read(
@@ -151,7 +152,7 @@ struct ReferenceExperimentTests {
     #expect(abs(Gates.level(of: 60) - 0.000_167_5) < 1e-6)
   }
 
-  @Test("A reference experiment fails if its published value is wrong, and the report shows the result")
+  @Test("A reference experiment fails if its published value is wrong, and the report shows the result", .slow)
   func comparison() throws {
     var experiment = try ReferenceExperimentReader.read(
       path: "\(Repository.root)/reference-experiments/split-votes.yaml")
@@ -181,7 +182,7 @@ struct ReferenceExperimentTests {
     #expect(ReferenceExperimentReport(command: "x", [bad], charts: [:]).markdown.contains("✗ |"))
   }
 
-  @Test("The gates for mean, median, distribution and order each detect a deviation")
+  @Test("The gates for mean, median, distribution and order each detect a deviation", .slow)
   func times() throws {
     var experiment = try ReferenceExperimentReader.read(
       path: "\(Repository.root)/reference-experiments/wide-area-elections.yaml")
@@ -232,7 +233,7 @@ struct ReferenceExperimentTests {
     #expect(page.contains("**0 of 1 reference experiments passed.**"))
   }
 
-  @Test("Undecided elections fail a reference experiment and are reported")
+  @Test("Undecided elections fail a reference experiment and are reported", .slow)
   func undecided() throws {
     var experiment = try ReferenceExperimentReader.read(
       path: "\(Repository.root)/reference-experiments/split-votes.yaml")
@@ -267,7 +268,7 @@ struct ReferenceExperimentTests {
     }
   }
 
-  @Test("The same seeds give the same elections with any number of parallel jobs")
+  @Test("The same seeds give the same elections with any number of parallel jobs", .slow)
   func sameElections() throws {
     let scenario = try Repository.scenario("wide-area-election")
     let one = try #require(ElectionSeries(scenario, seeds: 5...600, jobs: 1) { _ in true })

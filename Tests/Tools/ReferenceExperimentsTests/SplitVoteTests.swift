@@ -3,6 +3,7 @@ import FaultlinePrimitives
 import FaultlineReferenceExperiments
 import FaultlineScenarioLanguage
 import FaultlineScenarios
+import FaultlineTestTraits
 import Foundation
 import Testing
 
@@ -55,7 +56,7 @@ struct SplitVoteTests {
     }
   }
 
-  @Test("The fraction of split first votes matches the formula, even for unpublished settings")
+  @Test("The fraction of split first votes matches the formula, even for unpublished settings", .slow)
   func firstVotes() throws {
     for (nodes, down, latency) in [(5, "[n4, n5]", "100ms"), (6, "[n2]", "250ms"), (3, "[]", "300ms")] {
       let scenario = try Repository.scenario(
@@ -70,7 +71,7 @@ struct SplitVoteTests {
 
   /// `ElectionModel` implements only the election rules of the paper, independently of Faultline's Raft. Unlike the
   /// formula, it does not assume that all timers restart together in each term.
-  @Test("The mean number of terms matches an independent model of Raft elections")
+  @Test("The mean number of terms matches an independent model of Raft elections", .slow)
   func terms() throws {
     let scenario = try Repository.scenario(
       "split-vote", ("network.latency", "{constant: 300ms}"), ("faults.0.crash", "[n4, n5]"))

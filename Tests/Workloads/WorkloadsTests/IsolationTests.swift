@@ -1,4 +1,5 @@
 import FaultlineHistories
+import FaultlineTestTraits
 import Testing
 
 @Suite("Isolation")
@@ -64,7 +65,7 @@ struct IsolationTests {
   }
 
   @Test(
-    "The checker agrees with a brute-force checker for each model on 100,000 histories",
+    "The checker agrees with a brute-force checker for each model on 100,000 histories", .slow,
     arguments: [true, false], 0..<4)
   func everyOrder(hasLists: Bool, part: Int) throws {
     var counts = Array(repeating: (held: 0, violated: 0, missed: 0), count: IsolationModel.all.count)
@@ -181,7 +182,7 @@ struct IsolationTests {
     #expect(error?.description == message)
   }
 
-  @Test("Damaged transaction histories never trap")
+  @Test("Damaged transaction histories never trap", .slow)
   func damaged() {
     for seed in 0..<UInt64(40) {
       let bytes = Array(SmallTransactions(seed: seed, hasLists: seed % 2 == 0).text.utf8)

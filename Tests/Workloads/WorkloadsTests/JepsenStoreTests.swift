@@ -1,4 +1,5 @@
 import FaultlineHistories
+import FaultlineTestTraits
 import Foundation
 import Testing
 
@@ -42,7 +43,7 @@ struct JepsenStoreTests {
     #expect(lines.last == #"{:index 4 :time 5000000000 :type :ok :process 1 :f :read :value 2 :node "n1" }"#)
   }
 
-  @Test("A truncated file is rejected, and a corrupted byte never traps", arguments: [blocks, whole])
+  @Test("A truncated file is rejected, and a corrupted byte never traps", .slow, arguments: [blocks, whole])
   func damage(file: String) {
     let bytes = Self.bytes(file)
     for index in 7..<bytes.count {

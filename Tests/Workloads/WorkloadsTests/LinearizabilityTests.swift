@@ -1,6 +1,7 @@
 import FaultlineHistories
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 private typealias Model = Linearizability.Model
@@ -16,7 +17,7 @@ struct LinearizabilityTests {
   }
 
   @Test(
-    "For small histories the checker agrees with a brute-force search",
+    "For small histories the checker agrees with a brute-force search", .slow,
     arguments: Linearizability.Model.allCases, 0..<16)
   func exhaustive(_ model: Linearizability.Model, _ seed: UInt64) {
     var rng = SeededRandom(seed: seed)
@@ -140,7 +141,7 @@ struct LinearizabilityExplanationTests {
     }
   }
 
-  @Test("The budget never changes a verdict; a small one can only make it inconclusive")
+  @Test("The budget never changes a verdict; a small one can only make it inconclusive", .slow)
   func budgets() {
     var rng = SeededRandom(seed: 77)
     for _ in 0..<300 {
@@ -241,7 +242,7 @@ struct LinearizabilityExplanationTests {
     }
   }
 
-  @Test("Wrong log indices do not change a verdict", arguments: Linearizability.Model.allCases)
+  @Test("Wrong log indices do not change a verdict", .slow, arguments: Linearizability.Model.allCases)
   func falseIndices(_ model: Linearizability.Model) {
     var rng = SeededRandom(seed: 79)
     var legal = 0
@@ -256,7 +257,7 @@ struct LinearizabilityExplanationTests {
     #expect((100...1_400).contains(legal))
   }
 
-  @Test("Process names do not change a verdict")
+  @Test("Process names do not change a verdict", .slow)
   func renamed() {
     var rng = SeededRandom(seed: 78)
     for _ in 0..<500 {

@@ -236,7 +236,7 @@ struct WorkloadTests {
   @Test(
     "Replicas count as diverged only if no indeterminate write can fall between the final reads",
     arguments: [
-      ([1, 1, 1], true, "held"), ([1, 2, 1], true, "violated"), ([1, 2, 2], true, "inconclusive"),
+      ([1, 1, 1], true, "passed"), ([1, 2, 1], true, "violated"), ([1, 2, 2], true, "inconclusive"),
       ([1, 2, 2], false, "violated"),
     ])
   func replicas(answers: [Int64], hasUnknown: Bool, verdict: String) throws {

@@ -1,5 +1,6 @@
 import FaultlineKernel
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 @Suite("Exhaustive test of the event queue")
@@ -64,7 +65,7 @@ struct ExhaustiveTests {
     }
   }
 
-  @Test("The queue agrees with the model for every sequence of up to six operations")
+  @Test("The queue agrees with the model for every sequence of up to six operations", .slow)
   func everything() {
     var checked = 0
     var failures: [[Operation]] = []

@@ -1,5 +1,6 @@
 import FaultlineKernel
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 @Suite("The event queue compared with a naive model")
@@ -8,7 +9,8 @@ struct ModelTests {
   static let scales: [UInt64] = [2, 50, 1_000, 70_000, 20_000_000, 5_000_000_000, 315_576_000_000_000_000]
 
   @Test(
-    "The queue agrees with the model over long random sequences", arguments: scales, 1...4 as ClosedRange<UInt64>)
+    "The queue agrees with the model over long random sequences", .slow, arguments: scales,
+    1...4 as ClosedRange<UInt64>)
   func random(scale: UInt64, seed: UInt64) {
     var draws = SeededRandom(seed: seed &* 1_000 &+ scale)
     var queue = EventQueue<Int>()

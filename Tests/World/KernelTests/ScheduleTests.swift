@@ -1,5 +1,6 @@
 import FaultlineKernel
 import FaultlinePrimitives
+import FaultlineTestTraits
 import Testing
 
 /// An event with or without a lane.
@@ -109,7 +110,8 @@ struct ScheduleTests {
   }
 
   @Test(
-    "Every event runs exactly once and never early, and time never decreases", arguments: 0..<30 as Range<UInt64>)
+    "Every event runs exactly once and never early, and time never decreases", .slow,
+    arguments: 0..<30 as Range<UInt64>)
   func wellBehaved(seed: UInt64) {
     for strategy in Self.strategies(seed) {
       var driver = QueueDriver(strategy)
@@ -130,7 +132,7 @@ struct ScheduleTests {
     }
   }
 
-  @Test("The events of one lane keep their order", arguments: 0..<30 as Range<UInt64>)
+  @Test("The events of one lane keep their order", .slow, arguments: 0..<30 as Range<UInt64>)
   func lanes(seed: UInt64) {
     for strategy in Self.strategies(seed) {
       var driver = QueueDriver(strategy)
@@ -281,7 +283,8 @@ struct ScheduleTests {
     #expect(accesses.count < 10 * 4_000)
   }
 
-  @Test("A delayed event does not cause a search of the queue for each later event", .timeLimit(.minutes(10)))
+  @Test(
+    "A delayed event does not cause a search of the queue for each later event", .slow, .timeLimit(.minutes(10)))
   func manyInFlight() {
     var queue = EventQueue<Job>()
     for number in 0..<40 { queue.push(Job(number: number, lane: Lane(of: UInt32(number))), at: .zero) }

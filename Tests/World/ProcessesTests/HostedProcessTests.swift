@@ -2,6 +2,7 @@ import FaultlineNode
 import FaultlineProcesses
 import FaultlineStorage
 import FaultlineSystem
+import FaultlineTestTraits
 import Foundation
 import Testing
 
@@ -162,7 +163,7 @@ struct HostedProcessTests {
   }
 
   @Test(
-    "A spinning thread yields to the others, and the run is flagged if the loop counts iterations",
+    "A spinning thread yields to the others, and the run is flagged if the loop counts iterations", .slow,
     arguments: [("spin", nil), ("count", "was preempted after running too long between system calls")])
   func spinning(line: String, nondeterminism: String?) throws {
     let tool = try Tool(hangTimeout: 5)
@@ -170,7 +171,7 @@ struct HostedProcessTests {
     #expect(tool.machine.run(monotonic: tool.now, wall: tool.now).nondeterminism == nondeterminism)
   }
 
-  @Test("A computing thread does not wait for another thread's distant timer")
+  @Test("A computing thread does not wait for another thread's distant timer", .slow)
   func distantTimer() throws {
     let tool = try Tool(hangTimeout: 3)
     #expect(tool("sleeper") == "started")
@@ -206,7 +207,7 @@ struct HostedProcessTests {
   }
 
   @Test(
-    "A process that would block the simulation is reported",
+    "A process that would block the simulation is reported", .slow,
     arguments: [
       (
         "compute",

@@ -1,5 +1,6 @@
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
@@ -89,7 +90,7 @@ struct DiskFaultTests {
     }
   }
 
-  @Test("A crash can tear a record of several sectors, and keeps or loses each sector as a whole")
+  @Test("A crash can tear a record of several sectors, and keeps or loses each sector as a whole", .slow)
   func sectors() {
     let long: Script = [(.zero, .append(1, size: 2048))]
     let short: Script = (1...4).map { (.zero, .append($0, size: 64)) }

@@ -1,5 +1,6 @@
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
@@ -127,7 +128,7 @@ struct FaultTests {
     #expect((1_100...1_300).contains(branches.count { $0 == 2 }))
   }
 
-  @Test("With `swarm`, each seed uses a random subset of the actions that is never empty")
+  @Test("With `swarm`, each seed uses a random subset of the actions that is never empty", .slow)
   func swarm() {
     let sets = (1...60).map { seed in
       Set(Self.record([1, 1, 1, 1], seed: UInt64(seed), swarms: true).occurrences.map(\.branch))

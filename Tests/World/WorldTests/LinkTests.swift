@@ -1,5 +1,6 @@
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
@@ -85,7 +86,7 @@ struct LinkTests {
     #expect((60...140).contains(late))
   }
 
-  @Test("Datagrams are lost and duplicated with the configured probabilities")
+  @Test("Datagrams are lost and duplicated with the configured probabilities", .slow)
   func shares() {
     var profile = LinkProfile.datagram(.constant(.milliseconds(1)), loss: Ratio(1, 10))
     profile.duplication = Ratio(1, 20)
@@ -152,7 +153,7 @@ struct LinkTests {
     #expect(typed.1 == encoded.1)
   }
 
-  @Test("Only links that are used take up memory, even with ten thousand hosts")
+  @Test("Only links that are used take up memory, even with ten thousand hosts", .slow)
   func sparse() {
     let probes = (0..<10_000).map { index in
       Probe([(Nanoseconds.milliseconds(1), .send(1, to: UInt32((index + 1) % 10_000)))])

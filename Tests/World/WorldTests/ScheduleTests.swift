@@ -1,5 +1,6 @@
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
@@ -21,7 +22,7 @@ struct WorldScheduleTests {
   }
 
   @Test(
-    "A stream delivers messages in order, even through pauses and holding partitions",
+    "A stream delivers messages in order, even through pauses and holding partitions", .slow,
     arguments: plans, [false, true])
   func streams(_ plan: SchedulePlan, _ shuffles: Bool) {
     let faults = [
@@ -63,7 +64,7 @@ struct WorldScheduleTests {
     }
   }
 
-  @Test("A timer never fires early, even if its clock changes", arguments: plans)
+  @Test("A timer never fires early, even if its clock changes", .slow, arguments: plans)
   func timers(_ plan: SchedulePlan) {
     var faults: [PlannedFault] = []
     for number in 0..<20 as Range<Int64> {

@@ -1,11 +1,12 @@
 import FaultlineNode
 import FaultlinePrimitives
+import FaultlineTestTraits
 import FaultlineWorld
 import Testing
 
 @Suite("How a simulation stops")
 struct StopTests {
-  @Test("A run stops with a stall if virtual time no longer advances")
+  @Test("A run stops with a stall if virtual time no longer advances", .slow)
   func stall() {
     var ping = Probe([(.milliseconds(1), .send(1, to: 1))])
     ping.echoes = true

@@ -117,7 +117,8 @@ package enum OTLPProtocol: String, CaseIterable, Sendable {
     do {
       return try type.init(jsonUTF8Bytes: Array(parts.joined(separator: [UInt8(ascii: "\"")]))).serializedBytes()
     } catch {
-      throw ObservabilityError.badInput("the \(signal.rawValue) are not in the OTLP/JSON format that runs write (\(error))")
+      throw ObservabilityError.badInput(
+        "the \(signal.rawValue) are not in the OTLP/JSON format that runs write (\(error))")
     }
   }
 }

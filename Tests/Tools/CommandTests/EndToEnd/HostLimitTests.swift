@@ -16,7 +16,7 @@ struct HostLimitTests {
       print("done")
       """, "duration=1s")
     #expect(run.lines == ["done"] && run.result.status == 0, "\(run.text)")
-    #expect(run.text.contains("interrupted") == (nanoseconds > 1_001), "\(run.text)")
+    #expect(run.text.contains("preempted") == (nanoseconds > 1_001), "\(run.text)")
   }
 
   @Test("Clock reads never make time go backward, or a timer fire early")

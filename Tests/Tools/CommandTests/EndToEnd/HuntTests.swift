@@ -159,7 +159,7 @@ struct HuntTests {
       #expect(early.status != 0 && early.output.contains("No run with cluster.nodes+disks="), "\(early.text)")
       let result = try hunt(
         [Tool.leaderCrash], "--set", vary, "--runs", "600", "--fail-fast", "--out", "h", in: directory)
-      #expect(result.status == 1 && result.errors.contains("The 2 points"), "\(result.text)")
+      #expect(result.status == 1 && result.errors.contains("2 sweep points"), "\(result.text)")
       let finding = try String(contentsOfFile: "\(directory)/h/finding-1.yaml", encoding: .utf8)
       #expect(finding.contains("lost: 100%") && !finding.contains("sweep"), "\(finding)")
     }

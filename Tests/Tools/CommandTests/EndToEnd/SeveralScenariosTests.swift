@@ -56,7 +56,8 @@ struct SeveralScenariosTests {
       #expect(
         result.errors == "\(directory): not included: the directory more (1 scenario), old.yaml.off, plain.txt\n")
       #expect(
-        try Tool.run("validate", "\(directory)/more").errors.contains("it holds the directory deep (1 scenario)"))
+        try Tool.run("validate", "\(directory)/more").errors.contains("it contains the directory deep (1 scenario)")
+      )
     }
   }
 
